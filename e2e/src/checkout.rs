@@ -10,6 +10,8 @@ use crate::{cache, program, progress, zig};
 
 /// The target of static binaries.
 const MUSL: &str = "x86_64-unknown-linux-musl";
+/// Relocations take 5 % of a static program for x86-64. Packed, they take nearly nothing.
+const PACKED_RELOCATIONS: &str = "-Clink-arg=-Wl,-z,pack-relative-relocs";
 /// The variable that names the operator of a test bed.
 const OPERATOR: &str = "BARNABAS_OPERATOR";
 
@@ -206,20 +208,22 @@ pub fn install(folder: &Path, from: &[&str]) -> Result<()> {
 fn compile_as_released(cargo: &mut Command, triple: &str) -> Result<()> {
     // Panics name their place without symbols, which are an eighth of a program.
     cargo.env("CARGO_PROFILE_RELEASE_STRIP", "symbols");
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", without_paths());
+    let mut flags = without_paths();
+    if triple == MUSL {
+        flags.push(PACKED_RELOCATIONS.to_owned());
+    }
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     program::run(cargo.args(["--target", triple]))
 }
 
 /// Messages of panics name source files. Those of a release do not say where it was built, and the
 /// same sources give the same program in another folder.
-fn without_paths() -> String {
+fn without_paths() -> Vec<String> {
     let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cargo"));
     let cargo = std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home);
     let folders = [(cargo.unwrap_or_default(), "/cargo"), (target(), "/target")];
     let named = folders.iter().filter(|(folder, _)| folder.is_absolute());
-    let flags =
-        named.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
-    flags.collect::<Vec<_>>().join("\u{1f}")
+    named.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display())).collect()
 }
 
 /// Builds packages of other sources as they are released, and returns the folder of the programs.
