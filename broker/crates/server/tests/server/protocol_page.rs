@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_net::ListenerRole;
 use barnabas_server::api::ROUTES;
+use barnabas_wire::ApiKey;
 
 #[test]
 fn the_page_lists_what_is_served_and_nothing_else() {
@@ -24,6 +25,17 @@ fn the_page_lists_what_is_served_and_nothing_else() {
             (key.name(), format!("{}-{}", versions.min, versions.max), listeners.join(", "));
         let (name, versions, listeners) = rows[&(key as i16)];
         assert_eq!((name, versions.to_owned(), listeners.to_owned()), expected);
+    }
+}
+
+/// The page says so. An API that is left out needs its reason there.
+#[test]
+fn every_api_of_apache_kafka_is_served_in_all_stable_versions() {
+    let served: Vec<_> = ROUTES.iter().map(|route| (route.key(), route.versions())).collect();
+    assert_eq!(served.len(), ApiKey::ALL.len());
+    for ((key, versions), api) in served.into_iter().zip(ApiKey::ALL) {
+        let stable = (*api, api.versions().min, api.latest_stable_version());
+        assert_eq!((key, versions.min, versions.max), stable);
     }
 }
 
