@@ -32,10 +32,10 @@ use super::client::{GROUP, fetch_response, loaded};
 use crate::support::records;
 
 const ID: &str = "payments";
-const COMMIT: bool = true;
-const ABORT: bool = false;
+pub const COMMIT: bool = true;
+pub const ABORT: bool = false;
 const TIMEOUT_MS: i32 = 60_000;
-const STATE_ID: Uuid = Uuid([6; 16]);
+const STATE_ID: Uuid = Uuid([4; 16]);
 const STATE_PARTITIONS: i32 = 2;
 
 /// The versions of the requests of a client, before and after KIP-890.
@@ -52,9 +52,27 @@ const V2: Versions = Versions { produce: 12, end: 5, offsets: 5 };
 /// A broker that coordinates all transactions.
 async fn start() -> Broker {
     let broker = Broker::start().await;
-    broker.apply(records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE])).await;
-    loaded(&broker).await;
+    coordinate_transactions(&broker).await;
     broker
+}
+
+/// Makes a broker the coordinator of all transactions.
+pub async fn coordinate_transactions(broker: &Broker) {
+    broker.apply(records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE])).await;
+    loaded(broker).await;
+}
+
+/// Begins a transaction with a record in partition 0.
+pub async fn begin_transaction(broker: &Broker) -> Producer {
+    let producer = init(broker).await;
+    assert_eq!(produce(broker, V2, producer, 0).await, ErrorCode::NONE);
+    producer
+}
+
+/// Ends a transaction, and waits for its marker.
+pub async fn end_transaction(broker: &Broker, producer: Producer, committed: bool) {
+    end(broker, V2, producer, committed).await.unwrap();
+    ended(broker).await;
 }
 
 /// Asks again for as long as the broker says that this may help.

@@ -27,6 +27,9 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, loaded, newest};
+use super::producers::{
+    ABORT, COMMIT, begin_transaction, coordinate_transactions, end_transaction,
+};
 use crate::support::records;
 
 const STATE_ID: Uuid = Uuid([6; 16]);
@@ -164,6 +167,33 @@ async fn members_share_a_partition_and_a_new_leader_goes_on() {
     let broker = broker.killed().await;
     assert_eq!(acquired(&fetch(&broker, "c", 0, &[]).await), [(2, 2, 2)]);
     assert_eq!(acquired(&fetch(&broker, "c", 1, &[]).await), [(3, 4, 1)]);
+}
+
+#[tokio::test]
+async fn a_group_that_reads_what_is_committed_gets_no_other_records() {
+    let broker = start().await;
+    coordinate_transactions(&broker).await;
+    let isolation = ConfigRecord {
+        resource_type: GROUPS,
+        resource_name: GROUP.to_owned(),
+        name: "share.isolation.level".to_owned(),
+        value: Some("read_committed".to_owned()),
+    };
+    broker.apply(vec![isolation.into()]).await;
+    // Each transaction takes two offsets: its record and its marker.
+    for result in [ABORT, COMMIT] {
+        let producer = begin_transaction(&broker).await;
+        end_transaction(&broker, producer, result).await;
+    }
+    let open = begin_transaction(&broker).await;
+    assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(2, 2, 1)]);
+    let brief = ShareFetchRequest { max_wait_ms: 50, ..request("a", 1, &[]) };
+    let answer = broker.ask(newest::<ShareFetchRequest>(), &brief).await;
+    assert_eq!(answer.error_code, ErrorCode::NONE);
+    let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+    assert!(partitions.all(|it| it.acquired_records.is_empty()), "it is open: {answer:?}");
+    end_transaction(&broker, open, COMMIT).await;
+    assert_eq!(acquired(&fetch(&broker, "a", 2, &[]).await), [(4, 4, 1)]);
 }
 
 #[tokio::test]
