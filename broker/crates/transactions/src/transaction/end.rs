@@ -62,6 +62,11 @@ impl Transaction {
             (State::CompleteCommit, true) | (State::CompleteAbort, false) if is_repeated => {
                 return Ok(self.successor(fresh_id, wall_ms));
             }
+            // The coordinator has aborted it, as it took too long. Kafka Streams recovers from this
+            // error, and not from InvalidTxnState (KAFKA-20785).
+            (State::CompleteAbort, true) if is_repeated => {
+                return Err(TransactionError::ProducerFenced);
+            }
             // Nothing was written, but the client wants to be sure.
             (_, false) if !is_repeated => {}
             _ => return Err(TransactionError::InvalidTxnState),

@@ -308,7 +308,7 @@ async fn a_transaction_that_takes_too_long_is_aborted() {
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
     assert_eq!(stable(&broker).await, 2);
     let late = settled(async || end(&broker, V2, producer, COMMIT).await).await;
-    assert_eq!(late, Err(ErrorCode::INVALID_TXN_STATE));
+    assert_eq!(late, Err(ErrorCode::PRODUCER_FENCED));
     assert_eq!(ended(&broker).await, "CompleteAbort");
     let too_long = init_once(&broker, i32::MAX).await;
     assert_eq!(too_long, Err(ErrorCode::INVALID_TRANSACTION_TIMEOUT));

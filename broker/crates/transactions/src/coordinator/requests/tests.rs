@@ -226,7 +226,9 @@ fn an_end_that_is_repeated_changes_nothing() {
             bench.complete();
             let records = bench.records.len();
             assert_eq!(bench.end(producer, result, version), Ok(next));
-            assert_eq!(bench.end(producer, !result, version), Err(INVALID_STATE));
+            let is_like_timeout = version == TransactionVersion::V2 && result == ABORT;
+            let refused = if is_like_timeout { FENCED } else { INVALID_STATE };
+            assert_eq!(bench.end(producer, !result, version), Err(refused));
             assert_eq!(bench.records.len(), records);
             bench.add(next, version).unwrap();
         }
@@ -260,15 +262,16 @@ fn clients_of_the_first_version_cannot_end_what_they_have_not_begun() {
     }
 }
 
+/// KAFKA-20785: any other error ends a thread of Kafka Streams.
 #[test]
-fn a_producer_whose_transaction_timed_out_cannot_commit_it() {
-    for (version, refused) in [(VERSIONS[0], FENCED), (VERSIONS[1], INVALID_STATE)] {
+fn a_producer_whose_transaction_timed_out_is_fenced_when_it_commits() {
+    for version in VERSIONS {
         let mut bench = Bench::default();
         let producer = bench.init(None).unwrap();
         bench.add(producer, version).unwrap();
         bench.time_out();
         bench.complete();
-        assert_eq!(bench.end(producer, COMMIT, version), Err(refused));
+        assert_eq!(bench.end(producer, COMMIT, version), Err(FENCED));
         assert_eq!(bench.add(producer, version), Err(FENCED));
     }
 }
