@@ -52,7 +52,11 @@ impl TransactionCoordinator {
     async fn end_decided_of(self: Arc<Self>, shard: Arc<TransactionShard>, image: Arc<Image>) {
         // The answer comes when the decisions are committed. It is a refusal while the shard could
         // not take note of markers: they would be written again and again.
-        let decided = shard.change(|core, _, _| core.decided()).await;
+        let decided = shard.change(|core, _, _| {
+            self.errands.looked(shard.partition());
+            core.decided()
+        });
+        let decided = decided.await;
         // What is being loaded tells when that is done.
         let mut is_due = decided == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         let markers = decided.unwrap_or_default();
@@ -64,14 +68,14 @@ impl TransactionCoordinator {
             machine::spawn(async move { coordinator.finish(wait, true).await });
         }
         for (leader, markers) in by_leader {
-            if self.errands.begin(Errand::Write { shard: shard.partition(), leader }) {
+            if self.errands.begin_write(shard.partition(), leader) {
                 let (shard, image) = (Arc::clone(&shard), Arc::clone(&image));
                 machine::spawn(Arc::clone(&self).write_at(leader, markers, shard, image));
             }
         }
         let needs_none = |marker: &Marker| marker.partitions.is_empty();
         if !deleted.is_empty() || markers.iter().any(needs_none) {
-            is_due |= !self.note(&shard, markers, &deleted).await;
+            is_due |= !self.note(&shard, None, markers, &deleted).await;
         }
         self.finish(Errand::Look { shard: shard.partition() }, is_due).await;
     }
@@ -94,7 +98,7 @@ impl TransactionCoordinator {
         let done = response.map(written).unwrap_or_default();
         let refused = if has_answered { missing(&markers, &done) } else { Endings::new() };
         let refused = self.errands.put_aside(refused);
-        let is_noted = self.note(&shard, markers, &done).await;
+        let is_noted = self.note(&shard, Some(leader), markers, &done).await;
         let errand = Errand::Write { shard: shard.partition(), leader };
         self.finish(errand, !has_answered || !is_noted).await;
         if !refused.is_empty() {
@@ -104,10 +108,12 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Tells the shard which partitions have their markers. Returns whether it could take note.
+    /// Tells the shard which partitions have their markers from a leader, or need none. Returns
+    /// whether it could take note.
     async fn note(
         &self,
         shard: &Arc<TransactionShard>,
+        leader: Option<i32>,
         markers: Vec<Marker>,
         done: &Endings,
     ) -> bool {
@@ -118,6 +124,9 @@ impl TransactionCoordinator {
         });
         let written: Vec<Marker> = written.collect();
         let noted = shard.change(|core, now_ms, records| {
+            if let Some(leader) = leader {
+                self.errands.noted(shard.partition(), leader);
+            }
             for marker in &written {
                 if core.marked(marker, now_ms, records) {
                     self.completions.complete(&marker.transactional_id);

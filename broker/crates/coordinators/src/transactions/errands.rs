@@ -26,6 +26,8 @@ pub(super) struct Errands {
     under_way: Mutex<BTreeMap<Errand, bool>>,
     /// What leaders have refused. They are asked again after a pause, and meanwhile for the others.
     refused: Mutex<Endings>,
+    /// Shards and leaders: the shard has taken note of markers there since the last look at it.
+    noted: Mutex<BTreeSet<(i32, i32)>>,
 }
 
 impl Errands {
@@ -37,6 +39,34 @@ impl Errands {
             errands.insert(errand, true);
         }
         before.is_none()
+    }
+
+    /// Begins to write at a leader what the look that is under way has found.
+    ///
+    /// A look waits for replicas, and meanwhile its markers may be written. Then it is repeated
+    /// instead: a second marker would end the next transaction of a client that keeps its epoch.
+    pub(super) fn begin_write(&self, shard: i32, leader: i32) -> bool {
+        let write = Errand::Write { shard, leader };
+        if !self.begin(write) {
+            return false;
+        }
+        // The errand before this one has ended, so that it takes no more notes.
+        let is_outdated = self.noted.lock().unpoisoned().contains(&(shard, leader));
+        if is_outdated {
+            self.end(write);
+            self.begin(Errand::Look { shard });
+        }
+        !is_outdated
+    }
+
+    /// A look finds the markers that a shard lacks. The caller has the shard's lock.
+    pub(super) fn looked(&self, shard: i32) {
+        self.noted.lock().unpoisoned().retain(|(of, _)| *of != shard);
+    }
+
+    /// A shard takes note of markers that a leader has written. The caller has the shard's lock.
+    pub(super) fn noted(&self, shard: i32, leader: i32) {
+        self.noted.lock().unpoisoned().insert((shard, leader));
     }
 
     /// Ends an errand. Returns whether it is due again.
@@ -73,6 +103,24 @@ mod tests {
         assert!(errands.end(errand), "asked for while it was under way");
         assert!(errands.begin(errand));
         assert!(!errands.end(errand));
+    }
+
+    #[test]
+    fn markers_that_were_written_during_a_look_are_not_written_again() {
+        let errands = Errands::default();
+        let (shard, leader) = (1, 2);
+        let (look, write) = (Errand::Look { shard }, Errand::Write { shard, leader });
+        assert!(errands.begin(write) && errands.begin(look));
+        errands.looked(shard);
+        errands.noted(shard, leader);
+        assert!(!errands.end(write));
+        assert!(!errands.begin_write(shard, leader));
+        assert!(errands.begin_write(shard, 3), "other leaders do not wait");
+        assert!(errands.end(look), "the look may have found new markers, too");
+        assert!(errands.begin(look));
+        errands.looked(shard);
+        assert!(errands.begin_write(shard, leader));
+        assert!(!errands.end(look));
     }
 
     #[test]
