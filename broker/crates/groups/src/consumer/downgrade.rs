@@ -30,9 +30,11 @@ impl Group {
         })
     }
 
-    /// Whether the members do not have the assignment of the latest epoch yet.
+    /// Whether a member does not have the assignment of the latest epoch yet. Nothing but a
+    /// rebalance makes the member of a classic group ask for the rest.
     pub(crate) fn is_unassigned(&self) -> bool {
         self.target_epoch < self.epoch
+            || self.members.values().any(|member| !member.current.has_reached(self.target_epoch))
     }
 
     fn to_classic_member(

@@ -73,6 +73,21 @@ fn a_static_member_keeps_its_partitions_when_it_changes_the_protocol() {
 }
 
 #[test]
+fn a_member_that_waits_for_partitions_joins_again_when_the_group_becomes_classic() {
+    let mut bench = start();
+    let mut a = Consumer::fixed("a", "one");
+    a.join(&mut bench);
+    let member = bench.join_now(&join("")).member_id;
+    let (generation, partitions) = rejoin(&mut bench, &member);
+    assert_eq!(partitions, 0, "`a` still has all");
+    a.beat(&mut bench);
+    assert_eq!(a.leave(&mut bench, -2), ErrorCode::NONE);
+    assert_eq!(bench.join_now(&join_static("", "one")).error_code, ErrorCode::NONE);
+    assert_eq!(bench.state(), "PreparingRebalance");
+    assert_eq!(bench.heartbeat(&member, generation), ErrorCode::REBALANCE_IN_PROGRESS);
+}
+
+#[test]
 fn the_last_classic_member_leaves_a_consumer_group() {
     let mut bench = start();
     let member = classic(&mut bench);
