@@ -120,10 +120,11 @@ impl Group {
     pub(crate) fn classic_heartbeat(
         &self,
         request: &HeartbeatRequest,
+        surroundings: Surroundings<'_>,
     ) -> Result<(&Member, bool), GroupError> {
         let instance_id = request.group_instance_id.as_deref();
         let member = self.classic_member(&request.member_id, instance_id, request.generation_id)?;
-        let is_behind = member.current.epoch < self.target_epoch;
+        let is_behind = member.current.epoch < self.target_epoch || self.needs_join(surroundings);
         let has_to_join = match member.current.state {
             MemberState::UnrevokedPartitions => true,
             MemberState::UnreleasedPartitions => !self.waits_for_others(member),
@@ -145,6 +146,14 @@ impl Group {
             return Err(GroupError::IllegalGeneration);
         }
         Ok(member)
+    }
+
+    /// Whether a new target assignment is due that only a JoinGroup can bring about: no member
+    /// sends heartbeats of the consumer protocol.
+    fn needs_join(&self, surroundings: Surroundings<'_>) -> bool {
+        self.target_epoch < self.epoch
+            && self.may_assign(surroundings)
+            && self.members.values().all(Member::is_classic)
     }
 
     /// Whether somebody still has a partition that the member is to get.

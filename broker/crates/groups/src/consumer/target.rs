@@ -67,7 +67,7 @@ impl Group {
     }
 
     /// Whether `consumer.assignment.interval.ms` is over.
-    fn may_assign(&self, surroundings: Surroundings<'_>) -> bool {
+    pub(super) fn may_assign(&self, surroundings: Surroundings<'_>) -> bool {
         let name = "consumer.assignment.interval.ms";
         let interval_ms = surroundings.cluster.group_config(&self.id, name);
         let interval_ms =

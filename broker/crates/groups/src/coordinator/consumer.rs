@@ -231,7 +231,7 @@ impl Coordinator {
     ) -> Result<(), GroupError> {
         let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
-        let (member, has_to_join) = group.classic_heartbeat(request)?;
+        let (member, has_to_join) = group.classic_heartbeat(request, surroundings)?;
         group.keep_session(member, surroundings, &mut self.timers);
         if !has_to_join {
             return Ok(());

@@ -2,7 +2,7 @@ use barnabas_wire::consumer_protocol::ConsumerProtocolAssignment;
 use barnabas_wire::{Decoder, ErrorCode, Message};
 use bytes::Bytes;
 
-use super::{Consumer, describe, settle, start};
+use super::{Consumer, describe, set_topics, settle, start};
 use crate::bench::{Bench, GROUP, join, join_static, sync};
 use crate::{Config, ConsumerConfig, Migration};
 
@@ -127,6 +127,26 @@ fn a_group_changes_its_protocol_only_if_the_policy_permits_it() {
     assert_eq!(Consumer::new("a").join(&mut bench).error_code, ErrorCode::NONE);
     let inconsistent = ErrorCode::INCONSISTENT_GROUP_PROTOCOL;
     assert_eq!(bench.join_now(&join("")).error_code, inconsistent);
+}
+
+#[test]
+fn classic_members_get_what_others_leave_in_a_group_that_may_not_become_classic() {
+    let migration = Migration { upgrades: true, downgrades: false };
+    let consumer = ConsumerConfig { migration, ..ConsumerConfig::default() };
+    let mut bench = Bench::with(Config { consumer, ..Config::default() });
+    set_topics(&mut bench, 1, &[("t", 4)]);
+    let member = classic(&mut bench);
+    let mut a = Consumer::new("a");
+    a.join(&mut bench);
+    let (generation, partitions) = rejoin(&mut bench, &member);
+    assert_eq!(partitions, 2);
+    assert_eq!(a.leave(&mut bench, -1), ErrorCode::NONE);
+    assert_eq!(bench.heartbeat(&member, generation), ErrorCode::NONE, "too early to assign");
+    bench.wait(1_000);
+    assert_eq!(bench.heartbeat(&member, generation), ErrorCode::REBALANCE_IN_PROGRESS);
+    let (generation, partitions) = rejoin(&mut bench, &member);
+    assert_eq!(partitions, 4);
+    assert_eq!(bench.heartbeat(&member, generation), ErrorCode::NONE);
 }
 
 #[test]
