@@ -120,7 +120,9 @@ impl Group {
             if self.patterns.of(&pattern) == 0 || known == Some(&names) {
                 continue;
             }
-            has_changed |= known.is_some() || !names.is_empty();
+            has_changed |= known.is_some()
+                || !names.is_empty()
+                || self.has_left_topics(&pattern, surroundings);
             names.iter().for_each(|topic| topics.add(topic));
             known.into_iter().flatten().for_each(|topic| topics.remove(topic));
             let timestamp = surroundings.wall_ms();
@@ -131,5 +133,15 @@ impl Group {
             plan.grow_epoch(self.epoch, topics_hash(&topics, surroundings.cluster));
         }
         plan
+    }
+
+    /// Whether a member has changed to the pattern, and is still to have topics of its former one.
+    fn has_left_topics(&self, pattern: &str, surroundings: Surroundings<'_>) -> bool {
+        let mut members = self.members.values().filter(|member| member.pattern() == Some(pattern));
+        members.any(|member| {
+            let subscribed = self.subscribed_topics(member, surroundings.cluster);
+            let mut target = self.targets.get(&member.id).into_iter().flatten();
+            target.any(|(id, _)| subscribed.iter().all(|topic| topic.id != *id))
+        })
     }
 }

@@ -75,6 +75,26 @@ fn new_topics_are_matched_when_they_are_there() {
 }
 
 #[test]
+fn others_get_the_partitions_of_a_member_whose_new_pattern_matches_nothing() {
+    let mut bench = start();
+    let (mut a, mut b) = (with_pattern("a", "t.*"), Consumer::new("b"));
+    let answer = send(&mut bench, &a.complete());
+    a.take(&answer.response);
+    match_with(&mut bench, &answer.unmatched, &["t"], 1);
+    b.join(&mut bench);
+    settle(&mut bench, &mut [&mut a, &mut b]);
+    assert_eq!(b.partitions().len(), 2);
+    bench.wait(10_000);
+    a.pattern = Some("u.*".into());
+    let answer = send(&mut bench, &a.complete());
+    a.take(&answer.response);
+    assert_eq!(answer.unmatched, ["u.*"]);
+    match_with(&mut bench, &answer.unmatched, &["t"], 1);
+    settle(&mut bench, &mut [&mut a, &mut b]);
+    assert_eq!(b.partitions().len(), 4);
+}
+
+#[test]
 fn what_is_no_pattern_is_refused() {
     let mut bench = start();
     let response = send(&mut bench, &with_pattern("a", "(").complete()).response;
