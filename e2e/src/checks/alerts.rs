@@ -5,6 +5,7 @@ mod clients;
 mod disks;
 mod election;
 mod handlers;
+mod kubelet;
 mod metadata;
 mod quotas;
 mod way;

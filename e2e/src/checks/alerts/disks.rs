@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use barnabas_wire::ErrorCode;
 
+use super::kubelet::{Kubelet, NAMESPACE};
 use crate::bed::packages;
 use crate::broker::Broker;
 use crate::cluster::until;
@@ -23,6 +24,8 @@ const PARTITIONS: i32 = 4;
 const SIZE: &str = "size=64m";
 /// Leaves less of it than a broker keeps for itself.
 const FILLER_BYTES: usize = 60 << 20;
+const MOSTLY_FREE: &str =
+    "kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes > 0.5";
 /// How many times the processor time of a start a process uses before it is killed: on a busy
 /// machine, one start takes several times as much as another.
 const OF_A_START: f64 = 10.0;
@@ -36,18 +39,23 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     // The metadata is in the first one.
     let dirs = format!("log.dirs={},{}", folder.path().join("data").display(), logs.display());
     let mut broker = Broker::start(binary, folder.path(), &[&dirs])?;
-    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
-    let prometheus = Prometheus::of_alerts(&[target])?;
+    let target = Target::node(broker.http().to_string(), [NAMESPACE, "alone", "alone-0"]);
+    let kubelet = Kubelet::start(&volume.0)?;
+    let prometheus = Prometheus::of_alerts(&[target, kubelet.target()])?;
 
     let mut client = Connection::open(&broker.bootstrap())?;
     client.create_topic(TOPIC, PARTITIONS, &[])?;
+    // Prometheus predicts from what it has seen, also if that is less than six hours.
+    prometheus.until_shown(MOSTLY_FREE)?;
     let filler = volume.0.join("filler");
     fs::write(&filler, vec![0_u8; FILLER_BYTES]).context("the filler")?;
     refuses_records(&mut client, true)?;
     prometheus.until_raised("KafkaDiskFull")?;
+    prometheus.until_raised("KafkaDiskFillsUp")?;
     fs::remove_file(&filler)?;
     refuses_records(&mut client, false)?;
     prometheus.until_ended("KafkaDiskFull")?;
+    prometheus.until_ended("KafkaDiskFillsUp")?;
 
     let aside = volume.0.join("aside");
     crash(&mut broker, &prometheus, || {

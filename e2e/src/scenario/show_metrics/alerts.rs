@@ -35,7 +35,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaUncleanElection", Alone),
     ("KafkaLogDirOffline", Alone),
     ("KafkaDiskFull", Alone),
-    ("KafkaDiskFillsUp", LeftOut("it looks back for six hours")),
+    ("KafkaDiskFillsUp", Alone),
     ("KafkaNoActiveController", Quorum),
     ("KafkaNodeDown", Broker),
     ("KafkaNodeRestarts", Alone),
