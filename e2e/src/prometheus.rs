@@ -129,8 +129,15 @@ impl Prometheus {
     /// # Errors
     /// As [`Prometheus::start`].
     pub fn of_alerts(targets: &[Target]) -> Result<Self> {
-        let rules = crate::repository().join("charts/barnabas-operator/alerts.yaml");
-        Self::start_every(SHORT_INTERVAL, targets, &rules)
+        Self::of_rules(targets, &alerts())
+    }
+
+    /// The same with the alerts of another file.
+    ///
+    /// # Errors
+    /// As [`Prometheus::start`].
+    pub fn of_rules(targets: &[Target], rules: &Path) -> Result<Self> {
+        Self::start_every(SHORT_INTERVAL, targets, rules)
     }
 
     fn start_every(seconds: u32, targets: &[Target], rules: &Path) -> Result<Self> {
@@ -240,6 +247,11 @@ impl Prometheus {
             .args([self.url.as_str(), query]);
         Ok(serde_json::from_str(&program::output(&mut promtool)?)?)
     }
+}
+
+/// The file with the chart's alerts.
+pub fn alerts() -> PathBuf {
+    crate::repository().join("charts/barnabas-operator/alerts.yaml")
 }
 
 /// Seconds since 1970.

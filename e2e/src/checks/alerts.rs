@@ -6,16 +6,31 @@ mod disks;
 mod election;
 mod handlers;
 mod kubelet;
+mod lag;
 mod metadata;
 mod quotas;
 mod way;
 
 use std::path::Path;
+use std::thread;
 
+use crate::failure::Failure;
 use crate::tally::Tally;
 
-/// One fault after the other, with a Prometheus that has the chart's alerts.
+/// Each fault has its own brokers, and a Prometheus with the chart's alerts.
 pub(super) fn run(broker: &Path) -> Tally {
+    thread::scope(|scope| {
+        // It only waits, so it can do that beside the others.
+        let behind = scope.spawn(|| lag::run(broker));
+        let mut tally = one_after_the_other(broker);
+        tally.check("a group that falls behind, beside the others", || {
+            behind.join().map_err(|_| Failure::new("its thread panicked"))?
+        });
+        tally
+    })
+}
+
+fn one_after_the_other(broker: &Path) -> Tally {
     let mut tally = Tally::default();
     tally.check("disks that are full or unreadable, and crashes", || disks::run(broker));
     tally.check("abandoned transactions, and an exceeded quota", || clients::run(broker));

@@ -1,6 +1,6 @@
 //! What raises each alert of the chart in a live cluster.
 
-use self::Cause::{Alone, Broker, Certificate, Consumer, LeftOut, Operator, Producer, Quorum};
+use self::Cause::{Alone, Broker, Certificate, Consumer, Operator, Producer, Quorum};
 
 /// What raises an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,9 +22,6 @@ pub(super) enum Cause {
     Operator,
     /// Faults of brokers without Kubernetes, in the stage `alerts`.
     Alone,
-    /// Nothing here, for this reason. Only `e2e/tests/alerts` has the alert fire, over made-up
-    /// series.
-    LeftOut(&'static str),
 }
 
 /// The alerts in the order of their file.
@@ -43,10 +40,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaProduceErrors", Producer),
     ("KafkaProduceSlow", Producer),
     ("KafkaHandlersBusy", Alone),
-    (
-        "KafkaConsumerLagGrows",
-        LeftOut("lag counts from when a broker sees a record: it would take ten minutes"),
-    ),
+    ("KafkaConsumerLagGrows", Alone),
     ("KafkaConsumerStuck", Consumer),
     ("KafkaTransactionsTimeOut", Alone),
     ("KafkaClientsThrottled", Alone),
