@@ -2,6 +2,7 @@
 //! Apache Kafka.
 
 mod copy;
+mod dry_runs;
 mod forms;
 mod members;
 mod pages;
@@ -52,6 +53,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("forward", forward),
     ("topic copy", copy::copies),
     ("report", report::gathers),
+    ("--dry-run", dry_runs::change_nothing),
     ("why, restart, drain, uncordon", for_kubernetes),
     ("docs/cli.md", pages::examples),
 ];

@@ -85,6 +85,8 @@ fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
 /// It loses its replicas and gets no new ones, and its process goes on.
 fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let before = brokers.list()?;
+    person.types(&format!("drain {id} --dry-run"))?;
+    ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "a dry run began a drain");
     let begun = Instant::now();
     person.types(&format!("drain {id} --wait {DONE_MAX}"))?;
     let took = begun.elapsed().as_secs_f64();
@@ -107,7 +109,8 @@ fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
 
 /// A topic that needs all brokers can be made again.
 fn uncordon(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
-    person.types(&format!("uncordon {id}"))?;
+    person.types(&format!("uncordon {id} --dry-run"))?;
+    person.types(&format!("uncordon {id}")).context("after a dry run")?;
     ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
     person.stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
     person.stage.ready("kafkatopic/wide")?;
