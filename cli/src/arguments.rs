@@ -83,8 +83,9 @@ pub enum Command {
     Uncordon(Uncordon),
     /// Prints resources of Strimzi as resources for the operator of Barnabas.
     ///
-    /// It reads a Kafka with its KafkaNodePools, KafkaTopics and KafkaUsers from files, and asks no
-    /// cluster. What has no equivalent is listed on the standard error, with what to do about it.
+    /// It reads a Kafka with its KafkaNodePools, KafkaTopics and KafkaUsers from a namespace or
+    /// from files, and changes nothing. What has no equivalent is listed on the standard error,
+    /// with what to do about it.
     ImportStrimzi(ImportStrimzi),
     /// Prints what a shell needs to complete commands, topics and groups.
     Completion {
@@ -165,14 +166,15 @@ mod tests {
     }
 
     #[test]
-    fn resources_of_strimzi_come_from_files_or_the_standard_input() {
+    fn resources_of_strimzi_come_from_a_namespace_from_files_or_the_standard_input() {
         let is_taken = |line: &str| {
             let words = ["barnabas", "import-strimzi"].into_iter().chain(line.split_whitespace());
             Arguments::try_parse_from(words).is_ok()
         };
         assert!(is_taken("-f a.yaml b.yaml") && is_taken("-f a.yaml -f b.yaml"));
         assert!(is_taken("-f -") && is_taken("--file -"));
-        assert!(!is_taken("") && !is_taken("a.yaml"));
+        assert!(is_taken("") && is_taken("-n kafka --context old"));
+        assert!(!is_taken("-f") && !is_taken("a.yaml"));
     }
 
     #[test]

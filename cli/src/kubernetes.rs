@@ -80,6 +80,11 @@ impl KubernetesArguments {
         all.into_iter().any(Option::is_some)
     }
 
+    /// Whether a KafkaCluster or a KafkaUser is named.
+    pub fn name_a_resource(&self) -> bool {
+        self.cluster.is_some() || self.kafka_user.is_some()
+    }
+
     /// The KafkaCluster that is named, if one is.
     pub fn home(&self) -> Option<Home<'_>> {
         let cluster = self.cluster.as_deref()?;

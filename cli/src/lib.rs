@@ -142,7 +142,9 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Uncordon(command) => {
             Box::pin(nodes::uncordon(&arguments.connection, *command)).await
         }
-        Command::ImportStrimzi(import) => strimzi::run(&arguments.connection, import),
+        Command::ImportStrimzi(import) => {
+            Box::pin(strimzi::run(&arguments.connection, import)).await
+        }
         Command::Completion { shell } => Ok(Report::default().saying(script(*shell).to_owned())),
         Command::Version => Ok(version()),
         Command::Complete { words } => {

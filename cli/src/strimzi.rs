@@ -1,5 +1,5 @@
-//! `barnabas import-strimzi`: resources of Strimzi as resources of ours. It reads files alone, and
-//! changes nothing.
+//! `barnabas import-strimzi`: resources of Strimzi as resources of ours. It reads a namespace or
+//! files, and changes nothing.
 //!
 //! Each field that is used is taken out of its resource ([`object::Object`]). What is left in the
 //! end is reported, with what the tables in `advice` say about it. So no field gets lost, and one
@@ -13,6 +13,7 @@ mod cluster;
 mod configs;
 mod documents;
 mod listeners;
+mod live;
 mod names;
 mod object;
 mod pools;
@@ -40,12 +41,13 @@ const INTERNAL: &str = "core.strimzi.io/";
 /// Stands for the standard input.
 const STDIN: &str = "-";
 /// Only a Kafka says what nodes have in common, and who may do everything.
-const WITHOUT_KAFKA: &str = "left out: its Kafka is not among the files";
+const WITHOUT_KAFKA: &str = "left out: its Kafka is not in the input";
 
 #[derive(Debug, Args)]
 pub struct ImportStrimzi {
-    /// Files with resources of Strimzi, as YAML or JSON; - is the standard input.
-    #[arg(short, long = "file", value_name = "FILE", required = true, num_args = 1..)]
+    /// Files with resources of Strimzi, as YAML or JSON; - is the standard input. Without it, the
+    /// namespace is read that -n and --context name.
+    #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
 }
 
@@ -57,22 +59,16 @@ struct Outcome {
     failures: Vec<Error>,
 }
 
-pub fn run(connection: &ConnectionArguments, import: &ImportStrimzi) -> Result<Report> {
-    if connection.in_kubernetes().is_some_and(KubernetesArguments::are_given) {
-        let text = "this command asks no Kubernetes: remove -c, -n, --context and --user. \
-                    `kubectl apply -n` chooses the namespace of what is printed";
-        return Err(Error::Usage(text.to_owned()));
-    }
-    let mut all = Vec::new();
-    for file in &import.files {
-        let name = file.display();
-        let text = read(file).map_err(|error| Error::Usage(format!("cannot read {name}: {error}")));
-        let found = documents::read(&text?);
-        all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
-    }
+pub async fn run(connection: &ConnectionArguments, import: &ImportStrimzi) -> Result<Report> {
+    let all = if import.files.is_empty() {
+        in_namespace(connection.kubernetes()?).await?
+    } else {
+        in_files(connection, &import.files)?
+    };
     let mut outcome = convert(all)?;
     if outcome.resources.is_empty() && outcome.failures.is_empty() {
-        let text = "there is no Kafka, KafkaTopic or KafkaUser of Strimzi to import";
+        let text = "there is no Kafka, KafkaTopic or KafkaUser of Strimzi to import: name their \
+                    namespace with -n, or their files with -f";
         outcome.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = outcome.resources.iter().map(yaml::text).collect();
@@ -80,6 +76,30 @@ pub fn run(connection: &ConnectionArguments, import: &ImportStrimzi) -> Result<R
     report.gaps = outcome.notes.lines();
     report.failures = outcome.failures;
     Ok(report)
+}
+
+async fn in_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
+    if kubernetes.name_a_resource() {
+        let text = "this command reads a whole namespace: remove -c and --user";
+        return Err(Error::Usage(text.to_owned()));
+    }
+    live::read(&kubernetes.namespace().await?).await
+}
+
+fn in_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
+    if connection.in_kubernetes().is_some_and(KubernetesArguments::are_given) {
+        let text = "with -f, this command asks no Kubernetes: remove -c, -n, --context and --user. \
+                    `kubectl apply -n` chooses the namespace of what is printed";
+        return Err(Error::Usage(text.to_owned()));
+    }
+    let mut all = Vec::new();
+    for file in files {
+        let name = file.display();
+        let text = read(file).map_err(|error| Error::Usage(format!("cannot read {name}: {error}")));
+        let found = documents::read(&text?);
+        all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
+    }
+    Ok(all)
 }
 
 fn read(file: &Path) -> io::Result<String> {

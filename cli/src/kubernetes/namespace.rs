@@ -48,6 +48,15 @@ const fn of_kubernetes(name: &'static str, plural: &'static str) -> Kind {
 }
 
 impl Kind {
+    pub fn new(
+        group: &'static str,
+        version: &'static str,
+        name: &'static str,
+        plural: &'static str,
+    ) -> Self {
+        Self { group, version, name, plural }
+    }
+
     pub fn resource(self) -> ApiResource {
         let kind = GroupVersionKind::gvk(self.group, self.version, self.name);
         ApiResource::from_gvk_with_plural(&kind, self.plural)
@@ -95,6 +104,13 @@ impl Namespace {
     /// Its objects of a kind with these labels.
     pub async fn list(&self, kind: Kind, labels: Option<&str>) -> Result<Vec<DynamicObject>> {
         listed(&self.api(kind), kind, labels).await
+    }
+
+    /// All its objects of a kind, however many they are.
+    pub async fn list_whole(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
+        let (api, all) = (self.api(kind), ListParams::default());
+        let found = Box::pin(api.list(&all)).await;
+        Ok(found.map_err(|error| failed(&format!("the {}s", kind.name), &error))?.items)
     }
 
     /// Its objects of a kind that belong to this KafkaCluster in it.

@@ -46,7 +46,7 @@ pub fn node_pools(
         made.extend(node_pool(kafka, "/spec/zookeeper", "controllers", &Value::Null));
     }
     if !made.iter().any(|pool| has_role(pool, "broker")) {
-        return Err("has no brokers: its KafkaNodePools have to be among the files".to_owned());
+        return Err("has no brokers: its KafkaNodePools have to be in the input".to_owned());
     }
     let (mut first, mut controllers) = (0, 0);
     for pool in &mut made {

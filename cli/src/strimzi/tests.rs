@@ -144,7 +144,7 @@ fn without_its_pools_a_cluster_is_refused() {
     kafka[0]["spec"]["zookeeper"] = json!({"replicas": 3});
     let found = convert(kafka).unwrap();
     assert!(found.resources.is_empty());
-    assert!(failures(&found).contains("its KafkaNodePools have to be among the files"));
+    assert!(failures(&found).contains("its KafkaNodePools have to be in the input"));
     let two = CLUSTER.replacen("replicas: 3", "replicas: 2", 1);
     let found = imported(&[two.as_str()]);
     assert!(found.resources.is_empty());
@@ -158,7 +158,7 @@ fn what_belongs_to_a_kafka_is_left_out_without_it() {
     assert!(found.resources.is_empty());
     let notes = found.notes.lines().join("\n");
     for all in ["KafkaNodePool controllers, brokers", "KafkaUser orders-app, billing, admin"] {
-        let note = format!("{all}: left out: its Kafka is not among the files");
+        let note = format!("{all}: left out: its Kafka is not in the input");
         assert!(notes.contains(&note), "{notes}");
     }
 }

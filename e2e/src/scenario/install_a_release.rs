@@ -178,7 +178,6 @@ fn desk(
     let account = Registry::account();
     let values = format!("global.imageRegistry={readers},image.useGlobalRegistry=true");
     let own = vec![
-        ("kubectl get strimzi -n kafka -o json", format!("cat {}", strimzi::LISTED)),
         ("-n kafka", format!("-n {}", inner.namespace)),
         ("namespace kafka", format!("namespace {}", inner.namespace)),
         ("-n events", format!("-n {}", moved.namespace)),

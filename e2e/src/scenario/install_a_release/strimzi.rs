@@ -2,12 +2,17 @@
 
 use serde_json::{Value, json};
 
+use crate::cluster::until;
 use crate::ensure;
 use crate::failure::Result;
 use crate::manual::{Desk, Page, Reader};
+use crate::scenario::stage::READY_MAX;
 
-/// A file with what the API server would list, for the test bed has no definitions of Strimzi.
-pub(super) const LISTED: &str = "strimzi.json";
+/// Files with the definitions of Strimzi's kinds, and with its resources.
+const DEFINED: &str = "definitions.json";
+const LISTED: &str = "strimzi.json";
+/// The others are not defined here, and neither is the older API version.
+const KINDS: [&str; 4] = ["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"];
 const PASSWORD: &str = "as-in-the-old-cluster";
 /// What a user of Strimzi has before the move.
 const SECRET: &str = "kubectl create secret generic app -n kafka --from-literal=password=";
@@ -17,13 +22,16 @@ const KEPT: &str = "kubectl get secret app -n events -o jsonpath='{.data.passwor
 
 /// Follows `docs/migration.md`, after the example of `docs/cli.md`.
 pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
-    desk.write(LISTED, &listed().to_string())?;
     desk.run(&format!("{SECRET}{PASSWORD}"))?;
-    examples.run(desk, "import-strimzi")?;
     let mut page = Page::open("docs/migration.md", Reader::Release)?;
-    for commands in ["create namespace", "import-strimzi", "get secret app", "kubectl apply"] {
-        page.run(desk, commands)?;
-    }
+    desk.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
+    desk.run(&format!("kubectl create -f {DEFINED}"))?;
+    let written = write_resources(desk, examples, &mut page);
+    // Two of the kinds have the names of ours, and other scenarios use this Kubernetes, too.
+    let deleted = desk.run(&format!("kubectl delete -f {DEFINED}"));
+    written.and(deleted)?;
+    page.run(desk, "get secret app")?;
+    page.run(desk, "kubectl apply")?;
     page.end()?;
     desk.run(READY)?;
     let kept = desk.run(KEPT)?;
@@ -31,6 +39,39 @@ pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
     let topics = desk.run("kubectl barnabas -n events --user app topic list")?;
     ensure!(topics.contains("orders"), "with the old password, the user sees {topics:?}");
     Ok(())
+}
+
+/// Imports the namespace of Strimzi. The same comes of a file with its resources.
+fn write_resources(desk: &Desk, examples: &mut Page, page: &mut Page) -> Result<()> {
+    desk.write(LISTED, &listed().to_string())?;
+    until("the API server takes resources of Strimzi", READY_MAX, || {
+        desk.run(&format!("kubectl apply -n kafka -f {LISTED}")).map(|_| None)
+    })?;
+    examples.run(desk, "import-strimzi")?;
+    page.run(desk, "create namespace")?;
+    page.run(desk, "import-strimzi")?;
+    let of_namespace = desk.run("cat barnabas.yaml")?;
+    let of_file = desk.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
+    ensure!(of_namespace == of_file, "the namespace gives\n{of_namespace}\na file\n{of_file}");
+    Ok(())
+}
+
+/// It takes any fields: no operator of Strimzi runs here.
+fn definition(kind: &str) -> Value {
+    let plural = format!("{}s", kind.to_lowercase());
+    let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    let schema = json!({"openAPIV3Schema": anything});
+    json!({
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": format!("{plural}.kafka.strimzi.io")},
+        "spec": {
+            "group": "kafka.strimzi.io",
+            "scope": "Namespaced",
+            "names": {"kind": kind, "plural": plural},
+            "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
+        },
+    })
 }
 
 /// One node, a topic and a user.
@@ -59,12 +100,15 @@ fn listed() -> Value {
         "authentication": {"type": "scram-sha-512"},
         "authorization": {"type": "simple", "acls": [acl]},
     });
-    let items = [
+    list(&[
         resource("Kafka", "shop", &kafka),
         resource("KafkaNodePool", "nodes", &pool),
         resource("KafkaTopic", "orders", &json!({"partitions": 3, "replicas": 1})),
         resource("KafkaUser", "app", &user),
-    ];
+    ])
+}
+
+fn list(items: &[Value]) -> Value {
     json!({"apiVersion": "v1", "kind": "List", "items": items})
 }
 
@@ -72,12 +116,7 @@ fn resource(kind: &str, name: &str, spec: &Value) -> Value {
     json!({
         "apiVersion": "kafka.strimzi.io/v1",
         "kind": kind,
-        "metadata": {
-            "name": name,
-            "namespace": "kafka",
-            "labels": {"strimzi.io/cluster": "shop"},
-            "resourceVersion": "1",
-        },
+        "metadata": {"name": name, "labels": {"strimzi.io/cluster": "shop"}},
         "spec": spec,
         "status": {"observedGeneration": 1},
     })

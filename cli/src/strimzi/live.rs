@@ -1,0 +1,98 @@
+//! The resources of Strimzi in a namespace of a Kubernetes.
+
+use kube::api::DynamicObject;
+use serde_json::{Value, json};
+
+use crate::error::{Error, Result};
+use crate::kubernetes::{Kind, Namespace};
+use crate::text::remark;
+
+const GROUP: &str = "kafka.strimzi.io";
+/// A Strimzi serves one of them, or both. The older one comes first: it has the deprecated fields,
+/// too.
+const VERSIONS: [&str; 2] = ["v1beta2", "v1"];
+/// Kinds with their plurals, of which resources of ours are made.
+const IMPORTED: [(&str, &str); 4] = [
+    ("Kafka", "kafkas"),
+    ("KafkaNodePool", "kafkanodepools"),
+    ("KafkaTopic", "kafkatopics"),
+    ("KafkaUser", "kafkausers"),
+];
+/// Those that the notes only name.
+const LEFT_OUT: [(&str, &str); 5] = [
+    ("KafkaBridge", "kafkabridges"),
+    ("KafkaConnect", "kafkaconnects"),
+    ("KafkaConnector", "kafkaconnectors"),
+    ("KafkaMirrorMaker2", "kafkamirrormaker2s"),
+    ("KafkaRebalance", "kafkarebalances"),
+];
+
+/// All of them, as a file would have them.
+pub async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
+    let mut all = Vec::new();
+    for kind in IMPORTED.into_iter().chain(LEFT_OUT) {
+        match of_kind(namespace, kind).await {
+            Ok(found) => all.extend(found),
+            Err(error) if LEFT_OUT.contains(&kind) => remark(&error.to_string()),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(all)
+}
+
+/// There are none of a kind that this Kubernetes does not know.
+async fn of_kind(
+    namespace: &Namespace,
+    (name, plural): (&'static str, &'static str),
+) -> Result<Vec<Value>> {
+    for version in VERSIONS {
+        match namespace.list_whole(Kind::new(GROUP, version, name, plural)).await {
+            Ok(found) => return Ok(found.iter().map(|it| document(it, version, name)).collect()),
+            Err(Error::NotFound(_)) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// Of its metadata, only what people write.
+fn document(object: &DynamicObject, version: &str, kind: &str) -> Value {
+    let metadata = &object.metadata;
+    json!({
+        "apiVersion": format!("{GROUP}/{version}"),
+        "kind": kind,
+        "metadata": {
+            "name": metadata.name,
+            "namespace": metadata.namespace,
+            "labels": metadata.labels,
+            "annotations": metadata.annotations,
+        },
+        "spec": object.data["spec"],
+        "status": object.data["status"],
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listed_resource_keeps_what_people_have_written() {
+        let written = json!({
+            "apiVersion": "kafka.strimzi.io/v1",
+            "kind": "KafkaTopic",
+            "metadata": {
+                "name": "orders",
+                "namespace": "kafka",
+                "labels": {"strimzi.io/cluster": "shop"},
+                "annotations": {"strimzi.io/managed": "false"},
+            },
+            "spec": {"partitions": 3, "later": [true]},
+            "status": {"topicName": "orders"},
+        });
+        let mut listed = written.clone();
+        listed["metadata"]["resourceVersion"] = json!("7");
+        let listed: DynamicObject = serde_json::from_value(listed).unwrap();
+        assert_eq!(document(&listed, "v1", "KafkaTopic"), written);
+    }
+}
