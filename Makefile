@@ -55,9 +55,10 @@ down: musl ## End what `make up` started (TARGET=current: the operator and all i
 	@$(E2E) down --target $(TARGET)
 
 .PHONY: release
-release: musl ## Make and try a release (REGISTRY=HOST/PATH; ARM64=0: only amd64; FILES_ONLY=1)
+release: musl ## Make and try a release (REGISTRY=HOST/PATH; ARM64=0: only amd64; MACOS=0; FILES_ONLY=1)
 	@$(E2E) release $(if $(REGISTRY),--registry '$(REGISTRY)') \
 		$(if $(filter 0,$(ARM64)),,--arm64) \
+		$(if $(filter 0,$(MACOS)),,--macos) \
 		$(if $(FILES_ONLY),--files-only)
 
 .PHONY: test

@@ -12,6 +12,11 @@ use crate::{cache, program, progress, zig};
 const MUSL: &str = "x86_64-unknown-linux-musl";
 /// Relocations take 5 % of a static program for x86-64. Packed, they take nearly nothing.
 const PACKED_RELOCATIONS: &str = "-Clink-arg=-Wl,-z,pack-relative-relocs";
+/// The stubs that stand for Apple's frameworks in a link. The path is the same in all checkouts, or
+/// each would compile everything anew.
+const FRAMEWORK_STUBS: &str = "-Lframework=e2e/macos";
+/// Rust asks for libiconv, of which nothing is used. A Mac need not load it.
+const USED_LIBRARIES_ONLY: &str = "-Clink-arg=-Wl,-dead_strip_dylibs";
 /// The variable that names the operator of a test bed.
 const OPERATOR: &str = "BARNABAS_OPERATOR";
 
@@ -53,6 +58,14 @@ impl Architecture {
         match self {
             Self::Amd64 => MUSL,
             Self::Arm64 => "aarch64-unknown-linux-musl",
+        }
+    }
+
+    /// As Rust calls it, for macOS.
+    pub fn macos_target(self) -> &'static str {
+        match self {
+            Self::Amd64 => "x86_64-apple-darwin",
+            Self::Arm64 => "aarch64-apple-darwin",
         }
     }
 }
@@ -192,6 +205,21 @@ pub fn release(architecture: Architecture, package: &str, program: &str) -> Resu
     Ok(target().join(triple).join("release").join(program))
 }
 
+/// The command line for macOS as it is released.
+///
+/// # Errors
+/// When the build fails.
+pub fn macos_command_line(architecture: Architecture) -> Result<PathBuf> {
+    prepare_macos(architecture)?;
+    let triple = architecture.macos_target();
+    let mut build = in_repository(zig::cargo_build()?);
+    // The program has to be the same on a machine that has Apple's SDK.
+    build.env_remove("SDKROOT").env_remove("MACOSX_DEPLOYMENT_TARGET");
+    build.args(["--quiet", "--release", "--locked", "-p", "barnabas-cli"]);
+    compile_as_released(&mut build, triple)?;
+    Ok(target().join(triple).join("release/barnabas"))
+}
+
 /// Lets `cargo install` put programs into a folder, from where the other arguments say. What
 /// [`release`] has compiled for x86-64 is used again.
 ///
@@ -211,6 +239,9 @@ fn compile_as_released(cargo: &mut Command, triple: &str) -> Result<()> {
     let mut flags = without_paths();
     if triple == MUSL {
         flags.push(PACKED_RELOCATIONS.to_owned());
+    }
+    if triple.ends_with("-apple-darwin") {
+        flags.extend([FRAMEWORK_STUBS, USED_LIBRARIES_ONLY].map(str::to_owned));
     }
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     program::run(cargo.args(["--target", triple]))
@@ -275,6 +306,15 @@ pub fn prepare(architecture: Architecture) -> Result<()> {
         Architecture::Amd64 => packages::ensure(&[("musl-gcc", "musl-tools")]),
         Architecture::Arm64 => zig::cargo_build().map(drop),
     }
+}
+
+/// Installs what the command line for macOS is made with.
+///
+/// # Errors
+/// When something is missing and cannot be installed.
+pub fn prepare_macos(architecture: Architecture) -> Result<()> {
+    ensure_target(architecture.macos_target())?;
+    zig::cargo_build().map(drop)
 }
 
 /// Installs Rust's standard library for a target.

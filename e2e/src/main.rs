@@ -52,6 +52,9 @@ enum Command {
         /// For 64-bit ARM, too, with a C compiler that is fetched.
         #[arg(long)]
         arm64: bool,
+        /// The command line for macOS, too, with the same compiler.
+        #[arg(long)]
+        macos: bool,
         /// Leave out the trial, which needs root.
         #[arg(long)]
         files_only: bool,
@@ -321,8 +324,8 @@ fn run(command: Command) -> Result<()> {
         Command::Load(arguments) => load(&arguments),
         Command::Up { target } => deployment::up(target),
         Command::Down { target } => deployment::down(target),
-        Command::Release { registry, arm64, files_only } => {
-            make_release(&registry, arm64, files_only)
+        Command::Release { registry, arm64, macos, files_only } => {
+            make_release(&registry, arm64, macos, files_only)
         }
         Command::Test { stages, report } => checks::run(&stages, report.as_deref()),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
@@ -331,13 +334,13 @@ fn run(command: Command) -> Result<()> {
     }
 }
 
-fn make_release(registry: &str, arm64: bool, files_only: bool) -> Result<()> {
+fn make_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> Result<()> {
     if !files_only {
         // Before minutes of building.
         trial::check().context("the files are tried, too, unless there is FILES_ONLY=1")?;
     }
     let both = [Architecture::Amd64, Architecture::Arm64];
-    let folder = release::make(registry, if arm64 { &both[..] } else { &both[..1] })?;
+    let folder = release::make(registry, if arm64 { &both[..] } else { &both[..1] }, macos)?;
     if !files_only {
         let what = format!("try the release in {}", folder.display());
         step(&what, || trial::run(&folder))?;

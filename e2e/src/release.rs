@@ -8,6 +8,7 @@ mod commit;
 mod components;
 mod emulation;
 mod layout;
+mod mach_o;
 pub mod samples;
 pub mod trial;
 
@@ -29,7 +30,10 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where the images are unless somebody publishes them.
 pub const NOWHERE: &str = "localhost/barnabas";
 
-/// The static binaries for one architecture.
+const NO_MACOS: &str =
+    "the command line for macOS cannot be built (MACOS=0 makes a release without it)";
+
+/// The programs for one architecture.
 pub struct Programs {
     /// Which.
     pub architecture: Architecture,
@@ -39,10 +43,12 @@ pub struct Programs {
     pub operator: PathBuf,
     /// `barnabas`.
     pub command_line: PathBuf,
+    /// `barnabas` for macOS, unless it is left out. All others are static binaries for Linux.
+    pub macos_command_line: Option<PathBuf>,
 }
 
 impl Programs {
-    fn build(architecture: Architecture) -> Result<Self> {
+    fn build(architecture: Architecture, has_macos: bool) -> Result<Self> {
         let build = |package: &str, program: &str| {
             step(&format!("build {program} for {}", architecture.name()), || {
                 checkout::release(architecture, package, program)
@@ -53,6 +59,7 @@ impl Programs {
             broker: build("barnabas-broker", "barnabas-broker")?,
             operator: build("barnabas-operator", "barnabas-operator")?,
             command_line: build("barnabas-cli", "barnabas")?,
+            macos_command_line: has_macos.then(|| build_for_macos(architecture)).transpose()?,
         })
     }
 }
@@ -62,7 +69,7 @@ impl Programs {
 /// # Errors
 /// When no image can have such a name, files differ from the commit, something is missing that
 /// cannot be installed, or a build fails.
-pub fn make(registry: &str, architectures: &[Architecture]) -> Result<PathBuf> {
+pub fn make(registry: &str, architectures: &[Architecture], has_macos: bool) -> Result<PathBuf> {
     ensure!(
         is_registry(registry),
         "{registry:?} is no registry: expected a host and a path, as ghcr.io/acme/barnabas"
@@ -70,7 +77,11 @@ pub fn make(registry: &str, architectures: &[Architecture]) -> Result<PathBuf> {
     commit::ensure_clean()?;
     // Before minutes of building.
     architectures.iter().try_for_each(|it| prepare(*it))?;
-    let build = |it: &Architecture| Programs::build(*it).context(format!("for {}", it.name()));
+    if has_macos {
+        architectures.iter().try_for_each(|it| checkout::prepare_macos(*it)).context(NO_MACOS)?;
+    }
+    let build =
+        |it: &Architecture| Programs::build(*it, has_macos).context(format!("for {}", it.name()));
     let programs = architectures.iter().map(build);
     let programs = programs.collect::<Result<Vec<_>>>()?;
     let folder = checkout::target().join("dist").join(VERSION);
@@ -86,6 +97,15 @@ fn prepare(architecture: Architecture) -> Result<()> {
         Architecture::Arm64 => prepared
             .context("programs for arm64 cannot be built (ARM64=0 makes a release without them)"),
     }
+}
+
+fn build_for_macos(architecture: Architecture) -> Result<PathBuf> {
+    step(&format!("build barnabas for macOS on {}", architecture.name()), || {
+        let program = checkout::macos_command_line(architecture).context(NO_MACOS)?;
+        let content = fs::read(&program).context(program.display())?;
+        mach_o::check(&content, architecture).context(program.display())?;
+        Ok(program)
+    })
 }
 
 /// Writes the release with these programs into a folder, in the place of what is there.
@@ -114,13 +134,25 @@ pub fn write(folder: &Path, registry: &str, programs: &[Programs]) -> Result<()>
     save(&manifest_file(), chart::manifest(registry)?.as_bytes())?;
     save(&samples_file(), samples::manifest()?.as_bytes())?;
     let licence = fs::read(repository().join("LICENSE"))?;
+    let pack = |path: &Path| {
+        let program = fs::read(path).context(path.display())?;
+        archive::of(&[("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])])
+    };
+    let linux = [Architecture::Amd64.target()];
+    let mut command_line_targets = linux.to_vec();
     for it in programs {
-        let program = fs::read(&it.command_line).context(it.command_line.display())?;
-        let files = [("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])];
-        save(&command_line_file(it.architecture), &archive::of(&files)?)?;
+        save(&command_line_file(it.architecture), &pack(&it.command_line)?)?;
+        if let Some(program) = &it.macos_command_line {
+            save(&macos_command_line_file(it.architecture), &pack(program)?)?;
+            command_line_targets.push(it.architecture.macos_target());
+        }
     }
-    for package in ["barnabas-broker", "barnabas-operator", "barnabas-cli"] {
-        let list = components::list(package)?;
+    for (package, targets) in [
+        ("barnabas-broker", &linux[..]),
+        ("barnabas-operator", &linux[..]),
+        ("barnabas-cli", &command_line_targets[..]),
+    ] {
+        let list = components::list(package, targets)?;
         save(&format!("{package}-{VERSION}.cdx.json"), format!("{list:#}\n").as_bytes())?;
     }
     save("checksums.txt", checksums(folder)?.as_bytes())
@@ -160,9 +192,13 @@ pub fn samples_file() -> String {
     format!("barnabas-samples-{VERSION}.yaml")
 }
 
-/// The archive with the command line.
+/// The archive with the command line for Linux.
 pub fn command_line_file(architecture: Architecture) -> String {
     format!("barnabas_{VERSION}_linux_{}.tar.gz", architecture.name())
+}
+
+fn macos_command_line_file(architecture: Architecture) -> String {
+    format!("barnabas_{VERSION}_macos_{}.tar.gz", architecture.name())
 }
 
 /// As `sha256sum` prints them, and checks them with `--check`.
@@ -195,6 +231,18 @@ mod tests {
             make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove("ARM64");
             let printed = program::output(make.args(["--dry-run", "release"]).args(variable))?;
             assert_eq!(printed.contains("--arm64"), for_both, "{variable:?}: {printed}");
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn a_release_is_for_macos_too_unless_somebody_says_no() -> Result<()> {
+        let said = [(None, true), (Some("MACOS=1"), true), (Some("MACOS=0"), false)];
+        for (variable, has_macos) in said {
+            let mut make = Command::new("make");
+            make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove("MACOS");
+            let printed = program::output(make.args(["--dry-run", "release"]).args(variable))?;
+            assert_eq!(printed.contains("--macos"), has_macos, "{variable:?}: {printed}");
         }
         Ok(())
     }

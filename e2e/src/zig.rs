@@ -1,5 +1,5 @@
 //! Zig as the C compiler for other architectures: it brings their C library with it, which Debian's
-//! cross compilers lack for musl.
+//! cross compilers lack for musl. For macOS it has the headers and a stub of that library.
 
 use std::fs;
 use std::process::Command;

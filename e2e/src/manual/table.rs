@@ -125,7 +125,7 @@ const PAGES: &[(&str, &[Row])] = &[
             ("helm push", Typed(Release)),
             ("helm install", Typed(Release)),
             ("cosign sign", LeftOut("cosign writes to a public log, which keeps it for ever")),
-            ("cargo build", LeftOut("it needs a Mac")),
+            ("xattr", LeftOut("it needs a Mac")),
             ("cargo install", COMPILES),
         ],
     ),

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::VERSION;
-use crate::checkout::{self, Architecture};
+use crate::checkout;
 use crate::failure::{Context, Result};
 use crate::{program, repository};
 
-/// The list for the program of a package.
-pub(super) fn list(package: &str) -> Result<Value> {
+/// The list for the program of a package, with what it has on any of these targets.
+pub(super) fn list(package: &str, targets: &[&str]) -> Result<Value> {
     let mut tree = checkout::cargo();
     tree.args(["tree", "--locked", "--offline", "--package", package, "--prefix", "none"])
         .args(["--edges", "no-dev,no-build,no-proc-macro", "--format", "{p}|{l}"])
-        .args(["--target", Architecture::Amd64.target()]);
+        .args(targets.iter().flat_map(|target| ["--target", target]));
     let tree = program::output(&mut tree)?;
     let lock = std::fs::read_to_string(repository().join("Cargo.lock")).context("Cargo.lock")?;
     Ok(json!({

@@ -120,6 +120,7 @@ fn packed(parent: &Path) -> Result<PathBuf> {
         broker: stripped(&broker, &parent.join("barnabas-broker"))?,
         operator: stripped(&operator, &parent.join("barnabas-operator"))?,
         command_line: stripped(&command_line, &parent.join("barnabas-cli"))?,
+        macos_command_line: None,
     };
     let folder = parent.join("release");
     release::write(&folder, REGISTRY, &[programs])?;
