@@ -39,8 +39,8 @@ pub fn spec(
     kafka.says("/metadata/annotations/strimzi.io~1kraft", "enabled");
     let has_pools = kafka.says("/metadata/annotations/strimzi.io~1node-pools", "enabled");
     if has_pools && pools.is_empty() {
-        let text = "has the annotation strimzi.io/node-pools: its KafkaNodePools have to be among \
-                    the files";
+        let text = "has the annotation strimzi.io/node-pools: its KafkaNodePools have to be in \
+                    the input";
         return Err(text.to_owned());
     }
     let name = cluster_name(&kafka.name);
