@@ -18,12 +18,12 @@ const WORKERS: usize = 2;
 /// Tests that need more than one broker, a distant one, or clients with security.
 const DEMANDING: [&str; 6] = ["0081", "0097", "0103", "0115", "0135", "0142"];
 /// Tests whose consumers use a group, as its members or for offsets alone. They run with both group
-/// protocols.
-const GROUPS: [&str; 47] = [
-    "0014", "0015", "0018", "0020", "0022", "0026", "0029", "0030", "0033", "0040", "0042", "0045",
-    "0049", "0050", "0051", "0052", "0056", "0060", "0061", "0064", "0067", "0069", "0073", "0076",
-    "0077", "0082", "0083", "0084", "0089", "0090", "0091", "0093", "0094", "0099", "0102", "0109",
-    "0112", "0113", "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
+/// protocols, as 0045 does in [`far_away`].
+const GROUPS: [&str; 46] = [
+    "0014", "0015", "0018", "0020", "0022", "0026", "0029", "0030", "0033", "0040", "0042", "0049",
+    "0050", "0051", "0052", "0056", "0060", "0061", "0064", "0067", "0069", "0073", "0076", "0077",
+    "0082", "0083", "0084", "0089", "0090", "0091", "0093", "0094", "0099", "0102", "0109", "0112",
+    "0113", "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
 ];
 /// The ways with a name and a password, one for each mechanism of SASL that the tests can use.
 const PASSWORDS: [Way; 3] = [Way::Plain, Way::ScramSha256, Way::ScramSha512];
@@ -93,13 +93,19 @@ fn with_certificates(runner: &Runner<'_>, security: &Security) -> Result<()> {
     Ok(())
 }
 
+/// Tests that fail if an answer comes within a millisecond or two.
+///
+/// 0045 subscribes, unsubscribes and subscribes again without a pause. If librdkafka has to give up
+/// partitions (KIP-848) before it has unsubscribed, it leaves its group and never joins again.
+///
 /// 0115 sends two records to a topic that it may not write to. The broker must not have refused the
 /// first before the second is sent.
 fn far_away(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let [port] = ports::free()?;
     let distance = Distance::to(port)?;
-    let test = Test::plaintext("0115", &distance.address());
-    if !runner.wants(&test) {
+    let test = |number| Test::plaintext(number, &distance.address());
+    let tests = vec![test("0045").with_consumer_protocol(), test("0115")];
+    if !tests.iter().any(|test| runner.wants(test)) {
         return Ok(());
     }
     let advertised = format!("advertised.listeners=PLAINTEXT://{}", distance.address());
@@ -107,7 +113,7 @@ fn far_away(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let properties = [&[advertised.as_str(), authorizer.as_str()], PROPERTIES].concat();
     let folder = runner.folder.join("far-away");
     let mut broker = Broker::start_on(port, binary, &folder, &properties)?;
-    runner.run(vec![test], 1);
+    runner.run(tests, 1);
     broker.terminate()
 }
 
