@@ -2,13 +2,15 @@
 //! load of a default client. The operator is killed on the way.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use barnabas_crds::KafkaTopic;
 use serde_json::json;
 
+use crate::cluster::until;
 use crate::ensure;
-use crate::failure::{Context, Result};
+use crate::failure::{Context, Failure, Result};
 use crate::kafka::{self, Connection, Partition};
 use crate::scenario::brokers::{Broker, Brokers, PARTITIONS, Patience, TOPIC};
 use crate::scenario::operator;
@@ -69,18 +71,13 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
 fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let begun = Instant::now();
-    stage.apply(&bulk("{pools: [second]}"))?;
-    stage.apply(&ledger(3, "{pools: [second]}"))?;
-    stage.kubernetes.until("the status says that replicas move", READY_MAX, || {
-        let object = stage.get(&format!("kafkatopic/{BULK}"))?;
-        let conditions = object["status"]["conditions"].to_string();
-        ensure!(conditions.contains("MovingReplicas"), "{conditions}");
-        Ok(true)
+    let broker = all.first().context("a cluster without brokers")?;
+    thread::scope(|scope| {
+        // The move is over within seconds, which calls of kubectl can take on a busy machine.
+        let throttled = scope.spawn(|| until_throttled(broker, BULK, true));
+        begin_the_move(stage)?;
+        throttled.join().map_err(|_| Failure::new("the thread that asks a broker panicked"))?
     })?;
-    for name in THROTTLED {
-        let value = brokers.ask(|connection| connection.topic_config(BULK, name))?;
-        ensure!(value.as_deref() == Some("*"), "{name} is {value:?} during the move");
-    }
     operator::kill(stage)?;
     let second: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id >= 20).collect();
     let arrived = |partition: &Partition| is_settled(partition) && is_within(partition, &second);
@@ -89,10 +86,7 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     brokers.until(TOPIC, "all replicas are in the second pool", MOVED_MAX, arrived)?;
     for topic in [BULK, TOPIC] {
         stage.topic_settled(topic, MOVED_MAX)?;
-        for name in THROTTLED {
-            let value = brokers.ask(|connection| connection.topic_config(topic, name))?;
-            ensure!(value.as_deref() != Some("*"), "{topic} is throttled after the move");
-        }
+        until_throttled(broker, topic, false)?;
     }
     let told = begun.elapsed().as_secs_f64();
     let bytes = BULK_REPLICAS as usize * BATCHES * BATCH_RECORDS * RECORD_BYTES;
@@ -104,6 +98,35 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     ));
     ensure!(moved * THROTTLE_SLACK > least, "{moved:.1} s are too fast for the throttle");
     Ok(())
+}
+
+fn begin_the_move(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(&bulk("{pools: [second]}"))?;
+    stage.apply(&ledger(3, "{pools: [second]}"))?;
+    let said = stage.kubernetes.until("the status says that replicas move", READY_MAX, || {
+        let object = stage.get(&format!("kafkatopic/{BULK}"))?;
+        let conditions = object["status"]["conditions"].to_string();
+        ensure!(conditions.contains("MovingReplicas"), "{conditions}");
+        Ok(true)
+    });
+    said.map(drop)
+}
+
+/// Waits until all replicas of a topic are throttled, or none. A broker learns it after the
+/// controllers, and so perhaps after the operator has written the status.
+fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> {
+    let mut connection = connect(broker)?;
+    let what = format!("{topic} is {}throttled", if is_wanted { "" } else { "no longer " });
+    let seen = until(&what, MOVED_MAX, || {
+        for name in THROTTLED {
+            let value = connection.topic_config(topic, name)?;
+            if (value.as_deref() == Some("*")) != is_wanted {
+                return Ok(Some(format!("{name} is {value:?}")));
+            }
+        }
+        Ok(None)
+    });
+    seen.map(drop)
 }
 
 /// Fewer replicas, and in two of three racks.
@@ -192,7 +215,11 @@ fn holds_the_same(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
 
 fn leader_of(partition: &Partition, all: &[Broker]) -> Result<Connection> {
     let leader = all.iter().find(|broker| broker.id == partition.leader);
-    Connection::open(&format!("{}:9092", leader.context("a partition without leader")?.address))
+    connect(leader.context("a partition without leader")?)
+}
+
+fn connect(broker: &Broker) -> Result<Connection> {
+    Connection::open(&format!("{}:9092", broker.address))
 }
 
 fn are_on(brokers: Brokers<'_>, ids: &BTreeSet<i32>) -> Result<()> {
