@@ -12,11 +12,19 @@ use crate::{cache, program, progress, zig};
 const MUSL: &str = "x86_64-unknown-linux-musl";
 /// Relocations take 5 % of a static program for x86-64. Packed, they take nearly nothing.
 const PACKED_RELOCATIONS: &str = "-Clink-arg=-Wl,-z,pack-relative-relocs";
-/// The stubs that stand for Apple's frameworks in a link. The path is the same in all checkouts, or
-/// each would compile everything anew.
-const FRAMEWORK_STUBS: &str = "-Lframework=e2e/macos";
-/// Rust asks for libiconv, of which nothing is used. A Mac need not load it.
-const USED_LIBRARIES_ONLY: &str = "-Clink-arg=-Wl,-dead_strip_dylibs";
+/// How a program for macOS is linked.
+const MACOS_LINK: [&str; 4] = [
+    // The linker of zig 0.15 crashes on the assembly of AWS-LC.
+    "-Clinker=rust-lld",
+    // Stubs stand for Apple's libraries. Their path is the same in all checkouts, or each would
+    // compile everything anew.
+    "-Lframework=e2e/macos",
+    "-Lnative=e2e/macos",
+    // A Mac need not load libraries of which nothing is used.
+    "-Clink-arg=-dead_strip_dylibs",
+];
+/// The oldest macOS that zig compiles for.
+const MACOS_MIN: &str = "13.0";
 /// The variable that names the operator of a test bed.
 const OPERATOR: &str = "BARNABAS_OPERATOR";
 
@@ -214,7 +222,7 @@ pub fn macos_command_line(architecture: Architecture) -> Result<PathBuf> {
     let triple = architecture.macos_target();
     let mut build = in_repository(zig::cargo_build()?);
     // The program has to be the same on a machine that has Apple's SDK.
-    build.env_remove("SDKROOT").env_remove("MACOSX_DEPLOYMENT_TARGET");
+    build.env_remove("SDKROOT").env("MACOSX_DEPLOYMENT_TARGET", MACOS_MIN);
     build.args(["--quiet", "--release", "--locked", "-p", "barnabas-cli"]);
     compile_as_released(&mut build, triple)?;
     Ok(target().join(triple).join("release/barnabas"))
@@ -241,7 +249,8 @@ fn compile_as_released(cargo: &mut Command, triple: &str) -> Result<()> {
         flags.push(PACKED_RELOCATIONS.to_owned());
     }
     if triple.ends_with("-apple-darwin") {
-        flags.extend([FRAMEWORK_STUBS, USED_LIBRARIES_ONLY].map(str::to_owned));
+        flags.extend(MACOS_LINK.map(str::to_owned));
+        flags.push(format!("-Lnative={}", zig::macos_libraries()?.display()));
     }
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     program::run(cargo.args(["--target", triple]))

@@ -2,6 +2,7 @@
 //! cross compilers lack for musl. For macOS it has the headers and a stub of that library.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::failure::{Context, Result};
@@ -18,14 +19,26 @@ const REQUIREMENTS: &str = "cargo-zigbuild==0.24.0 \
 /// # Errors
 /// When zig is not in the cache and cannot be fetched.
 pub fn cargo_build() -> Result<Command> {
-    let folder = cache::folder("zig", &[REQUIREMENTS.as_bytes()], |folder| {
+    let folder = fetch()?;
+    let mut build = Command::new(folder.join("bin/cargo-zigbuild"));
+    build.arg("zigbuild").env("CARGO_ZIGBUILD_ZIG_PATH", folder.join("ziglang/zig"));
+    Ok(build)
+}
+
+/// The folder with the stub of the C library of macOS.
+///
+/// # Errors
+/// As [`cargo_build`].
+pub fn macos_libraries() -> Result<PathBuf> {
+    Ok(fetch()?.join("ziglang/lib/libc/darwin"))
+}
+
+fn fetch() -> Result<PathBuf> {
+    cache::folder("zig", &[REQUIREMENTS.as_bytes()], |folder| {
         progress::step("fetch zig, the C compiler for other architectures (once)", || {
             let requirements = folder.join("requirements.txt");
             fs::write(&requirements, REQUIREMENTS).context(requirements.display())?;
             pip::install(&requirements, folder)
         })
-    })?;
-    let mut build = Command::new(folder.join("bin/cargo-zigbuild"));
-    build.arg("zigbuild").env("CARGO_ZIGBUILD_ZIG_PATH", folder.join("ziglang/zig"));
-    Ok(build)
+    })
 }
