@@ -13,13 +13,9 @@ const MUSL: &str = "x86_64-unknown-linux-musl";
 /// Relocations take 5 % of a static program for x86-64. Packed, they take nearly nothing.
 const PACKED_RELOCATIONS: &str = "-Clink-arg=-Wl,-z,pack-relative-relocs";
 /// How a program for macOS is linked.
-const MACOS_LINK: [&str; 4] = [
+const MACOS_LINK: [&str; 2] = [
     // The linker of zig 0.15 crashes on the assembly of AWS-LC.
     "-Clinker=rust-lld",
-    // Stubs stand for Apple's libraries. Their path is the same in all checkouts, or each would
-    // compile everything anew.
-    "-Lframework=e2e/macos",
-    "-Lnative=e2e/macos",
     // A Mac need not load libraries of which nothing is used.
     "-Clink-arg=-dead_strip_dylibs",
 ];
@@ -250,7 +246,10 @@ fn compile_as_released(cargo: &mut Command, triple: &str) -> Result<()> {
     }
     if triple.ends_with("-apple-darwin") {
         flags.extend(MACOS_LINK.map(str::to_owned));
-        flags.push(format!("-Lnative={}", zig::macos_libraries()?.display()));
+        // Stubs stand for Apple's libraries. Dependencies are linked in their own folders.
+        let (stubs, of_zig) = (crate::repository().join("e2e/macos"), zig::macos_libraries()?);
+        let folders = [("framework", &stubs), ("native", &stubs), ("native", &of_zig)];
+        flags.extend(folders.map(|(kind, folder)| format!("-L{kind}={}", folder.display())));
     }
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     program::run(cargo.args(["--target", triple]))
