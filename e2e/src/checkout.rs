@@ -196,16 +196,16 @@ pub fn released_command_line() -> Result<PathBuf> {
 pub fn release(architecture: Architecture, package: &str, program: &str) -> Result<PathBuf> {
     prepare(architecture)?;
     let triple = architecture.target();
-    let mut build = match architecture {
+    let (mut build, link) = match architecture {
         Architecture::Amd64 => {
             let mut cargo = cargo();
             cargo.arg("build");
-            cargo
+            (cargo, vec![PACKED_RELOCATIONS.to_owned()])
         }
-        Architecture::Arm64 => in_repository(zig::cargo_build()?),
+        Architecture::Arm64 => (in_repository(zig::cargo_build()?), Vec::new()),
     };
     build.args(["--quiet", "--release", "--locked", "-p", package]);
-    compile_as_released(&mut build, triple)?;
+    compile_as_released(&mut build, triple, &link)?;
     Ok(target().join(triple).join("release").join(program))
 }
 
@@ -220,8 +220,16 @@ pub fn macos_command_line(architecture: Architecture) -> Result<PathBuf> {
     // The program has to be the same on a machine that has Apple's SDK.
     build.env_remove("SDKROOT").env("MACOSX_DEPLOYMENT_TARGET", MACOS_MIN);
     build.args(["--quiet", "--release", "--locked", "-p", "barnabas-cli"]);
-    compile_as_released(&mut build, triple)?;
+    compile_as_released(&mut build, triple, &macos_link()?)?;
     Ok(target().join(triple).join("release/barnabas"))
+}
+
+fn macos_link() -> Result<Vec<String>> {
+    // Stubs stand for Apple's libraries. Dependencies are linked in their own folders.
+    let (stubs, of_zig) = (crate::repository().join("e2e/macos"), zig::macos_libraries()?);
+    let folders = [("framework", &stubs), ("native", &stubs), ("native", &of_zig)];
+    let folders = folders.map(|(kind, folder)| format!("-L{kind}={}", folder.display()));
+    Ok(MACOS_LINK.map(str::to_owned).into_iter().chain(folders).collect())
 }
 
 /// Lets `cargo install` put programs into a folder, from where the other arguments say. What
@@ -234,23 +242,13 @@ pub fn install(folder: &Path, from: &[&str]) -> Result<()> {
     // From a repository, cargo does not read this file, and would compile the allocator anew.
     install.args(["install", "--locked", "--config", ".cargo/config.toml"]);
     install.arg("--root").arg(folder).args(from);
-    compile_as_released(&mut install, MUSL)
+    compile_as_released(&mut install, MUSL, &[PACKED_RELOCATIONS.to_owned()])
 }
 
-fn compile_as_released(cargo: &mut Command, triple: &str) -> Result<()> {
+fn compile_as_released(cargo: &mut Command, triple: &str, link: &[String]) -> Result<()> {
     // Panics name their place without symbols, which are an eighth of a program.
     cargo.env("CARGO_PROFILE_RELEASE_STRIP", "symbols");
-    let mut flags = without_paths();
-    if triple == MUSL {
-        flags.push(PACKED_RELOCATIONS.to_owned());
-    }
-    if triple.ends_with("-apple-darwin") {
-        flags.extend(MACOS_LINK.map(str::to_owned));
-        // Stubs stand for Apple's libraries. Dependencies are linked in their own folders.
-        let (stubs, of_zig) = (crate::repository().join("e2e/macos"), zig::macos_libraries()?);
-        let folders = [("framework", &stubs), ("native", &stubs), ("native", &of_zig)];
-        flags.extend(folders.map(|(kind, folder)| format!("-L{kind}={}", folder.display())));
-    }
+    let flags = [&without_paths(), link].concat();
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     program::run(cargo.args(["--target", triple]))
 }
