@@ -223,26 +223,16 @@ mod tests {
     use crate::program;
 
     #[test]
-    fn a_release_is_for_both_architectures_unless_somebody_says_no() -> Result<()> {
-        let said = [(None, true), (Some("ARM64=1"), true), (Some("ARM64=0"), false)];
-        for (variable, for_both) in said {
-            let mut make = Command::new("make");
-            // The tests may have been started by another make, which hands down what it was told.
-            make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove("ARM64");
-            let printed = program::output(make.args(["--dry-run", "release"]).args(variable))?;
-            assert_eq!(printed.contains("--arm64"), for_both, "{variable:?}: {printed}");
-        }
-        Ok(())
-    }
-
-    #[test]
-    fn a_release_is_for_macos_too_unless_somebody_says_no() -> Result<()> {
-        let said = [(None, true), (Some("MACOS=1"), true), (Some("MACOS=0"), false)];
-        for (variable, has_macos) in said {
-            let mut make = Command::new("make");
-            make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove("MACOS");
-            let printed = program::output(make.args(["--dry-run", "release"]).args(variable))?;
-            assert_eq!(printed.contains("--macos"), has_macos, "{variable:?}: {printed}");
+    fn a_release_is_for_arm_and_macos_too_unless_somebody_says_no() -> Result<()> {
+        for (variable, option) in [("ARM64", "--arm64"), ("MACOS", "--macos")] {
+            for (value, is_wanted) in [(None, true), (Some(1), true), (Some(0), false)] {
+                let said = value.map(|value| format!("{variable}={value}"));
+                let mut make = Command::new("make");
+                // Another make may have started the tests, and hands down what it was told.
+                make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove(variable);
+                let printed = program::output(make.args(["--dry-run", "release"]).args(&said))?;
+                assert_eq!(printed.contains(option), is_wanted, "{said:?}: {printed}");
+            }
         }
         Ok(())
     }
