@@ -225,7 +225,13 @@ fn records(person: &Person<'_>) -> Result<()> {
     ensure!(last.lines().count() == 1, "read {last:?}");
     ensure!(person.types("consume records -e -o @-1h")?.lines().count() == 4, "an hour is short");
     person.types("topic trim records --to end --dry-run")?;
-    ensure!(person.types("consume records -e")?.lines().count() == 4, "a dry run deleted records");
+    for beyond in ["5", "@2999-01-01"] {
+        let code = person.exit_code(&format!("topic trim records --to {beyond}"))?;
+        ensure!(code == Some(1), "trimming to {beyond} ends with {code:?}");
+    }
+    let one = person.json("topic trim records --partition 0 --to start")?;
+    ensure!(one.as_array().map(Vec::len) == Some(1), "trimmed {one}");
+    ensure!(person.types("consume records -e")?.lines().count() == 4, "records were deleted");
     person.types("topic trim records --to end")?;
     ensure!(person.types("consume records -e")?.is_empty(), "deleted records are still there");
     Ok(())

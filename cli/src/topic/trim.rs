@@ -6,10 +6,11 @@ use barnabas_client::PeerAddress;
 use barnabas_wire::api::DeleteRecordsRequest;
 use barnabas_wire::api::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};
 use clap::Args;
+use jiff::Timestamp;
 use serde_json::json;
 
 use crate::cluster::{CHANGE_MS, Cluster, EARLIEST, Isolation, Metadata, Partition};
-use crate::error::{Refusal, Result};
+use crate::error::{Error, Refusal, Result};
 use crate::output::{Report, Table};
 use crate::position::{Place, Position, locate};
 
@@ -22,6 +23,9 @@ pub struct Trim {
     #[arg(long, value_name = "POSITION", value_parser = Position::parse)]
     #[arg(allow_hyphen_values = true)]
     to: Position,
+    /// Only this partition; can be repeated.
+    #[arg(short, long = "partition", value_name = "NUMBER")]
+    partitions: Vec<i32>,
     /// Only show from where to where.
     #[arg(long)]
     dry_run: bool,
@@ -31,10 +35,15 @@ pub struct Trim {
 pub async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     let topic = &trim.topic;
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
-    let all = metadata.partitions(topic)?;
+    let mut all = metadata.partitions(topic)?;
+    for index in &trim.partitions {
+        metadata.leader(topic, *index)?;
+    }
+    all.retain(|(_, index)| trim.partitions.is_empty() || trim.partitions.contains(index));
     let earliest = all.iter().map(|partition| (partition.clone(), EARLIEST)).collect();
     let before = cluster.offsets(&metadata, &earliest, Isolation::Uncommitted).await?;
     let places = locate(cluster, &metadata, &all, trim.to, Isolation::Uncommitted).await?;
+    check_reach(trim.to, &places, Timestamp::now().as_millisecond())?;
     let mut table = Table::new(&["topic", "partition", "before", "after"]);
     let mut note = |index: i32, after: i64| {
         let before = before.get(&(topic.clone(), index));
@@ -69,6 +78,23 @@ pub async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     Ok(report)
 }
 
+/// A position after the end is a mistake in a number, or is meant for another partition. To take
+/// it for the end would delete all records.
+fn check_reach(to: Position, places: &BTreeMap<Partition, Place>, now_ms: i64) -> Result<()> {
+    let mistake = match to {
+        Position::Offset(offset) => {
+            places.iter().find(|(_, place)| place.end < offset).map(|((topic, index), place)| {
+                let end = place.end;
+                format!("{topic}-{index} ends at {end}, before {offset}: choose with --partition")
+            })
+        }
+        Position::Time(time_ms) if time_ms > now_ms => Some("this time is in the future".into()),
+        _ => None,
+    };
+    let refusal = |it| format!("{it}\nNothing was deleted. `--to end` deletes all records.");
+    mistake.map_or(Ok(()), |it| Err(Error::Failed(refusal(it))))
+}
+
 /// One request for each leader.
 fn requests<'a>(
     metadata: &'a Metadata,
@@ -92,6 +118,18 @@ mod tests {
     use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
 
     use super::*;
+
+    #[test]
+    fn no_position_after_the_end_is_taken_for_the_end() {
+        let place = |(index, end)| (("t".to_owned(), index), Place { at: end, end });
+        let places = [(0, 4), (1, 2)].map(place).into();
+        let refusal = |to| check_reach(to, &places, 1000).err().map(|error| error.to_string());
+        for to in [Position::End, Position::Offset(2), Position::Time(1000), Position::Last(0)] {
+            assert_eq!(refusal(to), None, "{to:?}");
+        }
+        assert!(refusal(Position::Offset(3)).unwrap().starts_with("t-1 ends at 2, before 3"));
+        assert!(refusal(Position::Time(1001)).unwrap().contains("future"));
+    }
 
     #[test]
     fn each_leader_deletes_what_it_leads() {
