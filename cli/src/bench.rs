@@ -144,7 +144,8 @@ pub async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report> {
         },
     };
     let mut report = measured.unwrap_or_else(Report::failed);
-    let delete = TopicCommand::Delete { topics: vec![own.clone()], dry_run: false };
+    let delete =
+        TopicCommand::Delete { topics: vec![own.clone()], internal: false, dry_run: false };
     report.failures.extend(change(&bench.writing, &delete).await.err());
     Ok(report)
 }

@@ -48,6 +48,9 @@ pub enum TopicCommand {
         /// The topics.
         #[arg(value_name = "TOPIC", required = true)]
         topics: Vec<String>,
+        /// Kafka's own topics, too: with them go the offsets of groups, or open transactions.
+        #[arg(long)]
+        internal: bool,
         /// Only say what would be deleted.
         #[arg(long)]
         dry_run: bool,
@@ -117,7 +120,9 @@ pub async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Report> {
         TopicCommand::List { internal } => list(cluster, *internal).await,
         TopicCommand::Describe { topics } => describe(cluster, topics).await,
         TopicCommand::Create(create) => create_topics(cluster, create).await,
-        TopicCommand::Delete { topics, dry_run } => delete(cluster, topics, *dry_run).await,
+        TopicCommand::Delete { topics, internal, dry_run } => {
+            delete(cluster, topics, *internal, *dry_run).await
+        }
         TopicCommand::Alter(alter) => alter_topic(cluster, alter).await,
         TopicCommand::Trim(trim) => trim::run(cluster, trim).await,
         TopicCommand::Copy(copy) => Box::pin(copy::run(cluster, copy)).await,
@@ -244,10 +249,22 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
     Ok(changes.report())
 }
 
-async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Report> {
+async fn delete(
+    cluster: &Cluster,
+    names: &[String],
+    internal: bool,
+    dry_run: bool,
+) -> Result<Report> {
+    let metadata = cluster.metadata(Some(names)).await?;
+    let is_guarded = |name: &&String| metadata.topic(name).is_ok_and(|topic| topic.is_internal);
+    if !internal && let Some(name) = names.iter().find(is_guarded) {
+        return Err(Error::Usage(format!(
+            "{name} is Kafka's own, with the state of groups or transactions: nothing was \
+             deleted. Add --internal to delete it all the same."
+        )));
+    }
     let mut changes = Changes::new("deleted", dry_run);
     if dry_run {
-        let metadata = cluster.metadata(Some(names)).await?;
         for name in names {
             changes.note(name, metadata.topic(name).map(|_| ()));
         }

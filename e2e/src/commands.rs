@@ -267,6 +267,9 @@ fn groups(person: &Person<'_>) -> Result<()> {
     person.types("group reset readers --to end")?;
     let found = person.json("group describe readers")?;
     ensure!(found["groups"][0]["lagSeconds"] == 0, "nothing is left, but not for 0 s: {found}");
+    let code = person.exit_code("topic delete read __consumer_offsets")?;
+    ensure!(code == Some(2), "deleting the offsets of all groups ends with {code:?}");
+    person.types("topic delete read __consumer_offsets --internal --dry-run")?;
     person.types("group delete readers")?;
     ensure!(person.exit_code("group describe readers")? == Some(3), "the group is still there");
     Ok(())
