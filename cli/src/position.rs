@@ -1,6 +1,7 @@
 //! A place in partitions, as people name it: the start, the end, an offset, a time.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use jiff::Timestamp;
 
@@ -33,7 +34,9 @@ pub struct Place {
 }
 
 const FORMS: &str = "expected start, end, an offset, -10 for the last 10 records, @-5m for the \
-                     last 5 minutes, or @2026-12-31T23:59:59Z";
+                     last 5 minutes, or a time with its zone, as @2026-12-31T23:59:59Z";
+/// As seconds since 1970, these are the years from 2001 to 2286. As ms, they are in early 1970.
+const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 impl Position {
     /// Reads what people write.
@@ -49,7 +52,12 @@ impl Position {
                 }),
             },
         };
-        parsed.ok_or_else(|| FORMS.to_owned())
+        match parsed {
+            Some(Self::Time(number)) if LIKE_SECONDS.contains(&number) => {
+                Err(format!("this looks like seconds: expected milliseconds, as @{number}000"))
+            }
+            parsed => parsed.ok_or_else(|| FORMS.to_owned()),
+        }
     }
 
     /// The timestamp to ask the brokers for, if there is any to ask for.
@@ -138,6 +146,12 @@ mod tests {
         for wrong in ["", "@", "@-", "@-5", "@-5y", "@-m", "later", "@yesterday", "@-é"] {
             assert_eq!(parse(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn seconds_are_not_taken_for_a_time_in_1970() {
+        assert!(Position::parse("@1766188800").unwrap_err().ends_with("as @1766188800000"));
+        assert_eq!(Position::parse("@0"), Ok(Position::Time(0)));
     }
 
     #[test]
