@@ -129,7 +129,9 @@ async fn create(cluster: &Cluster, rule: &Rule, deny: bool) -> Result<Report> {
     let creations: Vec<AclCreation> = rule.operation.iter().map(creation).collect();
     if rule.dry_run {
         for operation in &rule.operation {
-            changes.note(&title(rule, *operation), Ok(()));
+            // Brokers cannot rehearse this. Those without access control refuse to list rules, too.
+            let listed = count(cluster, rule, *operation).await;
+            changes.note(&title(rule, *operation), listed.map(drop));
         }
         return Ok(changes.report());
     }
@@ -160,7 +162,7 @@ async fn delete(cluster: &Cluster, rule: &Rule) -> Result<Report> {
     Ok(changes.report())
 }
 
-/// How many rules would be deleted.
+/// How many such rules there are.
 async fn count(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usize> {
     let request = DescribeAclsRequest {
         resource_type_filter: rule.on.resource_type,

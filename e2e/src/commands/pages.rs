@@ -71,6 +71,10 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
         Ok((!answer.contains("hello")).then_some(answer))
     })?;
     let shown = begun.elapsed();
+    // Only this broker has no access control.
+    let person = Person { program, bootstrap: format!("127.0.0.1:{port}") };
+    let code = person.exit_code("acl create a --on topic:greetings --operation read --dry-run")?;
+    ensure!(code == Some(1), "the dry run of a rule that would be refused ends with {code:?}");
     page.end()?;
     Ok([ready, shown])
 }
