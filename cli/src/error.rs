@@ -24,7 +24,7 @@ pub enum Error {
     /// No connection: nothing was asked.
     #[error(
         "cannot connect to {address}: {reason}\n--bootstrap names other brokers, --properties a \
-         file with the configs of a client."
+         file with the configs of a client. Its security.protocol has to be that of the listener."
     )]
     Unreachable { address: String, reason: String },
     /// A request without an answer: whether the broker acted on it is not known.

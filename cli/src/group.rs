@@ -248,10 +248,11 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
 
 /// A group with members would go on from where they are.
 fn idle(name: &str, group: &Group) -> Result<()> {
-    if group.members == 0 {
-        return Ok(());
-    }
-    let text = format!("{name} has {} members: stop them first", group.members);
+    let text = match group.members {
+        0 => return Ok(()),
+        1 => format!("{name} has a member: stop it first"),
+        members => format!("{name} has {members} members: stop them first"),
+    };
     Err(Error::Failed(text))
 }
 

@@ -150,7 +150,7 @@ fn report(ids: impl IntoIterator<Item = i64>, result: &str) -> Report {
 fn node<'a>(all: &[Node<'a>], id: i64) -> Result<Node<'a>> {
     all.iter().find(|node| node.id == id).copied().ok_or_else(|| {
         let known: Vec<String> = all.iter().map(|node| node.id.to_string()).collect();
-        Error::NotFound(format!("there is no node {id}: there are {}", known.join(", ")))
+        Error::NotFound(format!("there is no node {id}: the ids are {}", known.join(", ")))
     })
 }
 

@@ -70,7 +70,8 @@ impl Metadata {
     /// A broker that serves.
     pub fn broker(&self, id: i32) -> Result<&PeerAddress> {
         let known = || self.brokers.keys().map(i32::to_string).collect::<Vec<_>>().join(", ");
-        let missing = || Error::NotFound(format!("there is no broker {id}: there are {}", known()));
+        let missing =
+            || Error::NotFound(format!("there is no broker {id}: the ids are {}", known()));
         self.brokers.get(&id).ok_or_else(missing)
     }
 }

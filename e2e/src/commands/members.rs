@@ -23,7 +23,7 @@ pub fn keep_their_place(person: &Person<'_>) -> Result<()> {
     })?;
     let moved = person.types("group reset followers --topic followed --to start");
     let refusal = moved.err().map(|error| error.to_string()).unwrap_or_default();
-    let says_why = refusal.contains("followers has 1 members: stop them first");
+    let says_why = refusal.contains("followers has a member: stop it first");
     ensure!(says_why, "a group with a member was moved, or refused without the reason: {refusal}");
     Ok(())
 }
