@@ -6,6 +6,7 @@
 mod namespace;
 mod pods;
 mod resource;
+mod server;
 
 pub use namespace::{
     EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, Namespace, POD,
@@ -13,21 +14,22 @@ pub use namespace::{
 pub use resource::{Node, condition, items, nodes};
 
 use std::io::{self, IsTerminal};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
+use kube::ResourceExt;
 use kube::api::DynamicObject;
-use kube::config::KubeConfigOptions;
-use kube::{Client, Config, ResourceExt};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
 use self::namespace::SECRET;
 use self::pods::PodDialer;
 use self::resource::{broker_pods, has_credentials, open_port, port_for};
+use self::server::Server;
 use crate::error::{Error, Result};
 use crate::manifest::Home;
 use crate::properties::Properties;
@@ -37,11 +39,9 @@ use crate::text::remark;
 const PROPERTIES: &str = "client.properties";
 /// Most names that people are told to choose from.
 const NAMES_MAX: usize = 20;
-/// Set in every pod.
-const INSIDE: &str = "KUBERNETES_SERVICE_HOST";
 /// One process has one Kubernetes. Another client would run the login program of the kubeconfig
 /// again.
-static CLIENT: OnceCell<Client> = OnceCell::const_new();
+static SERVER: OnceCell<Server> = OnceCell::const_new();
 
 /// Options for clusters in Kubernetes.
 #[derive(Clone, Debug, Default, Args)]
@@ -59,6 +59,10 @@ pub struct KubernetesArguments {
     #[arg(long, global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     context: Option<String>,
+    /// The kubeconfig; by default the one of KUBECONFIG, or ~/.kube/config.
+    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
+    kubeconfig: Option<PathBuf>,
     /// The KafkaUser to connect as, by its Secret; by default the only one, if the cluster lets
     /// nobody else in.
     #[arg(long = "user", global = true, value_name = "NAME")]
@@ -77,7 +81,7 @@ impl KubernetesArguments {
     /// Whether any of them is set.
     pub fn are_given(&self) -> bool {
         let all = [&self.cluster, &self.namespace, &self.context, &self.kafka_user];
-        all.into_iter().any(Option::is_some)
+        all.into_iter().any(Option::is_some) || self.kubeconfig.is_some()
     }
 
     /// Whether a KafkaCluster or a KafkaUser is named.
@@ -109,7 +113,7 @@ impl KubernetesArguments {
             }
         };
         let Namespace { client, name: namespace } = namespace;
-        if std::env::var_os(INSIDE).is_some() {
+        if Box::pin(self.server()).await?.is_own {
             let bootstrap = vec![format!("{name}-bootstrap.{namespace}.svc:{port}")];
             return Ok(Found { dialer: Arc::new(TcpDialer), properties, bootstrap });
         }
@@ -147,7 +151,7 @@ impl KubernetesArguments {
 
     /// The namespace that is meant.
     pub async fn namespace(&self) -> Result<Namespace> {
-        let client = Box::pin(self.client()).await?;
+        let client = Box::pin(self.server()).await?.client.clone();
         let name = self.namespace.as_deref().unwrap_or(client.default_namespace()).to_owned();
         Ok(Namespace { client, name })
     }
@@ -168,22 +172,9 @@ impl KubernetesArguments {
         self.cluster.as_deref().is_none_or(|meant| meant == cluster)
     }
 
-    async fn client(&self) -> Result<Client> {
-        CLIENT.get_or_try_init(|| self.connect()).await.cloned()
-    }
-
-    async fn connect(&self) -> Result<Client> {
-        let config = match self.context.clone() {
-            Some(context) => {
-                let options = KubeConfigOptions { context: Some(context), ..Default::default() };
-                Config::from_kubeconfig(&options).await.map_err(|error| error.to_string())
-            }
-            None => Config::infer().await.map_err(|error| error.to_string()),
-        };
-        let config = config.map_err(|error| {
-            Error::Usage(format!("cannot tell which Kubernetes is meant: {error}"))
-        })?;
-        Client::try_from(config).map_err(|error| failed("the Kubernetes API", &error))
+    async fn server(&self) -> Result<&'static Server> {
+        let find = || Server::find(self.kubeconfig.as_deref(), self.context.clone());
+        SERVER.get_or_try_init(find).await
     }
 }
 
