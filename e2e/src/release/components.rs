@@ -53,7 +53,9 @@ fn components(package: &str, tree: &str, lock: &str) -> Vec<Value> {
             component["licenses"] = json!([{"expression": expression}]);
         }
         if !is_ours {
-            component["purl"] = json!(format!("pkg:cargo/{name}@{version}"));
+            // Some readers would take the sign for a space, and others refuse it.
+            let encoded = version.replace('+', "%2B");
+            component["purl"] = json!(format!("pkg:cargo/{name}@{encoded}"));
         }
         if let Some(checksum) = checksums.get(&(name, version)) {
             component["hashes"] = json!([{"alg": "SHA-256", "content": checksum}]);
@@ -110,5 +112,12 @@ mod tests {
             },
         ]);
         assert_eq!(Value::Array(components("barnabas-cli", tree, lock)), expected);
+    }
+
+    #[test]
+    fn a_plus_is_encoded_only_in_the_url_of_a_package() {
+        let found = components("barnabas-cli", "lz4-sys v1.11.1+lz4-1.10.0|MIT\n", "");
+        assert_eq!(found[0]["version"], "1.11.1+lz4-1.10.0");
+        assert_eq!(found[0]["purl"], "pkg:cargo/lz4-sys@1.11.1%2Blz4-1.10.0");
     }
 }
