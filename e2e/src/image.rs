@@ -18,6 +18,9 @@ pub const BUSYBOX: &str = "localhost/busybox:1";
 /// Who runs the product's processes, and the group.
 const USER: u64 = 65532;
 
+/// The port that `apache/kafka` exposes.
+const CLIENTS: u16 = 9092;
+
 /// What compose files for `apache/kafka` mount. A new volume gets the owner of its folder.
 const MOUNTED: [&str; 3] = ["etc/kafka/secrets", "mnt/shared/config", "var/lib/kafka/data"];
 
@@ -43,6 +46,8 @@ pub struct Image {
     pub command: Vec<String>,
     /// The user that processes run as.
     pub user: String,
+    /// The TCP ports that `docker run --publish-all` publishes.
+    pub ports: Vec<u16>,
 }
 
 impl Image {
@@ -51,6 +56,7 @@ impl Image {
         let mut image = Self::of_binary(name, binary, "barnabas-broker");
         image.folders = MOUNTED.map(str::to_owned).into();
         image.command = vec!["container".to_owned()];
+        image.ports = vec![CLIENTS];
         image
     }
 
@@ -63,6 +69,7 @@ impl Image {
             entrypoint: vec![format!("/{path}")],
             command: Vec::new(),
             user: format!("{USER}:{USER}"),
+            ports: Vec::new(),
         }
     }
 
@@ -108,6 +115,8 @@ impl Image {
 
     /// What a runtime has to know of the image with this layer.
     pub fn config(&self, architecture: &str, created: &str, layer: &[u8]) -> Value {
+        let ports = self.ports.iter().map(|port| (format!("{port}/tcp"), json!({})));
+        let ports = Value::Object(ports.collect());
         json!({
             "architecture": architecture,
             "os": "linux",
@@ -115,6 +124,7 @@ impl Image {
             "config": {
                 "Entrypoint": self.entrypoint,
                 "Cmd": self.command,
+                "ExposedPorts": ports,
                 "User": self.user,
                 "WorkingDir": "/",
             },
@@ -196,6 +206,12 @@ pub fn hex(digest: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_broker_exposes_the_port_for_clients() {
+        let config = Image::of_broker("broker:1", Path::new("broker")).config("amd64", "", &[]);
+        assert_eq!(config["config"]["ExposedPorts"], json!({"9092/tcp": {}}));
+    }
 
     #[test]
     fn every_folder_is_listed_before_what_is_in_it() -> Result<()> {
