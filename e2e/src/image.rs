@@ -22,7 +22,8 @@ const USER: u64 = 65532;
 const CLIENTS: u16 = 9092;
 
 /// What compose files for `apache/kafka` mount. A new volume gets the owner of its folder.
-const MOUNTED: [&str; 3] = ["etc/kafka/secrets", "mnt/shared/config", "var/lib/kafka/data"];
+const MOUNTED: [&str; 4] =
+    ["etc/kafka/secrets", "mnt/shared/config", "var/lib/kafka", "var/lib/kafka/data"];
 
 /// A file of an image.
 pub struct Entry {
@@ -38,7 +39,7 @@ pub struct Image {
     pub name: String,
     /// Its only layer.
     pub entries: Vec<Entry>,
-    /// Folders that the user owns.
+    /// Folders that the user owns, the outer ones first.
     pub folders: Vec<String>,
     /// The entry point.
     pub entrypoint: Vec<String>,
@@ -147,6 +148,7 @@ impl Image {
         let mut folders: Vec<&str> = paths.flat_map(|path| parents(path)).chain(["tmp"]).collect();
         folders.sort_unstable();
         folders.dedup();
+        folders.retain(|folder| !self.folders.iter().any(|owned| owned.as_str() == *folder));
         for folder in folders {
             let mode = if folder == "tmp" { 0o1777 } else { 0o755 };
             let mut header = header(mode, 0);
@@ -228,6 +230,21 @@ mod tests {
             seen.push(path);
         }
         assert!(seen.contains(&PathBuf::from("var/lib/kafka/data")), "{seen:?}");
+        Ok(())
+    }
+
+    #[test]
+    fn a_broker_can_make_folders_beside_that_of_its_data() -> Result<()> {
+        let program = tempfile::NamedTempFile::new()?;
+        let layer = Image::of_broker("broker:1", program.path()).layer()?;
+        let mut owners = Vec::new();
+        for entry in tar::Archive::new(&layer[..]).entries()? {
+            let entry = entry?;
+            if entry.path()?.ends_with("var/lib/kafka") {
+                owners.push(entry.header().uid()?);
+            }
+        }
+        assert_eq!(owners, [USER]);
         Ok(())
     }
 }
