@@ -1,5 +1,6 @@
 //! An image for several architectures as an OCI layout, in a tar archive. Registries take it by
-//! `oras` or `skopeo`, and Kubernetes' nodes by `ctr`. Docker finds the first architecture.
+//! `oras` or `skopeo`, and Kubernetes' nodes by `ctr`. Docker without the image store of containerd
+//! has one image for a tag: the first architecture gets it, the others get `TAG-ARCHITECTURE`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -30,11 +31,13 @@ pub(super) fn pack(commit: &Commit, images: &[(Architecture, Image)]) -> Result<
     let mut manifests = Vec::new();
     let mut of_docker = Vec::new();
     for (architecture, image) in images {
-        let (manifest, docker) = blobs.add_image(commit, *architecture, image)?;
+        let (manifest, mut docker) = blobs.add_image(commit, *architecture, image)?;
+        if !of_docker.is_empty() {
+            docker["RepoTags"] = json!([format!("{}-{}", image.name, architecture.name())]);
+        }
         manifests.push(manifest);
         of_docker.push(docker);
     }
-    of_docker.truncate(1);
     let of = |manifests: &[Value]| {
         json!({"schemaVersion": 2, "mediaType": INDEX, "manifests": manifests}).to_string()
     };
@@ -172,7 +175,14 @@ mod tests {
             assert_eq!(manifest["layers"][0]["size"], files[&layer].len());
         }
         let of_docker = read("manifest.json");
-        assert!(files.contains_key(of_docker[0]["Layers"][0].as_str().expect("a path")));
+        let tags = [("amd64", "registry/broker:1"), ("arm64", "registry/broker:1-arm64")];
+        for (at, (architecture, tag)) in tags.into_iter().enumerate() {
+            let found = &of_docker[at];
+            assert_eq!(found["RepoTags"], json!([tag]));
+            let config = read(found["Config"].as_str().expect("a path"));
+            assert_eq!(config["architecture"], architecture);
+            assert!(files.contains_key(found["Layers"][0].as_str().expect("a path")));
+        }
     }
 
     #[test]
