@@ -23,6 +23,23 @@ fn the_schema_has_the_values_of_the_chart_and_no_others() {
     assert_eq!(known, present);
 }
 
+/// Grafana adds the columns `Time` and `Value` to the labels of a query.
+#[test]
+fn tables_of_dashboards_say_what_their_numbers_are() {
+    let folder = barnabas_e2e::repository().join("charts/barnabas-operator/dashboards");
+    for file in std::fs::read_dir(folder).unwrap() {
+        let text = std::fs::read(file.unwrap().path()).unwrap();
+        let dashboard: Value = serde_json::from_slice(&text).unwrap();
+        let panels = dashboard["panels"].as_array().unwrap();
+        for table in panels.iter().filter(|panel| panel["type"] == "table") {
+            let options = &table["transformations"][0]["options"];
+            let is_hidden = |column: &str| options["excludeByName"][column] == true;
+            let is_clear = is_hidden("Value") || options["renameByName"]["Value"].is_string();
+            assert!(is_hidden("Time") && is_clear, "{}", table["title"]);
+        }
+    }
+}
+
 /// What the chart installs with its defaults.
 fn objects() -> Vec<Value> {
     let file = barnabas_e2e::repository().join("manifests/operator.yaml");
