@@ -50,10 +50,12 @@ groups:
       summary: '{{ $labels.pod }} refuses records because its disk is full'
       runbook_url: docs/alerts.md#kafkadiskfull
   - alert: KafkaDiskFillsUp
+    # The claim of a node is named after its pod, which may be away for a while.
     expr: |
       predict_linear(kubelet_volume_stats_available_bytes{persistentvolumeclaim=~"data-.+"}[6h], 3 * 86400) < 0
       and kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes < 0.4
-      and on (namespace) barnabas_brokers
+      and on (namespace, persistentvolumeclaim)
+        label_replace(max_over_time(up{kafka_barnabas_dev_cluster!=""}[1h]), "persistentvolumeclaim", "data-$1", "pod", "(.*)")
     for: 30m
     labels: {severity: warning}
     annotations:

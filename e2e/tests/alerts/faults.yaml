@@ -14,7 +14,7 @@ tests:
   - {series: 'kafka_log_logmanager_fulllogdirectorycount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
   - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '1000-1x400'}
   - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '10000x400'}
-  - {series: 'barnabas_brokers{namespace="kafka", cluster="events", state="ready"}', values: '1x400'}
+  - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="events-a-0"}', values: '1x400'}
   - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x400'}
   - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b"}', values: '0x400'}
   - {series: 'process_cpu_seconds_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1+1x380 1+1x5 1+1x5 1+1x5'}
@@ -83,6 +83,22 @@ tests:
     exp_samples:
     - {labels: '{alertname="KafkaResourceNotReady"}', value: 1}
     - {labels: '{alertname="KafkaUnderReplicated"}', value: 1}
+# A disk counts while its node gets a new pod. That of another product beside it does not.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x50'}
+  - {series: 'barnabas_brokers{namespace="kafka", cluster="events", state="ready"}', values: '1x50'}
+  - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="events-a-0"}', values: '1x30 stale _x8 1x10'}
+  - {series: 'up{namespace="kafka", pod="postgres-0"}', values: '1x50'}
+  - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '1000-1x50'}
+  - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '10000x50'}
+  - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-postgres-0"}', values: '1000-1x50'}
+  - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-postgres-0"}', values: '10000x50'}
+  promql_expr_test:
+  - expr: count by (alertname, persistentvolumeclaim) (ALERTS{alertstate="firing"})
+    eval_time: 48m
+    exp_samples:
+    - {labels: '{alertname="KafkaDiskFillsUp", persistentvolumeclaim="data-events-a-0"}', value: 1}
 # The operators that run do not act.
 - interval: 1m
   input_series:

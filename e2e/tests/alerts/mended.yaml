@@ -15,7 +15,7 @@ tests:
   # The disk was replaced by a larger one.
   - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '1000-1x60 9000x199'}
   - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '10000x260'}
-  - {series: 'barnabas_brokers{namespace="kafka", cluster="events", state="ready"}', values: '1x260'}
+  - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="events-a-0"}', values: '1x260'}
   - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x60 1x199'}
   - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b"}', values: '0x60 1x199'}
   - {series: 'process_cpu_seconds_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1+1x15 1+1x15 1+1x15 1+1x212'}

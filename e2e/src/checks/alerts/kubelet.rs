@@ -13,6 +13,7 @@ use crate::prometheus::Target;
 
 /// The namespace of the broker.
 pub(super) const NAMESPACE: &str = "here";
+/// Named after the pod of the broker: by that, the alert knows whose it is.
 const CLAIM: &str = "data-alone-0";
 /// The answer ends with its connection.
 const HEAD: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\
@@ -56,14 +57,12 @@ async fn answer(stream: TcpStream, volume: PathBuf) -> io::Result<()> {
     stream.write_all(text.as_bytes()).await
 }
 
-/// The last one is the operator's: by it, the alert knows the namespaces with brokers.
 fn metrics(volume: &Path) -> io::Result<String> {
     let found = rustix::fs::statvfs(volume)?;
     let (available, capacity) = (found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize);
     let labels = format!("namespace=\"{NAMESPACE}\",persistentvolumeclaim=\"{CLAIM}\"");
     Ok(format!(
         "kubelet_volume_stats_available_bytes{{{labels}}} {available}\n\
-         kubelet_volume_stats_capacity_bytes{{{labels}}} {capacity}\n\
-         barnabas_brokers{{namespace=\"{NAMESPACE}\",cluster=\"alone\",state=\"ready\"}} 1\n"
+         kubelet_volume_stats_capacity_bytes{{{labels}}} {capacity}\n"
     ))
 }
