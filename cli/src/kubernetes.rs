@@ -7,6 +7,7 @@ mod namespace;
 mod pods;
 mod resource;
 mod server;
+mod tunnel;
 
 pub use namespace::{
     EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, Namespace, POD,

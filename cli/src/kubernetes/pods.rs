@@ -8,6 +8,8 @@ use futures::future::BoxFuture;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, Client};
 
+use super::tunnel::Tunnel;
+
 /// Connects to brokers by the names that they have in the cluster's DNS.
 pub struct PodDialer {
     client: Client,
@@ -46,7 +48,8 @@ pub async fn connect(pods: &Api<Pod>, pod: &str, port: u16) -> io::Result<Box<dy
         error => io::Error::other(error),
     })?;
     let stream = forwarded.take_stream(port).ok_or(io::ErrorKind::NotConnected)?;
-    Ok(Box::new(stream))
+    let failure = forwarded.take_error(port).ok_or(io::ErrorKind::NotConnected)?;
+    Ok(Box::new(Tunnel::new(stream, Box::pin(failure))))
 }
 
 /// Pod and namespace of `POD.SERVICE.NAMESPACE.svc`, with or without the domain of the cluster.
