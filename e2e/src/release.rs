@@ -138,8 +138,8 @@ pub fn write(folder: &Path, registry: &str, programs: &[Programs]) -> Result<()>
         let program = fs::read(path).context(path.display())?;
         archive::of(&[("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])])
     };
-    let linux = [Architecture::Amd64.target()];
-    let mut command_line_targets = linux.to_vec();
+    let linux = programs.iter().map(|it| it.architecture.target()).collect::<Vec<_>>();
+    let mut command_line_targets = linux.clone();
     for it in programs {
         save(&command_line_file(it.architecture), &pack(&it.command_line)?)?;
         if let Some(program) = &it.macos_command_line {
