@@ -5,10 +5,12 @@
 FROM scratch
 COPY barnabas-broker /barnabas-broker
 USER 65532:65532
-# Where data is by default, and where compose files for apache/kafka mount it. The user owns both.
+# Where data is by default, and where compose files for apache/kafka mount it. The user owns them.
 WORKDIR /tmp
+WORKDIR /var/lib/kafka
 WORKDIR /var/lib/kafka/data
 WORKDIR /
+EXPOSE 9092
 ENTRYPOINT ["/barnabas-broker"]
 # Configured by KAFKA_... variables. The operator, and whoever names a command, say something else.
 CMD ["container"]
