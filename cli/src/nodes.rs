@@ -260,7 +260,7 @@ mod tests {
         assert_eq!(node(&all, 1).unwrap().id, 1);
         let error = node(&all, 2).unwrap_err();
         assert_eq!(error.exit_code(), 3);
-        assert!(error.to_string().ends_with("there are 0, 1"), "{error}");
+        assert!(error.to_string().ends_with("the ids are 0, 1"), "{error}");
     }
 
     #[test]

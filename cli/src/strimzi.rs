@@ -89,7 +89,8 @@ async fn in_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
 fn in_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
     if connection.in_kubernetes().is_some_and(KubernetesArguments::are_given) {
         let text = "with -f, this command asks no Kubernetes: remove -c, -n, --context, \
-                    --kubeconfig and --user. `kubectl apply -n` chooses the namespace of what is printed";
+                    --kubeconfig and --user. `kubectl apply -n` chooses the namespace of what is \
+                    printed";
         return Err(Error::Usage(text.to_owned()));
     }
     let mut all = Vec::new();

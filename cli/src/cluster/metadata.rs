@@ -144,6 +144,6 @@ pub(super) mod tests {
         assert!(error(metadata.leader("t", 1)).is_transient());
         assert_eq!(error(metadata.leader("t", 2)).exit_code(), 3);
         assert_eq!(error(metadata.leader("u", 0)).exit_code(), 3);
-        assert!(error(metadata.broker(3)).to_string().ends_with("there are 1, 2"));
+        assert!(error(metadata.broker(3)).to_string().ends_with("the ids are 1, 2"));
     }
 }
