@@ -240,7 +240,9 @@ fn directories(config: &BrokerConfig) -> Vec<PathBuf> {
 
 fn check_cluster_id(id: &str) -> Result<(), StartError> {
     let valid = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    if !id.is_empty() && id.len() <= CLUSTER_ID_MAX && id.bytes().all(valid) {
+    // Apache Kafka takes base64 with its padding, too, and compose files have such ids.
+    let digits = id.strip_suffix("==").unwrap_or(id);
+    if !digits.is_empty() && id.len() <= CLUSTER_ID_MAX && digits.bytes().all(valid) {
         return Ok(());
     }
     Err(StartError::ClusterId(id.to_owned()))

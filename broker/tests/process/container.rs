@@ -16,10 +16,20 @@ fn container(variables: &[(&str, &str)]) -> Command {
 
 #[test]
 fn a_container_is_configured_by_its_environment() {
+    runs_in(CLUSTER, CLUSTER);
+}
+
+#[test]
+fn the_id_of_a_cluster_may_have_the_padding_of_base64() {
+    runs_in(&format!("{CLUSTER}=="), &format!("{CLUSTER}\\=\\="));
+}
+
+/// `stored` is the id as Java writes it into a file of properties.
+fn runs_in(cluster: &str, stored: &str) {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
     let child = container(&[
-        ("CLUSTER_ID", CLUSTER),
+        ("CLUSTER_ID", cluster),
         ("KAFKA_NODE_ID", "7"),
         ("KAFKA_PROCESS_ROLES", "broker,controller"),
         ("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"),
@@ -37,7 +47,7 @@ fn a_container_is_configured_by_its_environment() {
     assert!(lines.any(|line| line.contains("serving")));
     assert_eq!(node.terminate(), Some(0));
     let meta = std::fs::read_to_string(data.join("meta.properties")).expect("written");
-    assert!(meta.contains(&format!("cluster.id={CLUSTER}")), "{meta}");
+    assert!(meta.contains(&format!("cluster.id={stored}\n")), "{meta}");
     assert!(meta.contains("node.id=7"), "{meta}");
 }
 
