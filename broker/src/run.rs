@@ -102,7 +102,7 @@ pub(crate) fn container(
 /// Serves the page. Says where it is, or why there is none: the broker does without it.
 async fn page(service: &mut Service, config: &BrokerConfig, port: Option<u16>) -> String {
     if !preset::is_open(config) {
-        return "No page of topics and records: clients have to say who they are.".to_owned();
+        return "No page of topics and records: this broker has logins, TLS or ACLs.".to_owned();
     }
     match service.show_page(port).await {
         Ok(address) => format!("Topics, records and groups: http://{address}/"),
