@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
-use barnabas_partitions::{PartitionKey, Partitions};
+use barnabas_partitions::{PartitionKey, Partitions, Replica};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_shares::{
     Acknowledgement, Ended, Limits, SessionError, SessionRequest, ShareKey, ShareSessions,
@@ -192,21 +192,25 @@ impl SharePartitions {
 
     /// Why no member has records of a partition.
     fn absence(&self, partition: TopicPartition) -> ErrorCode {
-        let TopicPartition { topic_id, partition } = partition;
-        let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition });
-        if replica.is_some_and(|replica| replica.leading_epoch().is_some()) {
+        if self.leader(partition).is_some() {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
         } else {
             ErrorCode::NOT_LEADER_OR_FOLLOWER
         }
     }
 
+    /// The replica and its epoch, if it leads. One whose disk has failed does not, although the
+    /// controller does not know it yet: its members would load it in turn, and wake each other.
+    fn leader(&self, partition: TopicPartition) -> Option<(Arc<Replica>, i32)> {
+        let TopicPartition { topic_id, partition } = partition;
+        let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition })?;
+        let epoch = replica.leading_epoch().filter(|_| !replica.is_offline())?;
+        Some((replica, epoch.0))
+    }
+
     /// The share partition, which is loaded if it is not there yet.
     fn lead(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> Led {
-        let TopicPartition { topic_id, partition: number } = partition;
-        let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition: number });
-        let replica = replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
-        let epoch = replica.leading_epoch().ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+        let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);
         let mut led = self.led();
         if let Some(known) = led.get(&key) {
@@ -220,7 +224,7 @@ impl SharePartitions {
                 None => known.lose(ErrorCode::NOT_LEADER_OR_FOLLOWER),
             }
         }
-        let leading = Arc::new(Leading::new(key.clone(), replica, epoch.0));
+        let leading = Arc::new(Leading::new(key.clone(), replica, epoch));
         led.insert(key, Arc::clone(&leading));
         drop(led);
         let (partitions, loading) = (Arc::clone(self), Arc::clone(&leading));
