@@ -22,6 +22,8 @@ pub mod rot;
 pub mod run;
 pub mod scenario;
 pub mod sharing;
+#[cfg(tokio_unstable)]
+mod standstill;
 pub mod trace;
 pub mod transfers;
 

@@ -85,6 +85,8 @@ pub fn simulate(scenario: &Scenario, print: bool) -> Outcome {
     // Which of many waiters of one value runs first is tokio's choice.
     #[cfg(tokio_unstable)]
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&scenario.seed.to_le_bytes()));
+    #[cfg(tokio_unstable)]
+    crate::standstill::forbid(&mut builder);
     let runtime = builder.build().expect("a runtime");
     let run = AssertUnwindSafe(|| runtime.block_on(Box::pin(run(scenario, print))));
     SIMULATING.set(true);
