@@ -170,6 +170,20 @@ async fn members_share_a_partition_and_a_new_leader_goes_on() {
 }
 
 #[tokio::test]
+async fn members_are_sent_away_from_a_leader_whose_disk_has_failed() {
+    let broker = start().await;
+    produce(&broker, 1).await;
+    assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 0, 1)]);
+    for replica in broker.node.partitions.all() {
+        replica.dir().take_offline(&std::io::Error::other("broken"));
+    }
+    for (member, epoch) in [("a", 1), ("b", 0)] {
+        let refusal = fetch(&broker, member, epoch, &[]).await.error_code;
+        assert_eq!(refusal, ErrorCode::NOT_LEADER_OR_FOLLOWER, "{member}");
+    }
+}
+
+#[tokio::test]
 async fn a_group_that_reads_what_is_committed_gets_no_other_records() {
     let broker = start().await;
     coordinate_transactions(&broker).await;
