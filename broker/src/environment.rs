@@ -12,7 +12,7 @@ const MOUNTED: &str = "/mnt/shared/config/server.properties";
 /// Where the files are that [`FILES`] name.
 const SECRETS: &str = "/etc/kafka/secrets";
 const PREFIX: &str = "KAFKA_";
-/// The cluster of containers that are told none: several have to agree on it.
+/// The cluster id of containers that are given none: several have to agree on it.
 const CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 
 /// Variables that are for the JVM, its logs or the image.

@@ -59,14 +59,14 @@ pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
         );
     }
     if has_metadata && !users.is_empty() {
-        tell_of_missing_users(&config.metadata_log_dir);
+        warn_of_missing_users(&config.metadata_log_dir);
     }
     Ok(())
 }
 
 /// Only a new metadata directory takes users. As in Apache Kafka, that is no failure: scripts may
 /// format before each start.
-fn tell_of_missing_users(dir: &Path) {
+fn warn_of_missing_users(dir: &Path) {
     // Not a log line: whoever typed the command reads it.
     let _ = writeln!(
         std::io::stderr(),

@@ -7,10 +7,10 @@ use std::sync::LazyLock;
 
 use dns_lookup::{AddrInfoHints, getaddrinfo};
 
-/// `AI_CANONNAME`: getaddrinfo is to tell the canonical name, too.
+/// `AI_CANONNAME`: getaddrinfo returns the canonical name, too.
 const CANONICAL_NAME: i32 = 2;
 
-/// What clients are told when nothing is advertised: the machine's full name, which clients in
+/// The host for clients when nothing is advertised: the machine's full name, which clients in
 /// other domains can resolve, or its short one if the resolver does not know the full one.
 pub(crate) fn own_name() -> String {
     static NAME: LazyLock<String> = LazyLock::new(|| {

@@ -58,15 +58,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_of_a_container_are_told_to_come_to_its_host() {
-        for (listen, told) in [("0.0.0.0", "localhost"), ("::1", "::1")] {
+    fn a_container_advertises_the_address_of_its_host() {
+        for (listen, expected) in [("0.0.0.0", "localhost"), ("::1", "::1")] {
             let listen = listen.parse().expect("an address");
             let (dir, overrides) = ("data".into(), Vec::new());
             let arguments =
                 DevArguments { dir, listen, port: 9092, http: None, page_port: None, overrides };
             let config = dev(&arguments);
             let advertised = config.expect("valid").advertised;
-            assert_eq!((advertised[0].host.as_str(), advertised[0].port), (told, 9092));
+            assert_eq!((advertised[0].host.as_str(), advertised[0].port), (expected, 9092));
         }
     }
 

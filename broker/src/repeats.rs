@@ -20,7 +20,7 @@ use tracing_subscriber::layer::Context;
 const WINDOW: Duration = Duration::from_secs(60);
 /// The same of so many different things, such as partitions, is logged in that time.
 const DIFFERENT_MAX: usize = 20;
-/// What tells of repetitions is none.
+/// The target of the lines that count repetitions. They are never left out.
 const TARGET: &str = "barnabas_broker::repeats";
 
 /// Leaves warnings and errors out that were logged a moment ago, and says later how many.
@@ -76,7 +76,7 @@ fn lock(complaints: &Mutex<Complaints>) -> MutexGuard<'_, Complaints> {
 #[derive(Debug, Default)]
 struct Complaints {
     recent: HashMap<Identifier, Recent>,
-    /// A thread waits to tell what was left out.
+    /// A thread waits to log what was left out.
     is_watched: bool,
 }
 
@@ -114,12 +114,12 @@ impl Complaints {
         is_new
     }
 
-    /// When there is something to tell.
+    /// When the next count of repetitions is due.
     fn next(&self) -> Option<Instant> {
         self.recent.values().filter(|it| it.left_out > 0).map(|it| it.until).min()
     }
 
-    /// What was left out until now, and is to be told.
+    /// What was left out until now, and is to be logged.
     fn take(&mut self, now: Instant) -> Vec<Repeated> {
         let ended = self.recent.extract_if(|_, it| it.until <= now && it.left_out > 0);
         ended.map(|(_, it)| Repeated { times: it.left_out, what: it.message }).collect()
@@ -198,9 +198,9 @@ mod tests {
         let mut complaints = complaints.lock().unwrap();
         assert_eq!(complaints.take(Instant::now()), []);
         let later = complaints.next().unwrap();
-        let told = complaints.take(later);
-        assert_eq!((told.len(), told[0].times), (1, 999));
-        assert!(told[0].what.contains("the disk fails"));
+        let repeated = complaints.take(later);
+        assert_eq!((repeated.len(), repeated[0].times), (1, 999));
+        assert!(repeated[0].what.contains("the disk fails"));
         assert_eq!(complaints.next(), None);
     }
 

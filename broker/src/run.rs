@@ -26,8 +26,8 @@ pub(crate) fn command(
         arguments.source.overrides.push(format!("barnabas.http.listener={http}"));
     }
     let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
-    let Some(told) = told(&arguments)? else { return Ok(()) };
-    arguments.source.overrides.extend(told);
+    let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
+    arguments.source.overrides.extend(properties);
     let config = format::read(&arguments.source)?;
     let voters = FirstVoters::new(&arguments.voters, &config)?;
     execute(&machine, &config, arguments.cluster_id.as_deref(), &voters, async |_| {})
@@ -35,7 +35,7 @@ pub(crate) fn command(
 
 /// The properties that somebody writes down for this broker; `None` when the process is asked to
 /// stop before they are known.
-fn told(arguments: &RunArguments) -> Result<Option<Vec<String>>, StartError> {
+fn wait_for_properties(arguments: &RunArguments) -> Result<Option<Vec<String>>, StartError> {
     let runtime =
         Builder::new_current_thread().enable_all().build().map_err(StartError::Runtime)?;
     let addresses: Vec<PathBuf> = arguments.advertised_file.iter().cloned().collect();
@@ -73,15 +73,15 @@ pub(crate) fn dev(
     let dir = arguments.dir.display().to_string();
     execute(&machine, &config, Some(&cluster_id), &FirstVoters::default(), async |service| {
         for address in service.clients() {
-            tell(&format!("Barnabas serves Kafka clients on {address}, data in {dir}."));
-            tell(&format!("Try: echo hello | kcat -b {address} -P -t greetings"));
-            tell(&format!("     kcat -b {address} -C -t greetings -e"));
+            print_line(&format!("Barnabas serves Kafka clients on {address}, data in {dir}."));
+            print_line(&format!("Try: echo hello | kcat -b {address} -P -t greetings"));
+            print_line(&format!("     kcat -b {address} -C -t greetings -e"));
         }
-        tell(&page(service, &config, arguments.page_port).await);
+        print_line(&page(service, &config, arguments.page_port).await);
         if let Some(address) = service.http() {
-            tell(&format!("Metrics: curl http://{address}/metrics"));
+            print_line(&format!("Metrics: curl http://{address}/metrics"));
         }
-        tell("Stop with Ctrl-C.");
+        print_line("Stop with Ctrl-C.");
     })
 }
 
@@ -111,7 +111,7 @@ async fn page(service: &mut Service, config: &BrokerConfig, port: Option<u16>) -
 }
 
 /// For the person at the terminal, who may have closed it.
-fn tell(line: &str) {
+fn print_line(line: &str) {
     let _ = writeln!(io::stdout(), "{line}");
 }
 

@@ -1,4 +1,4 @@
-//! Whoever asks a broker for partitions that it does not have is told which one has them.
+//! A broker that is asked for partitions that it does not have answers with their leader.
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};

@@ -127,12 +127,12 @@ fn nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced() {
     issuer.write_token(&file);
     let settings = issuer.settings(&format!("file://{}", file.display()));
     thread::scope(|scope| {
-        // The issuer stops when this end is dropped, and replaces its key when told to.
-        let (replace_key, told) = channel::<()>();
+        // The issuer stops when this end is dropped, and replaces its key on each message.
+        let (replace_key, receiver) = channel::<()>();
         let token = file.as_path();
         scope.spawn(move || {
             loop {
-                match told.recv_timeout(Duration::from_secs(1)) {
+                match receiver.recv_timeout(Duration::from_secs(1)) {
                     Ok(()) => issuer.replace_key(),
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => return,

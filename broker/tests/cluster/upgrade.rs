@@ -31,7 +31,7 @@ fn update(
     client.ask(2, &UpdateFeaturesRequest { timeout_ms: 30_000, feature_updates, validate_only })
 }
 
-/// The level that a node tells its clients; 0 when it names none, as in Kafka.
+/// The level that a node reports to its clients; 0 when it names none, as in Kafka.
 fn level(client: &mut Client) -> i16 {
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),

@@ -96,7 +96,7 @@ impl Broker {
         self.client.ask(request)
     }
 
-    /// Asks until the answer is not one that tells clients to try again.
+    /// Asks until the answer is not a retriable error.
     fn ask_until<R: Request>(
         &self,
         request: &R,
@@ -108,7 +108,7 @@ impl Broker {
             if !error(&response).is_retriable() {
                 return response;
             }
-            assert!(start.elapsed() < PATIENCE, "still told: {:?}", error(&response));
+            assert!(start.elapsed() < PATIENCE, "still refused: {:?}", error(&response));
             std::thread::sleep(Duration::from_millis(10));
         }
     }

@@ -1,4 +1,4 @@
-//! A client that does what it is told and nothing else.
+//! A client that sends only the requests that the test asks for.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};

@@ -72,7 +72,7 @@ impl Client {
         acls.map(|acl| acl.principal).collect()
     }
 
-    /// What a client is told that asks for a topic by its name.
+    /// The error code that a client gets when it asks for a topic by its name.
     fn look(&mut self, topic: &str) -> ErrorCode {
         let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..Default::default() };
         let request = MetadataRequest {
@@ -140,7 +140,7 @@ fn acls_that_do_not_count_are_named_before_the_broker_is_ready() {
     let log = dir.path().join("log");
     let file = std::fs::File::create(&log).expect("a file");
     let mut dev = Dev::start_logging(&data, &[], file.into());
-    let told = std::fs::read_to_string(log).expect("text");
-    assert!(told.contains("1 ACLs in the metadata are kept, but not enforced"), "{told}");
+    let logged = std::fs::read_to_string(log).expect("text");
+    assert!(logged.contains("1 ACLs in the metadata are kept, but not enforced"), "{logged}");
     assert_eq!(dev.terminate(), Some(0));
 }

@@ -82,7 +82,7 @@ fn developers_have_a_page_unless_clients_say_who_they_are() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
     let dev = Dev::start(&data);
-    let page = dev.page.expect("it is told");
+    let page = dev.page.expect("its address is printed");
     assert!(dev::get(page, "/").contains("<title>Barnabas</title>"));
     assert!(dev::get(page, "/api/topics").contains("\"topics\":[]"));
     drop(dev);
@@ -182,16 +182,16 @@ fn whoever_formats_again_learns_that_users_were_not_added() {
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER, "--ignore-formatted"];
     let user = ["--add-scram", "SCRAM-SHA-512=[name=alice,password=hunter2]"];
     let with_user = [&format[..], &user].concat();
-    let told = |arguments: &[&str]| {
+    let stderr_of = |arguments: &[&str]| {
         let output = output(arguments);
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
-    assert_eq!(told(&with_user), "", "the first time, the user is added");
-    let again = told(&with_user);
+    assert_eq!(stderr_of(&with_user), "", "the first time, the user is added");
+    let again = stderr_of(&with_user);
     assert!(again.contains("were not added") && again.contains("kafka-configs.sh"), "{again}");
     assert!(!again.contains("hunter2"), "{again}");
-    assert_eq!(told(&format), "", "there is no user to be told of");
+    assert_eq!(stderr_of(&format), "", "there is no user to warn of");
 }
 
 #[test]

@@ -37,7 +37,7 @@ type KeyValue = (Bytes, Option<Bytes>);
 ///
 /// Every change is appended while the lock is held, so the log has them in the order in which they
 /// happened. Every answer is given out when all that was appended before it is below the
-/// high watermark: what a client is told is never lost.
+/// high watermark: what a client sees in an answer is never lost.
 #[derive(Debug)]
 pub struct Shard<C: Core> {
     parts: ShardParts<C>,
@@ -55,7 +55,7 @@ pub(super) struct ShardParts<C: Core> {
     pub(super) waiters: Arc<Waiters>,
     pub(super) time: CoordinatorTime,
     pub(super) schedule: Arc<Schedule>,
-    /// Told when the shard has loaded or changed.
+    /// Notified when the shard has loaded or changed.
     pub(super) changed: Arc<Due>,
 }
 
@@ -287,7 +287,7 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// Stops serving; whoever waits is told to look for the new coordinator.
+    /// Stops serving. Waiting clients get an answer that makes them look for the new coordinator.
     pub(super) fn unload(&self) {
         let mut state = self.state();
         let before = std::mem::replace(&mut *state, State::Unloaded);
@@ -429,7 +429,7 @@ impl<C: Core> Shard<C> {
     }
 
     /// Appends what a step wants appended and gives out its replies when that is committed.
-    /// Returns what has to be committed before anything about it is told.
+    /// Returns the offset up to which the log must be committed before the step is answered.
     fn settle(self: &Arc<Self>, state: &mut State<C>, step: C::Step) -> Result<i64, ErrorCode> {
         let Ok(active) = active(state) else { return Err(ErrorCode::NOT_COORDINATOR) };
         let Outcome { records, replies } = C::outcome(step);
@@ -456,7 +456,7 @@ impl<C: Core> Shard<C> {
         } else {
             let shard = Arc::clone(self);
             machine::spawn(async move {
-                // Dropped senders tell those who wait that the answer is lost.
+                // Otherwise the senders are dropped, which wakes the waiters without an answer.
                 if shard.committed(end_offset).await.is_ok() {
                     give(replies);
                 }
@@ -570,7 +570,7 @@ fn fields(producer: Producer) -> ProducerFields {
     ProducerFields { id: producer.id, epoch: producer.epoch, base_sequence: -1 }
 }
 
-/// What a client is told of records that are not appended.
+/// The error code that a client gets for records that are not appended.
 fn refusal(fault: &Fault) -> ErrorCode {
     match fault.code() {
         ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => {

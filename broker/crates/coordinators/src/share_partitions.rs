@@ -243,7 +243,7 @@ impl SharePartitions {
         Ok(leading)
     }
 
-    /// Tells the coordinator what it does not know, unless somebody does so already.
+    /// Sends unwritten state to the coordinator, unless a task does so already.
     fn keep_writing(self: &Arc<Self>, leading: &Arc<Leading>) {
         if let Some(write) = leading.next_write() {
             machine::spawn(Arc::clone(self).write_all(Arc::clone(leading), write));
@@ -254,14 +254,14 @@ impl SharePartitions {
         let group_id = &leading.key.group_id;
         let mut next = Some(first);
         while let Some(write) = next {
-            let told = StateUpdate {
+            let update = StateUpdate {
                 state_epoch: write.state_epoch,
                 leader_epoch: leading.leader_epoch,
                 start_offset: write.start_offset,
                 delivery_complete_count: write.delivery_complete_count,
                 batches: write.batches,
             };
-            let outcome = self.write(&leading, &told).await;
+            let outcome = self.write(&leading, &update).await;
             let now_ms = self.partitions.clock().monotonic_ms();
             leading.written(outcome, &self.rules(group_id).limits, now_ms);
             if let Err(error) = outcome {

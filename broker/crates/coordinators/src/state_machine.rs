@@ -58,7 +58,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     /// below `high_watermark`.
     fn appended(&mut self, _end_offset: i64, _high_watermark: i64) {}
 
-    /// This broker coordinates no longer: whoever waits is told.
+    /// This broker coordinates no longer: the step answers the requests that wait.
     fn unload(self) -> Self::Step;
 
     /// What a step asks of the shard.

@@ -1,4 +1,4 @@
-//! Clients that speak the protocol and write down what they were told.
+//! Clients that speak the protocol and write down the answers.
 
 mod admin;
 mod auditor;

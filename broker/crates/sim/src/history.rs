@@ -1,7 +1,7 @@
-//! What clients were told, and whether that can be true.
+//! The answers that clients got, and whether they can be true.
 //!
-//! Checked while it is written down where one event alone shows the contradiction, and at the end
-//! when everything was read once more.
+//! Checked while they are written down where one event alone shows the contradiction, and at the
+//! end when everything was read once more.
 
 mod access;
 mod commits;
@@ -36,7 +36,7 @@ use transactions::Transactions;
 pub use value::{Partition, Read, Value};
 pub use violation::{Kind, Violation};
 
-/// Violations that are kept of one simulation: the first ones tell most.
+/// Violations that are kept of one simulation: the first ones are the most useful.
 const VIOLATIONS_MAX: usize = 20;
 
 /// A batch in which a bit has flipped on a disk: its partition and base offset.
@@ -213,7 +213,7 @@ impl History {
         self.state().of(partition).start()
     }
 
-    /// A consumer that had read everything below the offset was told that there is none.
+    /// A consumer that had read everything below the offset got `OFFSET_OUT_OF_RANGE` for it.
     pub fn out_of_range(&self, partition: &Partition, offset: i64) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} has no offset {offset}"));
@@ -223,7 +223,7 @@ impl History {
     }
 
     /// Where the log of a partition ends at least, if nothing is lost. A leader that was just
-    /// elected tells for a while that it ends earlier.
+    /// elected reports an earlier end for a while.
     #[must_use]
     pub fn end(&self, partition: &Partition) -> i64 {
         let mut state = self.state();

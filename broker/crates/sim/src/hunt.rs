@@ -80,7 +80,7 @@ pub(super) fn hunt(arguments: &Arguments) -> ExitCode {
     let budget = arguments.budget.filter(|_| arguments.is_over());
     let bugs = hunt.hunted.into_inner().unpoisoned();
     for missed in bugs.iter().filter(|hunted| hunted.seed.is_none()) {
-        missed.tell(budget);
+        missed.print(budget);
     }
     if let (Some(path), Some(memory)) = (arguments.memory.first(), memories.into_iter().next()) {
         remember(path, memory, &bugs);
@@ -125,7 +125,7 @@ impl Hunt<'_> {
                 hunted.seed = Some(seed);
                 hunted.found_by = Some(violation.kind);
                 hunted.violation = Some(violation.text);
-                hunted.tell(None);
+                hunted.print(None);
                 self.search.lock().unpoisoned().found(index);
             }
         }
@@ -158,7 +158,7 @@ impl Hunted {
     }
 
     /// Prints what became of it. `budget` is what ended the search, if that did.
-    fn tell(&self, budget: Option<u64>) {
+    fn print(&self, budget: Option<u64>) {
         let Self { bug, seed, found_by, violation, tried, seconds } = self;
         let text = match (seed, found_by, violation) {
             (Some(seed), Some(kind), Some(text)) => {

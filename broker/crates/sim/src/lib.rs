@@ -2,8 +2,8 @@
 //!
 //! A simulation is one single-threaded runtime with paused time. Every node is the one that the
 //! binary runs ([`barnabas_broker::Service`]), inside a sandbox that a crash ends at once; its
-//! disk loses what was not synced, its network delays, cuts and resets. Clients write down what
-//! they were told, and [`history`] says whether that can be true. The same seed yields the same
+//! disk loses what was not synced, its network delays, cuts and resets. Clients write down the
+//! answers, and [`history`] says whether they can be true. The same seed yields the same
 //! simulation, event for event.
 
 #![allow(unexpected_cfgs, reason = "tokio_unstable is tokio's")]

@@ -69,7 +69,7 @@ fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
                     let outcome = check(arguments, seed);
                     let failed = !outcome.violations.is_empty();
                     if let Ok(mut summary) = summary.lock() {
-                        tell(&outcome, &summary, &begin, arguments);
+                        print_outcome(&outcome, &summary, &begin, arguments);
                         summary.add(outcome);
                     }
                     if failed && !arguments.keep_going {
@@ -101,7 +101,7 @@ fn check(arguments: &Arguments, seed: u64) -> Outcome {
     outcome
 }
 
-fn tell(outcome: &Outcome, summary: &Summary, begin: &Instant, arguments: &Arguments) {
+fn print_outcome(outcome: &Outcome, summary: &Summary, begin: &Instant, arguments: &Arguments) {
     let done = summary.seeds + 1;
     let mut out = io::stdout();
     if !outcome.violations.is_empty() {

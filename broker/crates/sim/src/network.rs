@@ -69,7 +69,7 @@ impl SimNetwork {
         self.hub().power_off(host);
     }
 
-    /// The machine runs again; who still talks to what it was is told.
+    /// The machine runs again: a peer that writes to one of its old connections gets a reset.
     pub fn power_on(&self, host: IpAddr) {
         self.hub().power_on(host);
     }

@@ -1,7 +1,7 @@
 //! Looks into the nodes and reads along on their connections: what no client can see, or only
 //! too late.
 //!
-//! Each check is a state of its own that is told facts and answers with what contradicts them.
+//! Each check is a state of its own that receives facts and returns what contradicts them.
 
 mod changes;
 mod committed;

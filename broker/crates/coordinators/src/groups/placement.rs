@@ -12,7 +12,7 @@ use super::{GroupCoordinator, OFFSETS_TOPIC};
 use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 
 /// Offsets that are looked at first, from the end of a log. The newest group with a negative hash
-/// tells, so it rarely takes more.
+/// decides, so it rarely takes more.
 const FIRST_LOOK: i64 = 1_000;
 
 impl GroupCoordinator {
@@ -46,7 +46,7 @@ impl GroupCoordinator {
     }
 }
 
-/// Looks at the end of a log, and ever further back until something tells.
+/// Looks at the end of a log, and ever further back until it finds evidence.
 fn look(
     replica: &Arc<Replica>,
     partitions: i32,

@@ -187,9 +187,9 @@ impl SharePartitions {
     ) -> Vec<Result<Fetched, ErrorCode>> {
         let mut left = asked.records;
         let taken = led.iter().zip(looks).map(|(leading, look)| -> Result<Fetched, ErrorCode> {
-            let leading = leading.as_ref().map_err(|error| as_told(*error))?;
+            let leading = leading.as_ref().map_err(|error| member_error(*error))?;
             let (offset, read) = match look {
-                Look::Refused(error) => return Err(as_told(error)),
+                Look::Refused(error) => return Err(member_error(error)),
                 Look::Records(offset, read) if left > 0 => (offset, read),
                 Look::Records(..) | Look::Nothing => return Ok(Fetched::default()),
             };
@@ -264,7 +264,7 @@ impl SharePartitions {
 
 /// The code, or one that makes members try again: most codes end their program
 /// (`ShareFetchCollector`).
-fn as_told(error: ErrorCode) -> ErrorCode {
+fn member_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::COORDINATOR_NOT_AVAILABLE
         | ErrorCode::GROUP_ID_NOT_FOUND

@@ -15,7 +15,7 @@ use barnabas_wire::ErrorCode;
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, oneshot};
 
-/// Told to a member when its acknowledgements are kept, or why they are not.
+/// Resolves when a member's acknowledgements are kept, or with the reason why they are not.
 pub(super) type Kept = oneshot::Receiver<Result<(), ErrorCode>>;
 
 #[derive(Debug)]
@@ -79,7 +79,7 @@ impl Leading {
         self.changed.notify_waiters();
     }
 
-    /// Gives it up; members that wait are told why.
+    /// Gives it up; members that wait get the error.
     pub(super) fn lose(&self, error: ErrorCode) {
         let before = std::mem::replace(&mut *self.state(), State::Lost(error));
         if let State::Active(active) = before {
@@ -161,7 +161,7 @@ impl Leading {
         }
     }
 
-    /// What to tell the coordinator now.
+    /// What to send to the coordinator now.
     pub(super) fn next_write(&self) -> Option<Write> {
         match &mut *self.state() {
             State::Active(active) => active.core.next_write(),

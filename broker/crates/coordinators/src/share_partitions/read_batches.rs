@@ -19,7 +19,7 @@ pub(super) struct ReadBatches {
 impl ReadBatches {
     /// Looks at the headers of all whole batches.
     pub(super) fn new(bytes: Bytes, aborted: &[AbortedTxn]) -> Result<Self, BatchError> {
-        // The transactions of a producer do not overlap: the one that ends next tells.
+        // The transactions of a producer do not overlap: only the one that ends next matters.
         let aborted: BTreeSet<(i64, i64, i64)> = aborted
             .iter()
             .map(|transaction| {

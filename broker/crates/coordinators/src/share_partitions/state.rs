@@ -1,4 +1,4 @@
-//! What the coordinator of a share partition is asked and told by its leader.
+//! The leader of a share partition reads and writes its state at the coordinator.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -47,7 +47,7 @@ impl SharePartitions {
     pub(super) async fn write(
         &self,
         leading: &Leading,
-        told: &StateUpdate,
+        update: &StateUpdate,
     ) -> Result<(), ErrorCode> {
         let batch = |batch: &StateBatch| {
             let StateBatch { first_offset, last_offset, delivery_state, delivery_count } = *batch;
@@ -60,11 +60,11 @@ impl SharePartitions {
         };
         let partition = write_share_group_state::PartitionData {
             partition: leading.key.partition,
-            state_epoch: told.state_epoch,
-            leader_epoch: told.leader_epoch,
-            start_offset: told.start_offset,
-            delivery_complete_count: told.delivery_complete_count,
-            state_batches: told.batches.iter().map(batch).collect(),
+            state_epoch: update.state_epoch,
+            leader_epoch: update.leader_epoch,
+            start_offset: update.start_offset,
+            delivery_complete_count: update.delivery_complete_count,
+            state_batches: update.batches.iter().map(batch).collect(),
         };
         let topic = write_share_group_state::WriteStateData {
             topic_id: leading.key.topic_id,
@@ -156,7 +156,7 @@ where
     }
 }
 
-/// The answer, or what a member is told of its error (`SharePartition.fetchPersisterError`).
+/// The answer, or the error code that a member gets (`SharePartition.fetchPersisterError`).
 fn check<T>(answer: Option<(ErrorCode, T)>) -> Result<T, ErrorCode> {
     let Some((error, answer)) = answer else { return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) };
     match error {

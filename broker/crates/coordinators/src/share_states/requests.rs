@@ -63,7 +63,7 @@ impl ShareCoordinator {
                     partition,
                     state_epoch: progress.state_epoch,
                     start_offset: progress.start_offset,
-                    state_batches: progress.batches.into_iter().map(told_batch).collect(),
+                    state_batches: progress.batches.into_iter().map(response_batch).collect(),
                     ..PartitionResult::default()
                 },
                 Err((error_code, error_message)) => {
@@ -86,7 +86,7 @@ impl ShareCoordinator {
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
         let results = each(&group, topics, |key: ShareKey, asked: PartitionData| async move {
-            let told = StateUpdate {
+            let update = StateUpdate {
                 state_epoch: asked.state_epoch,
                 leader_epoch: asked.leader_epoch,
                 start_offset: asked.start_offset,
@@ -94,7 +94,7 @@ impl ShareCoordinator {
                 batches: asked.state_batches.iter().map(known_batch).collect(),
             };
             let changed = self.change(image, &key, |core, now_ms, records| {
-                core.write(&key, told, now_ms, records)
+                core.write(&key, update, now_ms, records)
             });
             let (error_code, error_message) = outcome(changed.await);
             if error_code == ErrorCode::NONE {
@@ -227,7 +227,7 @@ fn outcome(changed: Result<(), Refusal>) -> Refusal {
     changed.err().unwrap_or((ErrorCode::NONE, None))
 }
 
-fn told_batch(batch: StateBatch) -> read_share_group_state::StateBatch {
+fn response_batch(batch: StateBatch) -> read_share_group_state::StateBatch {
     let StateBatch { first_offset, last_offset, delivery_state, delivery_count } = batch;
     read_share_group_state::StateBatch { first_offset, last_offset, delivery_state, delivery_count }
 }

@@ -77,7 +77,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(3600);
 
     #[tokio::test]
-    async fn all_who_wait_for_a_transaction_are_told_when_it_is_complete() {
+    async fn all_who_wait_for_a_transaction_are_woken_when_it_is_complete() {
         let completions = Completions::default();
         let (mut first, mut second) = (completions.next("a"), completions.next("a"));
         let mut other = completions.next("b");

@@ -57,7 +57,7 @@ impl TransactionCoordinator {
             core.decided()
         });
         let decided = decided.await;
-        // What is being loaded tells when that is done.
+        // A loading shard needs no retry: it counts as changed when it has loaded.
         let mut is_due = decided == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         let markers = decided.unwrap_or_default();
         let Destinations { by_leader, deleted, is_waiting } =
@@ -108,7 +108,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Tells the shard which partitions have their markers from a leader, or need none. Returns
+    /// Notes in the shard which partitions have their markers from a leader, or need none. Returns
     /// whether it could take note.
     async fn note(
         &self,

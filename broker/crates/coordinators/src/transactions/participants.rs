@@ -88,7 +88,7 @@ impl TransactionCoordinator {
             let is_retriable = joining == Joining::Add
                 && refused.values().any(|error| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
             if !is_retriable || clock.monotonic_ms() >= retry_until_ms {
-                refused.values_mut().for_each(|error| *error = as_told(*error, joining));
+                refused.values_mut().for_each(|error| *error = client_error(*error, joining));
                 return refused;
             }
             tokio::time::sleep(self.settings.retry_backoff).await;
@@ -204,8 +204,8 @@ async fn add(
     added.await?.map_err(TransactionError::code)
 }
 
-/// What the client of a leader is told of the coordinator's error.
-fn as_told(error: ErrorCode, joining: Joining) -> ErrorCode {
+/// The code that the client of a leader gets for the coordinator's error.
+fn client_error(error: ErrorCode, joining: Joining) -> ErrorCode {
     match error {
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
         ErrorCode::TRANSACTION_ABORTABLE if joining == Joining::Verify => {
@@ -267,8 +267,11 @@ mod tests {
         let commit = [0, 3, 4, 5].map(Joining::of_offset_commit);
         assert_eq!(commit, [Verify, Verify, VerifyOrAbort, Add]);
         let abortable = ErrorCode::TRANSACTION_ABORTABLE;
-        assert_eq!(as_told(abortable, Verify), ErrorCode::INVALID_TXN_STATE);
-        assert_eq!(as_told(abortable, VerifyOrAbort), abortable);
-        assert_eq!(as_told(ErrorCode::PRODUCER_FENCED, Add), ErrorCode::INVALID_PRODUCER_EPOCH);
+        assert_eq!(client_error(abortable, Verify), ErrorCode::INVALID_TXN_STATE);
+        assert_eq!(client_error(abortable, VerifyOrAbort), abortable);
+        assert_eq!(
+            client_error(ErrorCode::PRODUCER_FENCED, Add),
+            ErrorCode::INVALID_PRODUCER_EPOCH
+        );
     }
 }

@@ -116,7 +116,7 @@ async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
     broker.produce(&good).unwrap();
     assert!(Broker::read(&good).unwrap().range.is_some());
     assert_eq!(broker.node.partitions.offline_dir_count(), 1);
-    // Told at once, not with the next heartbeat a minute later.
+    // Reported at once, not with the next heartbeat a minute later.
     broker.until(|image| image.cluster.broker(1).unwrap().log_dirs == [id(1)]).await;
     broker.stop().await;
 }

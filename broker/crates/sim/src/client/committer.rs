@@ -17,7 +17,7 @@ const BACKOFF: Duration = Duration::from_millis(100);
 pub struct Committer {
     /// The way to the brokers.
     pub router: Router,
-    /// Where it writes down what it was told.
+    /// Where it writes down the answers.
     pub history: Arc<History>,
     /// The group.
     pub group: String,

@@ -161,7 +161,7 @@ impl<R: Request> Answer<R> {
 impl Shared {
     fn close(&self) {
         self.closed.store(true, Ordering::Relaxed);
-        // Dropped senders tell those who wait.
+        // Dropped senders wake the waiters.
         lock(&self.pending).clear();
     }
 }

@@ -61,7 +61,7 @@ impl Consumer {
 }
 
 /// Reads a partition from the first record that nobody asked to delete to the high watermark, and
-/// as far as anybody was told that it goes.
+/// at least to the end that clients have seen.
 ///
 /// # Errors
 /// The code of the last failure, when it cannot be read for so long.

@@ -87,7 +87,7 @@ impl Elector {
         }
     }
 
-    /// A leader of the quorum that is none any more tells old news for a while.
+    /// A former leader of the quorum answers with stale voters for a while.
     async fn look(&mut self, patience: Duration) {
         let deadline = Instant::now() + patience;
         loop {
@@ -138,7 +138,7 @@ impl Elector {
         };
         let begin = Instant::now();
         let answer = self.router.any(ADD_VERSION, &request, PATIENCE).await;
-        self.told(voter, true, begin, answer.map(|answer| answer.error_code));
+        self.note_answer(voter, true, begin, answer.map(|answer| answer.error_code));
     }
 
     async fn remove(&mut self, voter: &Voter) {
@@ -149,13 +149,19 @@ impl Elector {
         };
         let begin = Instant::now();
         let answer = self.router.any(REMOVE_VERSION, &request, PATIENCE).await;
-        self.told(voter, false, begin, answer.map(|answer| answer.error_code));
+        self.note_answer(voter, false, begin, answer.map(|answer| answer.error_code));
     }
 
-    fn told(&mut self, voter: &Voter, votes: bool, begin: Instant, code: Result<ErrorCode, Lost>) {
+    fn note_answer(
+        &mut self,
+        voter: &Voter,
+        votes: bool,
+        begin: Instant,
+        code: Result<ErrorCode, Lost>,
+    ) {
         let id = voter.key.id.0;
         self.trace.event(|| format!("voter {id} is to vote: {votes}: {code:?}"));
-        // A broker may have asked twice, and tell what came of the second time.
+        // A broker may have asked twice, and return the result of the second try.
         let refused = match code {
             Ok(ErrorCode::DUPLICATE_VOTER | ErrorCode::VOTER_NOT_FOUND) => true,
             Ok(ErrorCode::REQUEST_TIMED_OUT) => begin.elapsed() < REFUSAL,

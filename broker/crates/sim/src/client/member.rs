@@ -33,7 +33,7 @@ const PROTOCOL: &str = "share-alike";
 pub struct Member {
     /// The way to the brokers.
     pub router: Router,
-    /// Where it writes down what it was told.
+    /// Where it writes down the answers.
     pub history: Arc<History>,
     /// The group.
     pub group: String,

@@ -48,13 +48,13 @@ pub struct Subscription {
     pub unsettled: Arc<AtomicUsize>,
 }
 
-/// Joins, commits ever higher offsets for what it is given, gives it up when it is told to, leaves
+/// Joins, commits ever higher offsets for what it is given, gives it up when it is revoked, leaves
 /// or dies, and joins again.
 #[derive(Debug)]
 pub struct Subscriber {
     /// The way to the brokers.
     pub router: Router,
-    /// Where it writes down what it was told.
+    /// Where it writes down the answers.
     pub history: Arc<History>,
     /// Its group.
     pub subscription: Subscription,

@@ -180,7 +180,7 @@ impl Transactor {
         is_whole
     }
 
-    /// Tells the coordinator where the transaction is going to write. Today's clients leave that to
+    /// Adds the partitions to the transaction at the coordinator. Today's clients leave that to
     /// the leaders of the partitions.
     async fn add(&mut self, session: &Session, plan: &Plan) -> bool {
         let topic = |partition: &Partition| AddPartitionsToTxnTopic {

@@ -105,7 +105,7 @@ impl PartitionHistory {
             findings.push((Kind::FailedRead, format!("offset {offset} has {value:?}")));
         }
         if sent.outcome == Outcome::Acked
-            && sent.offset.is_some_and(|told| told != offset)
+            && sent.offset.is_some_and(|acked| acked != offset)
             && promise.keeps(sent.guarantee)
             && sent.guarantee.idempotent
         {
@@ -151,7 +151,7 @@ impl PartitionHistory {
         findings
     }
 
-    /// Where the log ends at least, as far as clients were told.
+    /// Where the log ends at least, by the answers that clients got.
     pub(super) fn end(&self) -> i64 {
         let seen = self.seen.last_key_value().map(|(offset, _)| *offset);
         let kept = self.values.values().filter(|sent| sent.outcome == Outcome::Acked);

@@ -70,7 +70,7 @@ impl History {
         *known = end.max(*known);
     }
 
-    /// Where a partition ends at least, as far as transactional producers were told.
+    /// Where a partition ends at least, by the answers that transactional producers got.
     #[must_use]
     pub fn transactional_end(&self, partition: &Partition) -> i64 {
         self.state().transactions.ends.get(partition).copied().unwrap_or(0)

@@ -311,13 +311,13 @@ impl Hub {
         }
         let latency = self.latency(me, peer);
         let gone = connection.gone[1 - side];
-        let told =
+        let gets_reset =
             gone && !self.off.contains(&peer) && !self.is_cut(me, peer) && !self.is_cut(peer, me);
         let back = now + latency + self.latency(peer, me);
         let Some(connection) = self.connections.get_mut(&id) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
-        if told {
+        if gets_reset {
             connection.break_for(side, back);
         }
         let pipe = &mut connection.pipes[1 - side];

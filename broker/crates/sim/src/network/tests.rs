@@ -16,7 +16,7 @@ impl Wake for Wakes {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_writer_whose_peer_is_gone_waits_to_be_told_so() {
+async fn a_writer_whose_peer_is_gone_waits_for_the_reset() {
     let trace = Trace::new(false);
     let network = SimNetwork::new(Random::new(1), trace);
     let [near, far] = [1, 2].map(|last| IpAddr::from([10, 0, 0, last]));

@@ -85,7 +85,7 @@ fn step(partition: PartitionKey, before: &PartitionImage, now: &PartitionImage) 
         let text = format!("{partition}: the epochs were {before:?}, then {now:?}");
         return Some((Kind::WentBack, text));
     }
-    // Of several changes at once it cannot be told which one did it.
+    // With several changes at once, it is unknown which one moved the partition.
     if now.is_reassigning() || now.partition_epoch != before.partition_epoch + 1 {
         return None;
     }

@@ -113,12 +113,12 @@ fn content(replica: &Replica, range: Range<i64>) -> Vec<Batch> {
 }
 
 fn batches(replica: &Replica, upper: i64) -> Vec<Checked> {
-    let tell = |batch: RecordBatch| {
+    let check = |batch: RecordBatch| {
         let header = batch.header;
         let content = (header.base_offset, header.partition_leader_epoch, header.crc);
         (content, batch.verify().is_ok())
     };
-    read(replica, upper).into_iter().map(tell).collect()
+    read(replica, upper).into_iter().map(check).collect()
 }
 
 /// Every batch below an offset; what cannot be read is left out.

@@ -39,11 +39,11 @@ async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i
                 continue;
             }
             let payload = batch.payload();
-            let tell = |record: barnabas_records::Record<'_>| {
+            let entry = |record: barnabas_records::Record<'_>| {
                 let value = String::from_utf8_lossy(record.value.unwrap_or_default());
                 (record.offset, value.into_owned())
             };
-            found.extend(batch.records(&payload).map(|record| tell(record.unwrap())));
+            found.extend(batch.records(&payload).map(|record| entry(record.unwrap())));
             offset = batch.header.next_offset();
         }
         if offset == before {
@@ -114,6 +114,9 @@ async fn a_log_that_cannot_be_read_holds_up_no_other() {
     start_cleaner(&server);
     until("the other one is never compacted", async || consume(&mut client, 1, 0).await.len() < 20)
         .await;
-    until("nobody is told", async || server.node.partitions.cleaner.uncleanable() == 1).await;
+    until("the damaged log is never reported", async || {
+        server.node.partitions.cleaner.uncleanable() == 1
+    })
+    .await;
     assert!(!server.node.partitions.dirs()[0].is_offline());
 }

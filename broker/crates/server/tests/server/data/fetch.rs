@@ -104,7 +104,7 @@ async fn an_unknown_partition_does_not_end_the_wait_for_the_others() {
     assert!(begun.elapsed() >= Duration::from_millis(490), "{:?}", begun.elapsed());
     let codes: Vec<_> = response.responses[0].partitions.iter().map(|p| p.error_code).collect();
     assert_eq!(codes, [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::NONE]);
-    // With nothing else to wait for it is told at once.
+    // With nothing else to wait for it is answered at once.
     let begun = Instant::now();
     client.ask(13, &fetch(&[(9, 0)], 1, 60_000)).await;
     assert!(begun.elapsed() < Duration::from_secs(30));
@@ -201,7 +201,7 @@ async fn offsets_outside_of_the_log_and_wrong_epochs_are_refused() {
 }
 
 #[tokio::test]
-async fn a_session_tells_only_news() {
+async fn a_session_returns_only_partitions_that_changed() {
     let server = Server::start(3, &[]).await;
     let mut client = server.connect().await;
     let mut request = fetch(&[(0, 0), (1, 0), (2, 0)], 1, 0);

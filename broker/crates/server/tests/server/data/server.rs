@@ -67,7 +67,7 @@ impl Server {
         Self { node, clock, address, _member: member, _quorum: quorum, _stop: stop, _dir: dir }
     }
 
-    /// Another broker leads a partition from now on, which clients are not told yet.
+    /// Another broker leads a partition from now on, which clients cannot see yet.
     pub async fn lose(&self, partition_id: i32, leader: i32) {
         let change = PartitionChangeRecord {
             partition_id,

@@ -1,4 +1,4 @@
-//! What clients are told of topics.
+//! How the broker describes topics to clients.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_topic_partitions::{
@@ -34,9 +34,9 @@ async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String
     let mut pages = Vec::new();
     loop {
         let response = client.ask(0, &request).await;
-        let told = response.topics.into_iter();
-        let told = told.map(|topic| (topic.name.unwrap_or_default(), topic.partitions.len()));
-        pages.push(told.collect());
+        let page = response.topics.into_iter();
+        let page = page.map(|topic| (topic.name.unwrap_or_default(), topic.partitions.len()));
+        pages.push(page.collect());
         let Some(next) = response.next_cursor else { return pages };
         let (topic_name, partition_index) = (next.topic_name, next.partition_index);
         request.cursor = Some(RequestCursor { topic_name, partition_index });
@@ -45,14 +45,14 @@ async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String
 
 #[tokio::test]
 async fn topics_that_are_missing_take_room_on_a_page_too() {
-    let told = |name: &str, partitions| (name.to_owned(), partitions);
+    let entry = |name: &str, partitions| (name.to_owned(), partitions);
     let found = pages(&["c", "a", "b", TOPIC], 2).await;
     let expected = [
-        vec![told("a", 0), told("b", 0)],
-        vec![told("c", 0), told(TOPIC, 1)],
-        vec![told(TOPIC, 2)],
+        vec![entry("a", 0), entry("b", 0)],
+        vec![entry("c", 0), entry(TOPIC, 1)],
+        vec![entry(TOPIC, 2)],
     ];
     assert_eq!(found, expected);
     // Without names, all topics.
-    assert_eq!(pages(&[], 2).await, [vec![told(TOPIC, 2)], vec![told(TOPIC, 1)]]);
+    assert_eq!(pages(&[], 2).await, [vec![entry(TOPIC, 2)], vec![entry(TOPIC, 1)]]);
 }

@@ -1,4 +1,4 @@
-//! What the audit tells of changes that the broker makes itself.
+//! What the audit logs about changes that the broker makes itself.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_replica_log_dirs::{
@@ -17,9 +17,9 @@ use super::client::{GROUP, commit, loaded, newest};
 use crate::support::Log;
 
 /// The only line of the audit: who has changed what.
-fn assert_told(log: &Log, api: &str, what: &str) {
-    let told = log.lines("barnabas_server::audit");
-    let [line] = told.as_slice() else { panic!("{told:?}") };
+fn assert_audited(log: &Log, api: &str, what: &str) {
+    let lines = log.lines("barnabas_server::audit");
+    let [line] = lines.as_slice() else { panic!("{lines:?}") };
     let change = format!("api={api:?} what={what:?} errors=\"\"");
     for part in ["changed", "address=10.0.0.9 ", "client_id=\"app\"", &change] {
         assert!(line.contains(part), "{part}: {line}");
@@ -27,7 +27,7 @@ fn assert_told(log: &Log, api: &str, what: &str) {
 }
 
 #[tokio::test]
-async fn deleted_offsets_and_groups_are_told_and_what_was_refused_is_not() {
+async fn deleted_offsets_and_groups_are_audited_and_what_was_refused_is_not() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
@@ -43,17 +43,17 @@ async fn deleted_offsets_and_groups_are_told_and_what_was_refused_is_not() {
     assert_eq!(broker.ask(0, &request).await.error_code, ErrorCode::NONE);
     request.group_id = "ghost".into();
     assert_eq!(broker.ask(0, &request).await.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
-    assert_told(&log, "OffsetDelete", "g: t-0");
+    assert_audited(&log, "OffsetDelete", "g: t-0");
     drop(log);
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let log = Log::start();
     let request = DeleteGroupsRequest { groups_names: vec![GROUP.into(), "ghost".into()] };
     broker.ask(newest::<DeleteGroupsRequest>(), &request).await;
-    assert_told(&log, "DeleteGroups", "g");
+    assert_audited(&log, "DeleteGroups", "g");
 }
 
 #[tokio::test]
-async fn replicas_that_are_to_be_elsewhere_are_told() {
+async fn moves_of_replicas_to_another_directory_are_audited() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     let log = Log::start();
@@ -63,11 +63,11 @@ async fn replicas_that_are_to_be_elsewhere_are_told() {
     };
     let request = AlterReplicaLogDirsRequest { dirs: vec![dir("/data"), dir("/ghost")] };
     broker.ask(newest::<AlterReplicaLogDirsRequest>(), &request).await;
-    assert_told(&log, "AlterReplicaLogDirs", "/data: t-1");
+    assert_audited(&log, "AlterReplicaLogDirs", "/data: t-1");
 }
 
 #[tokio::test]
-async fn an_aborted_transaction_is_told_and_one_that_ends_as_usual_is_not() {
+async fn an_aborted_transaction_is_audited_and_one_that_ends_as_usual_is_not() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     let log = Log::start();
@@ -80,5 +80,5 @@ async fn an_aborted_transaction_is_told_and_one_that_ends_as_usual_is_not() {
     let request = WriteTxnMarkersRequest { markers: vec![marker(7, true), marker(8, false)] };
     let answer = broker.ask(newest::<WriteTxnMarkersRequest>(), &request).await;
     assert_eq!(answer.markers[1].topics[0].partitions[0].error_code, ErrorCode::NONE);
-    assert_told(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
+    assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
 }

@@ -1,4 +1,4 @@
-//! What clients are told when the coordinator cannot serve them.
+//! The answers that clients get when the coordinator cannot serve them.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -176,7 +176,7 @@ async fn describe(broker: &Broker) -> String {
 }
 
 #[tokio::test]
-async fn whoever_waits_is_told_when_the_coordinator_moves() {
+async fn a_waiting_member_is_answered_when_the_coordinator_moves() {
     let (broker, request) = with_a_waiting_member().await;
     let error = answer_after(&broker, &request, broker.lose_leadership()).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
@@ -228,7 +228,7 @@ async fn groups_are_not_served_from_a_log_directory_that_failed() {
 }
 
 #[tokio::test]
-async fn what_a_request_names_again_is_told_once() {
+async fn what_a_request_names_again_is_answered_once() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
@@ -245,9 +245,9 @@ async fn what_a_request_names_again_is_told_once() {
     let request = OffsetFetchRequest { groups, ..OffsetFetchRequest::default() };
     let found = broker.ask(8, &request).await.groups;
     assert_eq!((found.len(), found[0].error_code), (1, ErrorCode::NONE));
-    let told = found[0].topics.iter().flat_map(|topic| &topic.partitions);
-    let told = told.map(|it| (it.partition_index, it.committed_offset));
-    assert!(told.eq([(0, 3), (1, -1)]), "{found:?}");
+    let offsets = found[0].topics.iter().flat_map(|topic| &topic.partitions);
+    let offsets = offsets.map(|it| (it.partition_index, it.committed_offset));
+    assert!(offsets.eq([(0, 3), (1, -1)]), "{found:?}");
     let request = DescribeGroupsRequest { groups: vec![GROUP.into(); 100], ..Default::default() };
     assert_eq!(broker.ask(5, &request).await.groups.len(), 1);
 }

@@ -11,7 +11,7 @@ use barnabas_storage::Origin;
 use super::broker::{Broker, OTHER_NODE};
 
 /// Its hash is negative: the two ways lead to different partitions.
-const TELLING: &str = "orders";
+const GROUP: &str = "orders";
 
 async fn register(broker: &Broker, features: [&str; 3]) {
     let feature = |name: &str| BrokerFeature {
@@ -28,11 +28,11 @@ async fn register(broker: &Broker, features: [&str; 3]) {
 }
 
 fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, written_ms: i64) {
-    let key = [&[0, 2, 0, TELLING.len() as u8][..], TELLING.as_bytes()].concat();
+    let key = [&[0, 2, 0, GROUP.len() as u8][..], GROUP.as_bytes()].concat();
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.append(written_ms, Some(&key), value);
     let partitions = &broker.node.partitions;
-    let partition = placement.partition_of(TELLING, 4);
+    let partition = placement.partition_of(GROUP, 4);
     let replica = partitions.named(&broker.node.image.load(), OFFSETS_TOPIC, partition).unwrap();
     let source = Source { origin: Origin::Replication, acks_all: true, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
@@ -44,7 +44,7 @@ async fn level(broker: &Broker) -> i16 {
 }
 
 fn is_placed_by(broker: &Broker, placement: Placement) -> bool {
-    partition_for(&broker.node.image.load(), TELLING) == Some(placement.partition_of(TELLING, 4))
+    partition_for(&broker.node.image.load(), GROUP) == Some(placement.partition_of(GROUP, 4))
 }
 
 #[tokio::test]
@@ -64,7 +64,7 @@ async fn groups_that_began_during_an_upgrade_stay_where_they_are() {
 }
 
 #[tokio::test]
-async fn groups_that_were_removed_do_not_tell_where_others_are() {
+async fn groups_that_were_removed_do_not_show_where_others_are() {
     let broker = Broker::start().await;
     append(&broker, Placement::Masked, Some(b"of the first releases"), 1);
     append(&broker, Placement::Absolute, Some(b"of Apache Kafka"), 2);

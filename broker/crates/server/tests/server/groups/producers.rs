@@ -1,4 +1,4 @@
-//! Transactional producers: what they are told, and what consumers see of their records and
+//! Transactional producers: the answers they get, and what consumers see of their records and
 //! offsets.
 
 use std::time::Duration;

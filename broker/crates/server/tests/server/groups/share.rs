@@ -139,13 +139,13 @@ async fn offsets_are_changed_and_deleted_with_the_state() {
     let refused = broker.ask(newest::<DeleteShareGroupOffsetsRequest>(), &request).await;
     assert_eq!(refused.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
     assert_eq!(refused.error_message.as_deref(), Some("Group ghost not found."));
-    let told = log.lines("barnabas_server::audit");
+    let audited = log.lines("barnabas_server::audit");
     let expected = [
         r#"api="AlterShareGroupOffsets" what="g: t-1" errors="""#,
         r#"api="DeleteShareGroupOffsets" what="g: t" errors="""#,
     ];
-    assert_eq!(told.len(), expected.len(), "{told:?}");
-    assert!(told.iter().zip(expected).all(|(line, part)| line.contains(part)), "{told:?}");
+    assert_eq!(audited.len(), expected.len(), "{audited:?}");
+    assert!(audited.iter().zip(expected).all(|(line, part)| line.contains(part)), "{audited:?}");
 }
 
 #[tokio::test]

@@ -224,7 +224,7 @@ async fn records_that_a_member_had_for_too_long_are_counted() {
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 1, 1)]);
     assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(0, 1, 2)]);
     await_metric(&broker, "sharepartitionmetrics_acquisitionlocktimeout_total 2").await;
-    // The coordinator has been told.
+    // The coordinator has written the state.
     await_metric(&broker, "share_coordinator_metrics_write_total 1").await;
     await_metric(&broker, "share_coordinator_metrics_num_partitions{state=\"active\"} 3").await;
 }

@@ -26,7 +26,7 @@ async fn every_version_of_joining_works() {
         }
         assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
         let sync_version = version.min(SyncGroupRequest::VERSIONS.max);
-        // What old clients are not told they do not tell.
+        // Old versions of the JoinGroup response have no protocol type to copy.
         let mut request = sync_request(&joined);
         request.protocol_type = Some("consumer".into());
         let synced = broker.ask(sync_version, &request).await;

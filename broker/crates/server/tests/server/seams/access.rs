@@ -1,4 +1,4 @@
-//! What a client is told that may do nothing at all.
+//! The answers to a client that may do nothing at all.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -40,7 +40,7 @@ impl Authorizer for DenyAll {
     fn apply(&self, _: &AclsImage) {}
 }
 
-/// Where Apache Kafka tells of a refusal.
+/// Where Apache Kafka reports a refusal.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Refusal {
     /// In the response's own error code.
@@ -393,8 +393,8 @@ async fn without_an_authorizer_there_are_no_acls_as_in_apache_kafka() {
         for version in route.versions().iter() {
             let response = broker.ask(ListenerRole::Broker, key, version).await;
             let (own, inner) = codes(&response);
-            let told: Vec<_> = own.union(&inner).collect();
-            assert_eq!(told, ["SECURITY_DISABLED"], "{key} {version}: {response}");
+            let errors: Vec<_> = own.union(&inner).collect();
+            assert_eq!(errors, ["SECURITY_DISABLED"], "{key} {version}: {response}");
         }
     }
 }

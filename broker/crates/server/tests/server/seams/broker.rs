@@ -93,7 +93,7 @@ impl Broker {
         })
     }
 
-    /// Sends the sample request of an API; returns the answer with what the connection is told.
+    /// Sends the sample request of an API; returns what the connection gets, and the response.
     pub async fn call<R: Request>(
         &self,
         role: ListenerRole,

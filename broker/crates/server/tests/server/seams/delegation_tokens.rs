@@ -95,17 +95,17 @@ async fn a_token_for_somebody_else_needs_a_right() {
         (Some(("User:ann", Operation::CreateTokens, "User:bob")), "bob", ErrorCode::NONE),
     ] {
         grants.set(rights.as_slice());
-        let told = ask(&broker, &ann, 3, &token_for(owner)).await;
-        assert_eq!(told.error_code, expected, "{owner:?}, {rights:?}");
+        let answer = ask(&broker, &ann, 3, &token_for(owner)).await;
+        assert_eq!(answer.error_code, expected, "{owner:?}, {rights:?}");
         let owner = if owner.is_empty() { "ann" } else { owner };
-        assert_eq!((&*told.principal_type, &*told.principal_name), ("User", owner));
-        assert_eq!(told.token_requester_principal_name, "ann");
-        assert_eq!(told.issue_timestamp_ms == -1, expected != ErrorCode::NONE);
-        assert_eq!(told.hmac.0.len(), if expected == ErrorCode::NONE { 64 } else { 0 });
+        assert_eq!((&*answer.principal_type, &*answer.principal_name), ("User", owner));
+        assert_eq!(answer.token_requester_principal_name, "ann");
+        assert_eq!(answer.issue_timestamp_ms == -1, expected != ErrorCode::NONE);
+        assert_eq!(answer.hmac.0.len(), if expected == ErrorCode::NONE { 64 } else { 0 });
     }
     for version in 1..=2 {
-        let told = ask(&broker, &ann, version, &CreateDelegationTokenRequest::default()).await;
-        assert_eq!((told.error_code, &*told.principal_name), (ErrorCode::NONE, "ann"));
+        let answer = ask(&broker, &ann, version, &CreateDelegationTokenRequest::default()).await;
+        assert_eq!((answer.error_code, &*answer.principal_name), (ErrorCode::NONE, "ann"));
     }
 }
 
@@ -124,9 +124,9 @@ async fn everybody_sees_their_own_tokens_and_those_that_they_may_see() {
             principal_name: (*name).to_owned(),
         };
         let owners = owners.map(|names| names.iter().map(owner).collect());
-        let told = ask(&broker, &ann, 3, &DescribeDelegationTokenRequest { owners }).await;
-        assert_eq!(told.error_code, ErrorCode::NONE);
-        told.tokens.into_iter().map(|token| token.token_id).collect::<BTreeSet<_>>()
+        let answer = ask(&broker, &ann, 3, &DescribeDelegationTokenRequest { owners }).await;
+        assert_eq!(answer.error_code, ErrorCode::NONE);
+        answer.tokens.into_iter().map(|token| token.token_id).collect::<BTreeSet<_>>()
     };
     let ids = |ids: &[&str]| ids.iter().map(|id| (*id).to_owned()).collect::<BTreeSet<_>>();
     grants.set(&[]);
@@ -140,10 +140,10 @@ async fn everybody_sees_their_own_tokens_and_those_that_they_may_see() {
     assert_eq!(describe(Some(&["bob"])).await, ids(&[bobs]));
 
     let owners = None;
-    let told = ask(&broker, &bob, 1, &DescribeDelegationTokenRequest { owners }).await;
-    let [token] = &told.tokens[..] else { panic!("{told:?}") };
+    let answer = ask(&broker, &bob, 1, &DescribeDelegationTokenRequest { owners }).await;
+    let [token] = &answer.tokens[..] else { panic!("{answer:?}") };
     assert_eq!((&token.hmac, token.expiry_timestamp), (&of_bob.hmac, of_bob.expiry_timestamp_ms));
-    assert!(!format!("{told:?}").contains(&format!("{:?}", of_bob.hmac.0)));
+    assert!(!format!("{answer:?}").contains(&format!("{:?}", of_bob.hmac.0)));
 }
 
 #[tokio::test]
@@ -172,8 +172,8 @@ async fn whoever_shows_a_token_gets_no_other_ones() {
 async fn without_a_key_there_is_nothing_to_see() {
     let broker = Broker::start(|node| node.tokens = DelegationTokens::default()).await;
     let question = DescribeDelegationTokenRequest { owners: None };
-    let told = ask(&broker, &Principal::user("ann"), 3, &question).await;
-    assert_eq!(told.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);
+    let answer = ask(&broker, &Principal::user("ann"), 3, &question).await;
+    assert_eq!(answer.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);
 }
 
 /// Logs in as Apache Kafka's ScramLoginModule does with `tokenauth="true"`.
@@ -217,9 +217,9 @@ async fn a_client_with_a_token_is_its_owner_until_it_expires() {
     let token = token_of_alice(&scene).await;
     let client = scene.connect();
     scene.clock.0.store(1000, Ordering::Relaxed);
-    let told = log_in(&client, &token.token_id, &token.hmac).await;
-    assert_eq!(told.error_code, ErrorCode::NONE);
-    assert_eq!(told.session_lifetime_ms, DAY_MS - 1000);
+    let answer = log_in(&client, &token.token_id, &token.hmac).await;
+    assert_eq!(answer.error_code, ErrorCode::NONE);
+    assert_eq!(answer.session_lifetime_ms, DAY_MS - 1000);
     client.work().await.expect("served");
     let asked = std::mem::take(&mut *scene.witness.0.lock().expect("no panic before"));
     assert_eq!(asked.last().map(String::as_str), Some("User:alice"));
@@ -227,8 +227,8 @@ async fn a_client_with_a_token_is_its_owner_until_it_expires() {
     assert_eq!(another.error_code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     scene.clock.0.store(DAY_MS + 1, Ordering::Relaxed);
     client.work().await.expect_err("the session has ended");
-    let told = log_in(&scene.connect(), &token.token_id, &token.hmac).await;
-    assert_eq!(told.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
+    let answer = log_in(&scene.connect(), &token.token_id, &token.hmac).await;
+    assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,9 +236,9 @@ async fn nobody_gets_in_with_a_token_that_is_gone() {
     let scene = Scene::new("").await;
     let token = token_of_alice(&scene).await;
     let refused = async |id: &str, hmac: &SecretBytes| {
-        let told = log_in(&scene.connect(), id, hmac).await;
-        assert_eq!(told.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{id}");
-        told.error_message
+        let answer = log_in(&scene.connect(), id, hmac).await;
+        assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{id}");
+        answer.error_message
     };
     let wrong = refused(&token.token_id, &SecretBytes::default()).await;
     // Not even the name of a user is one.
@@ -247,7 +247,7 @@ async fn nobody_gets_in_with_a_token_that_is_gone() {
     owner.log_in(Mechanism::Plain, "alice", "pencil").await.expect("in");
     let hmac = token.hmac.clone();
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
-    let (told, _) = owner.ask(2, &expiry).await.expect("answered");
-    assert_eq!(told.error_code, ErrorCode::NONE);
+    let (answer, _) = owner.ask(2, &expiry).await.expect("answered");
+    assert_eq!(answer.error_code, ErrorCode::NONE);
     assert_eq!(refused(&token.token_id, &token.hmac).await, wrong);
 }

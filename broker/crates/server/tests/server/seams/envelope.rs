@@ -33,7 +33,7 @@ use crate::support::{Log, parts, records};
 
 /// Where clients are.
 const HOME: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
-/// A version whose answer tells ids and partitions of topics.
+/// A version whose answer contains ids and partitions of topics.
 const VERSION: i16 = 7;
 
 /// A controller at which `User:ann` may create the topic `new` from [`HOME`]. `User:broker` is a
@@ -195,12 +195,12 @@ async fn the_rights_of_its_user_count_for_a_forwarded_request() {
     assert_eq!(create(&broker, "ann", HOME, "new").await, ErrorCode::NONE);
     assert!(controller.node().image.load().topics.by_name("new").is_some());
     let audited = log.lines("barnabas_server::audit");
-    let tells = |line: &String, parts: &[&str]| parts.iter().all(|part| line.contains(part));
+    let has_all = |line: &String, parts: &[&str]| parts.iter().all(|part| line.contains(part));
     let refusal = ["refused", "User:bob", "10.0.0.9", "app", "CreateTopics"];
-    assert!(audited.iter().any(|line| tells(line, &refusal)), "{audited:?}");
+    assert!(audited.iter().any(|line| has_all(line, &refusal)), "{audited:?}");
     let change = ["changed", "User:ann", "10.0.0.9", "app", "CreateTopics", "new"];
-    assert!(audited.iter().any(|line| tells(line, &change)), "{audited:?}");
-    assert!(!audited.iter().any(|line| tells(line, &["10.0.0.1 "])), "{audited:?}");
+    assert!(audited.iter().any(|line| has_all(line, &change)), "{audited:?}");
+    assert!(!audited.iter().any(|line| has_all(line, &["10.0.0.1 "])), "{audited:?}");
 }
 
 #[tokio::test]

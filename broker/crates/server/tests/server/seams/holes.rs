@@ -64,7 +64,7 @@ async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Respo
     R::Response::decode(&mut decoder, version).expect("decodable")
 }
 
-/// CVE-2018-1288: a follower's fetch tells the leader what is replicated.
+/// CVE-2018-1288: a follower's fetch reports to the leader what is replicated.
 #[tokio::test]
 async fn a_client_that_may_read_is_no_follower() {
     let read = entry(1, (Operation::Read, ResourceType::Topic), ALLOW);

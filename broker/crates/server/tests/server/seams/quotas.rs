@@ -1,4 +1,4 @@
-//! What a client is told that has used more than its quota.
+//! The answers to a client that has used more than its quota.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,16 +22,16 @@ impl Quotas for ThrottleAll {
 }
 
 #[tokio::test]
-async fn every_response_tells_a_client_for_how_long_it_is_throttled() {
+async fn every_response_contains_the_throttle_time() {
     let broker = Broker::start(|node| node.quotas = Arc::new(ThrottleAll)).await;
-    let mut told = 0;
+    let mut throttled = 0;
     macro_rules! visit {
         ($($request:ident)*) => {$(
-            told += check::<barnabas_wire::api::$request>(&broker).await;
+            throttled += check::<barnabas_wire::api::$request>(&broker).await;
         )*};
     }
     barnabas_wire::for_each_request!(visit);
-    assert!(told > ROUTES.len(), "only {told}");
+    assert!(throttled > ROUTES.len(), "only {throttled}");
 }
 
 /// Asks in every version and on every listener; returns how many responses had the field. Nodes
@@ -41,7 +41,7 @@ where
     R::Response: Default,
 {
     let Some(route) = ROUTES.iter().find(|route| route.key() == R::KEY) else { return 0 };
-    let mut told = 0;
+    let mut throttled = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for version in route.versions().iter().filter(|_| route.is_served_on(role)) {
             let (answered, response) = broker.call::<R>(role, version).await;
@@ -50,10 +50,10 @@ where
             assert_eq!(answered.throttle, throttle, "{} {version}", R::KEY);
             let expected = if has_field::<R::Response>(version) { throttle_ms } else { 0 };
             assert_eq!(response.throttle_time_ms().unwrap_or(0), expected, "{} {version}", R::KEY);
-            told += usize::from(expected > 0);
+            throttled += usize::from(expected > 0);
         }
     }
-    told
+    throttled
 }
 
 /// Whether the version of a message carries the field.

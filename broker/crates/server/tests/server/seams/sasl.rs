@@ -234,7 +234,7 @@ async fn a_controller_lets_in_a_broker_that_logs_in_with_scram() {
     let stranger = Client::of(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
     assert!(stranger.ask(0, &heartbeat).await.is_err());
     let (user, password) = (&login.user, login.password.reveal());
-    let (answer, _) = client.log_in(login.mechanism, user, password).await.expect("told");
+    let (answer, _) = client.log_in(login.mechanism, user, password).await.expect("answered");
     assert_eq!(answer.error_code, ErrorCode::NONE);
     client.ask(0, &heartbeat).await.expect("served");
     let asked = controller.witness.0.lock().expect("no panic before").first().cloned();
@@ -245,15 +245,16 @@ async fn a_controller_lets_in_a_broker_that_logs_in_with_scram() {
 async fn nobody_else_is_let_in_and_everybody_learns_it_late() {
     let scene = Scene::new("connection.failed.authentication.delay.ms=300").await;
     for mechanism in Mechanism::WITH_PASSWORD {
-        let mut told = Vec::new();
+        let mut messages = Vec::new();
         for (user, password) in [("alice", "pencils"), ("mallory", "pencil")] {
             let client = scene.connect();
             let begun = Instant::now();
-            let (answer, hangs_up) = client.log_in(mechanism, user, password).await.expect("told");
+            let (answer, hangs_up) =
+                client.log_in(mechanism, user, password).await.expect("answered");
             assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
             assert!(hangs_up);
             assert_eq!(begun.elapsed(), Duration::from_millis(300));
-            told.push(answer.error_message);
+            messages.push(answer.error_message);
             // What comes after that is not even looked at.
             let late = timeout(Duration::from_secs(9), client.work()).await;
             assert!(late.is_err(), "answered after a failure");
@@ -265,13 +266,13 @@ async fn nobody_else_is_let_in_and_everybody_learns_it_late() {
                  mechanism {mechanism}"
             ),
         };
-        assert_eq!(told, [Some(expected.clone()), Some(expected)]);
+        assert_eq!(messages, [Some(expected.clone()), Some(expected)]);
     }
     assert!(scene.witness.0.lock().expect("no panic before").is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_begins_in_a_wrong_way_is_told_the_same_as_by_apache_kafka() {
+async fn a_wrong_first_message_gets_the_same_error_as_from_apache_kafka() {
     let scene = Scene::new("").await;
     let (plain, scram) = (Mechanism::Plain, Mechanism::Scram(ScramMechanism::Sha512));
     let other_identity = "Authentication failed: Client requested an authorization id that is \
@@ -284,7 +285,7 @@ async fn whoever_begins_in_a_wrong_way_is_told_the_same_as_by_apache_kafka() {
         (plain, "\0alice\0", "Authentication failed: password not specified"),
         (plain, "node\0alice\0pencil", other_identity),
         (scram, "n,a=node,n=alice,r=x", other_identity),
-        // Apache Kafka says this only to users that there are, which tells who they are.
+        // Apache Kafka says this only to users that exist, which reveals their names.
         (scram, "n,a=node,n=mallory,r=x", other_identity),
         (scram, "y,,n=alice,r=x", malformed),
         (scram, "", malformed),
@@ -293,7 +294,7 @@ async fn whoever_begins_in_a_wrong_way_is_told_the_same_as_by_apache_kafka() {
         client.handshake(mechanism).await.expect("enabled");
         let auth_bytes = SecretBytes(Bytes::from_static(message.as_bytes()));
         let asked = client.ask(2, &SaslAuthenticateRequest { auth_bytes }).await;
-        let (answer, hangs_up) = asked.expect("told");
+        let (answer, hangs_up) = asked.expect("answered");
         assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{message}");
         assert_eq!((answer.error_message.as_deref(), hangs_up), (Some(expected), true));
     }
@@ -306,13 +307,13 @@ async fn a_login_is_over_when_another_request_comes_in_between() {
     let client = scene.connect();
     client.handshake(Mechanism::Plain).await.expect("enabled");
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (answer, hangs_up) = client.ask(1, &again).await.expect("told");
+    let (answer, hangs_up) = client.ask(1, &again).await.expect("answered");
     assert_eq!((answer.error_code, hangs_up), refused);
     let late = timeout(Duration::from_secs(9), client.log_in(Mechanism::Plain, "alice", "pencil"));
     assert!(late.await.is_err(), "answered after a failure");
     let client = scene.connect();
     client.handshake(Mechanism::Plain).await.expect("enabled");
-    let (answer, hangs_up) = client.ask(0, &ApiVersionsRequest::default()).await.expect("told");
+    let (answer, hangs_up) = client.ask(0, &ApiVersionsRequest::default()).await.expect("answered");
     assert_eq!((answer.error_code, hangs_up), refused);
     scene.assert_failures(2);
 }
@@ -331,7 +332,7 @@ async fn before_that_nothing_else_is_taken() {
     assert!(client.work().await.is_err());
     let client = scene.connect();
     let unknown = SaslHandshakeRequest { mechanism: "GSSAPI".to_owned() };
-    let (answer, hangs_up) = client.ask(1, &unknown).await.expect("told");
+    let (answer, hangs_up) = client.ask(1, &unknown).await.expect("answered");
     assert_eq!((answer.error_code, hangs_up), (ErrorCode::UNSUPPORTED_SASL_MECHANISM, true));
     scene.assert_failures(1);
     let client = scene.connect();
@@ -339,11 +340,11 @@ async fn before_that_nothing_else_is_taken() {
     assert_eq!(client.0.max_frame_bytes(), usize::MAX);
     // Sessions do not end here: there is nothing to renew.
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (answer, _) = client.ask(1, &again).await.expect("told");
+    let (answer, _) = client.ask(1, &again).await.expect("answered");
     assert_eq!(answer.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let auth_bytes = SecretBytes(Bytes::from_static(b"\0alice\0pencil"));
     let again = client.ask(2, &SaslAuthenticateRequest { auth_bytes }).await;
-    let (answer, _) = again.expect("told");
+    let (answer, _) = again.expect("answered");
     assert_eq!(answer.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let expected = "SaslAuthenticate request received after successful authentication";
     assert_eq!(answer.error_message.as_deref(), Some(expected));
@@ -361,7 +362,8 @@ async fn old_clients_send_their_messages_without_headers() {
     client.work().await.expect("served");
     let client = scene.connect();
     client.ask(0, &handshake).await.expect("enabled");
-    let (answer, hangs_up) = client.send(Bytes::from_static(b"\0alice\0pen")).await.expect("told");
+    let (answer, hangs_up) =
+        client.send(Bytes::from_static(b"\0alice\0pen")).await.expect("answered");
     assert_eq!((answer, hangs_up), (None, true));
 }
 
@@ -384,7 +386,7 @@ async fn a_session_ends_unless_it_is_renewed() {
     let (answer, _) = client.log_in(Mechanism::Plain, "alice", "pencil").await.expect("renewed");
     assert_eq!(answer.error_code, ErrorCode::NONE);
     pass(2000);
-    let (answer, hangs_up) = client.log_in(Mechanism::Plain, "node", "n").await.expect("told");
+    let (answer, hangs_up) = client.log_in(Mechanism::Plain, "node", "n").await.expect("answered");
     assert_eq!((answer.error_code, hangs_up), (ErrorCode::SASL_AUTHENTICATION_FAILED, true));
     let expected = "Cannot change principals during re-authentication from User.alice: User.node";
     assert_eq!(answer.error_message.as_deref(), Some(expected));

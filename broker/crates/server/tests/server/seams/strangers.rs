@@ -1,4 +1,4 @@
-//! What the audit tells of clients that are not let in.
+//! What the audit logs about clients that are not let in.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -27,12 +27,12 @@ fn audited(log: &Log, message: &str) -> Vec<String> {
 
 async fn guess(scene: &Scene) {
     let client = scene.connect();
-    let (answer, _) = client.log_in(Mechanism::Plain, "alice", "a guess").await.expect("told");
+    let (answer, _) = client.log_in(Mechanism::Plain, "alice", "a guess").await.expect("answered");
     assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_guesses_passwords_is_told_at_once_and_cannot_fill_the_log() {
+async fn password_guesses_are_audited_at_once_and_cannot_fill_the_log() {
     let log = Log::start();
     let scene = Scene::new("").await;
     let failures = || audited(&log, "authentication failed");
@@ -45,13 +45,13 @@ async fn who_guesses_passwords_is_told_at_once_and_cannot_fill_the_log() {
     for _ in 1..GUESSES {
         guess(&scene).await;
     }
-    let told = failures().len();
-    assert!(told < GUESSES / 2, "{told} lines");
+    let logged = failures().len();
+    assert!(logged < GUESSES / 2, "{logged} lines");
     scene.clock.0.fetch_add(10_000, Ordering::Relaxed);
     guess(&scene).await;
     let all = failures();
-    assert_eq!(all.len(), told + 1);
-    assert!(all[told].contains(&format!("left_out={} ", GUESSES - told)), "{all:?}");
+    assert_eq!(all.len(), logged + 1);
+    assert!(all[logged].contains(&format!("left_out={} ", GUESSES - logged)), "{all:?}");
     let secrets = ["a guess", "alice"];
     assert!(!all.iter().any(|line| secrets.iter().any(|it| line.contains(it))), "{all:?}");
 }
@@ -74,7 +74,7 @@ async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
 }
 
 #[tokio::test]
-async fn who_does_not_speak_tls_is_told_and_a_probe_is_not() {
+async fn a_client_without_tls_is_audited_and_a_probe_is_not() {
     let log = Log::start();
     let node = Arc::new(Node::new(parts()));
     let stop = watch::Sender::new(false);
@@ -82,7 +82,7 @@ async fn who_does_not_speak_tls_is_told_and_a_probe_is_not() {
     let failures = || audited(&log, "no TLS with a client");
     send(&node, address, &[]).await;
     assert_eq!(failures(), [""; 0]);
-    // A request of a client that was told to use plaintext.
+    // A request of a client that is configured to use plaintext.
     let request = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0, 0];
     send(&node, address, &request).await;
     let first = failures();

@@ -93,7 +93,7 @@ async fn a_token_that_is_not_for_this_broker_leads_nowhere() {
         let (answer, hangs_up) = say(&client, "\u{1}".to_owned()).await;
         assert_eq!((answer.error_code, hangs_up), (ErrorCode::SASL_AUTHENTICATION_FAILED, true));
         assert_eq!(answer.error_message.as_deref(), Some(refusal));
-        let told = log.lines("barnabas_server::audit").pop().unwrap_or_default();
-        assert!(told.contains(reason), "{told}");
+        let audited = log.lines("barnabas_server::audit").pop().unwrap_or_default();
+        assert!(audited.contains(reason), "{audited}");
     }
 }

@@ -33,7 +33,7 @@ impl Log {
     }
 }
 
-/// Loggers and what they told.
+/// Loggers and their lines.
 #[derive(Clone, Default)]
 struct Lines(Arc<Mutex<Vec<(String, String)>>>);
 

@@ -70,7 +70,7 @@ impl Membership {
         }
     }
 
-    /// Tells the coordinator that the member goes.
+    /// Notifies the coordinator that the member leaves.
     pub(super) async fn leave(&mut self, router: &mut Router, group: &ShareGroup) {
         let _ = self.send(router, group, LEAVES).await;
     }

@@ -12,7 +12,7 @@ use barnabas_wire::api::streams_group_heartbeat::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-/// Longer than a simulation: a member that is never told to give up partitions does not get away
+/// Longer than a simulation: a member that is never asked to give up partitions does not get away
 /// with its removal.
 const REBALANCE_MS: i32 = 300_000;
 /// The only subtopology of an application.
@@ -27,20 +27,20 @@ pub enum Protocol {
     Streams,
 }
 
-/// What a member tells the coordinator.
+/// What a member sends to the coordinator.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heartbeat {
     pub(super) member: String,
     pub(super) epoch: i32,
-    /// Whether it tells what it wants, too.
+    /// Whether it sends its subscription and rebalance timeout, too.
     pub(super) says_all: bool,
     /// The topic's id, as far as it knows.
     pub(super) topic_id: Uuid,
-    /// The partitions that it has, if it tells them.
+    /// The partitions that it has, if it reports them.
     pub(super) owned: Option<Vec<i32>>,
 }
 
-/// What the coordinator tells a member.
+/// What the coordinator answers to a member.
 #[derive(Clone, Debug)]
 pub(super) struct Answer {
     pub(super) error_code: ErrorCode,

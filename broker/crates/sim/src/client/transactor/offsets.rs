@@ -62,7 +62,7 @@ impl Transactor {
         Ok(answer.ok_or(Lost)?.error_code)
     }
 
-    /// Tells the coordinator whose offsets the transaction is going to commit.
+    /// Adds the group to the transaction, which is going to commit its offsets.
     async fn add_group(&mut self, session: &Session) -> bool {
         let request = AddOffsetsToTxnRequest {
             transactional_id: self.transactional_id.clone(),
