@@ -19,12 +19,12 @@ pub(crate) use request::{describe, errors};
 const NAME_MAX: usize = 256;
 /// Characters of a reason that a line has: some repeat what a certificate or token says.
 const REASON_MAX: usize = 512;
-/// Failed logins and TLS handshakes of one address that are told in a time. They are fewer than
+/// Failed logins and TLS handshakes of one address that are logged per window. They are fewer than
 /// refusals: whoever reaches a port can cause them.
 const STRANGERS_MAX: u32 = 5;
-/// Refusals of one client that are told in a time.
+/// Refusals of one client that are logged per window.
 const REFUSALS_MAX: u32 = 20;
-/// Changes of one client that are told in a time.
+/// Changes of one client that are logged per window.
 const CHANGES_MAX: u32 = 1_000;
 
 /// Logs what clients are refused and what they change, without secrets. What a client causes
@@ -59,7 +59,7 @@ impl Default for Audit {
 }
 
 impl Audit {
-    /// Tells that a client was not let in: what failed, and why. The user that it named is left
+    /// Logs that a client was not let in: what failed, and why. The user that it named is left
     /// out: some people type their password there.
     pub(crate) fn turned_away(
         &self,
@@ -76,7 +76,7 @@ impl Audit {
         tracing::info!(%address, %listener, error, left_out, "{what}");
     }
 
-    /// Tells that a client may not do what it asks for.
+    /// Logs that a client may not do what it asks for.
     pub fn refused(&self, occasion: Occasion<'_>, operation: Operation, resource: Resource<'_>) {
         let Occasion { requester, api, now_ms } = occasion;
         let client = (requester.principal, requester.address);
@@ -95,12 +95,12 @@ impl Audit {
         );
     }
 
-    /// Tells what a client has deleted at this broker.
+    /// Logs what a client has deleted at this broker.
     pub fn deleted(&self, occasion: Occasion<'_>, thing: &str) {
         self.changed(occasion, &name(thing), "");
     }
 
-    /// Tells which parts of a thing a client has changed at this broker, if any.
+    /// Logs which parts of a thing a client has changed at this broker, if any.
     pub(crate) fn changed_parts(
         &self,
         occasion: Occasion<'_>,
@@ -112,7 +112,7 @@ impl Audit {
         self.changed(occasion, &format!("{}: {parts}", name(thing)), "");
     }
 
-    /// Tells what a client has changed, and the errors if a part was not possible.
+    /// Logs what a client has changed, and the errors if a part was not possible.
     pub(crate) fn changed(&self, occasion: Occasion<'_>, what: &str, errors: &str) {
         let Occasion { requester, api, now_ms } = occasion;
         let client = (requester.principal, requester.address);

@@ -55,7 +55,7 @@ impl Creations {
     }
 
     /// Has topics made, but for those that are being made already. Afterwards they are in the
-    /// image, or the client has to be told to try again. Returns those that the controller refused.
+    /// image, or the client has to try again. Returns those that the controller refused.
     /// [`Self::take_paused`] finds these for `pause`.
     pub async fn create(
         &self,

@@ -75,7 +75,7 @@ pub async fn measure_some(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> 
 
 /// Up to so many groups of this broker, with their offsets.
 async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
-    // Others have the offsets of share groups, and may be slow to tell. Those that are committed
+    // Others have the offsets of share groups, and may be slow to answer. Those that are committed
     // here are read afterwards, so that they are as new as the ends.
     let mut shares = shares::topics(node, groups_max).await;
     let mut groups: Vec<GroupLag> = Vec::new();

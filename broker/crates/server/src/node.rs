@@ -64,7 +64,7 @@ pub struct Node {
     pub connections: Arc<Connections>,
     /// Access control.
     pub authorizer: Arc<dyn Authorizer>,
-    /// Tells who was not let in, who was refused what, and who changed what.
+    /// Logs who was not let in, who was refused what, and who changed what.
     pub audit: Audit,
     /// Quotas.
     pub quotas: Arc<dyn Quotas>,
@@ -227,7 +227,7 @@ impl Node {
     pub async fn apply(&self, image: &Arc<Image>, changes: &Changes) {
         // Rights count before the logs are open, which may take long.
         self.authorizer.apply(&image.acls);
-        // Logs are open and roles known before clients are told who leads.
+        // Logs are open and roles known before responses name the new leaders.
         self.partitions.apply(image, changes).await;
         self.image.store(Arc::clone(image));
         self.fetchers.apply(&self.partitions, image, changes);

@@ -32,7 +32,7 @@ const DOCUMENT: &str = include_str!("page/page.html");
 /// Stands in the document where the nonce of a response belongs.
 const NONCE: &str = "{nonce}";
 
-/// What all responses tell a browser.
+/// The headers of every response.
 const HEADERS: [(&str, &str); 4] = [
     ("cache-control", "no-store"),
     ("cross-origin-resource-policy", "same-origin"),

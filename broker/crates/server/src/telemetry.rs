@@ -70,7 +70,7 @@ impl ClientTelemetry {
     /// What a client is asked for.
     ///
     /// # Errors
-    /// What it is told instead.
+    /// The error code for the response.
     pub fn subscription(
         &self,
         client: &Client<'_>,
@@ -83,7 +83,7 @@ impl ClientTelemetry {
     /// Takes the metrics of a client.
     ///
     /// # Errors
-    /// What it is told instead.
+    /// The error code for the response.
     pub fn push(
         &self,
         (client, principal): (&Client<'_>, &Principal),

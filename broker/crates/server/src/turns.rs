@@ -21,7 +21,7 @@ pub struct Turns(Arc<Mutex<Lines>>);
 
 #[derive(Debug, Default)]
 struct Lines {
-    /// The last request in each line, with what tells that it has finished.
+    /// The last request in each line, with a receiver that is notified when it finishes.
     last: BTreeMap<Line, (u64, oneshot::Receiver<()>)>,
     requests: u64,
 }

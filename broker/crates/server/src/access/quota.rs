@@ -21,7 +21,7 @@ pub struct Usage {
 /// Measures use against quotas.
 pub trait Quotas: Debug + Send + Sync {
     /// Charges a request that has been processed, before it is answered. The answer goes out at
-    /// once and tells the returned time, for which the connection is not read from (KIP-219).
+    /// once and contains the returned time. The connection is not read for that long (KIP-219).
     fn charge(&self, requester: Requester<'_>, usage: Usage) -> Duration;
 
     /// Whether [`Usage::busy`] is limited, and worth measuring.

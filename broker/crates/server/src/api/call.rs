@@ -78,7 +78,7 @@ impl Call {
         self.finish(self.context.version, answer.into_reply())
     }
 
-    /// Charges the request before the answer is encoded, which tells the client what came of it.
+    /// Charges the request before it encodes the answer, because that contains the throttle time.
     pub(super) fn finish<M: Message>(
         &self,
         version: i16,
@@ -90,9 +90,9 @@ impl Call {
         let (outgoing, errors) = match message {
             None => (None, ErrorCounts::default()),
             Some(mut message) => {
-                // The controller may have told a longer time than this broker.
-                let told = message.throttle_time_ms().unwrap_or(0).max(0).unsigned_abs();
-                throttle = throttle.max(Duration::from_millis(told.into()));
+                // The controller's answer may contain a longer throttle time than this broker's.
+                let given_ms = message.throttle_time_ms().unwrap_or(0).max(0).unsigned_abs();
+                throttle = throttle.max(Duration::from_millis(given_ms.into()));
                 let ms = i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX);
                 message.set_throttle_time_ms(ms);
                 let (frame, errors) =
@@ -103,7 +103,7 @@ impl Call {
         let total = self.started.elapsed();
         let times = RequestTimes { total, local: self.context.local_time(self.started, total) };
         self.node.metrics.requests.answered(key, times, &errors);
-        // A controller tells it to the broker that has forwarded the request.
+        // A controller only returns the time: the broker that forwarded the request counts it.
         if !throttle.is_zero() && self.context.connection.role == ListenerRole::Broker {
             self.node.metrics.access.throttled(self.context.principal.name(), throttle);
         }

@@ -110,7 +110,7 @@ impl RequestContext {
     }
 
     /// How long a request that came at `started` took until it waited, or `total` if it did not.
-    /// Not known on controller listeners: the thread of the metadata log does not tell when it
+    /// Not known on controller listeners: the thread of the metadata log does not report when it
     /// waits.
     pub(super) fn local_time(&self, started: Instant, total: Duration) -> Option<Duration> {
         let waited = self.waits_since.get().map(|since| since.duration_since(started));

@@ -16,7 +16,7 @@ use crate::access::{Operation, Principal, Resource};
 
 /// The only type of principals that there is.
 pub(super) const USER: &str = "User";
-/// Bytes before the header of a frame, which tell its size.
+/// Bytes before the header of a frame, which contain its size.
 pub(super) const SIZE: usize = 4;
 
 /// Serves the API.

@@ -15,7 +15,7 @@ pub struct Reply<M> {
     /// For how long the client is throttled, if the handler has charged the request. Otherwise it
     /// is charged when it is answered.
     pub throttle: Option<Duration>,
-    /// Whether the connection ends: the one way to tell a failure to a client that expects no
+    /// Whether the connection ends: the one way to report a failure to a client that expects no
     /// response.
     pub hang_up: bool,
 }

@@ -52,8 +52,8 @@ mod tests {
     fn a_client_with_too_many_lines_is_counted_and_others_are_not_concerned() {
         let (client, other) = ("10.0.0.1", "10.0.0.2");
         let mut pace = Pace::new(2);
-        let told: Vec<_> = (0..5).map(|now_ms| pace.admit(&client, now_ms)).collect();
-        assert_eq!(told, [Some(0), Some(0), None, None, None]);
+        let admitted: Vec<_> = (0..5).map(|now_ms| pace.admit(&client, now_ms)).collect();
+        assert_eq!(admitted, [Some(0), Some(0), None, None, None]);
         assert_eq!(pace.admit(&other, 5), Some(0));
         assert_eq!(pace.admit(&client, WINDOW_MS), Some(3));
         assert_eq!(pace.admit(&client, WINDOW_MS), Some(0));

@@ -1,5 +1,5 @@
 //! What administrators ask of the controller, in words, and what came of it. Values of configs may
-//! be secrets: only their names are told.
+//! be secrets: only their names are logged.
 
 use barnabas_controller::{Request, Response, TokenPrincipal, acl_filter};
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
@@ -63,7 +63,7 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
             let owner = TokenPrincipal::owner(&asked.user, &asked.request);
             Some(format!("delegation token of {}", name(&owner.to_string())))
         }
-        // Which one it is, only a secret tells.
+        // The request identifies the token only by its HMAC, which is a secret.
         Request::ExpireDelegationToken(_) | Request::RenewDelegationToken(_) => {
             Some("delegation token".to_owned())
         }
@@ -80,33 +80,39 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
 /// Why some of it was not done.
 pub(crate) fn errors(response: &Response) -> String {
     let mut codes: Vec<ErrorCode> = match response {
-        Response::CreateTopics(told) => told.topics.iter().map(|it| it.error_code).collect(),
-        Response::DeleteTopics(told) => told.responses.iter().map(|it| it.error_code).collect(),
-        Response::CreatePartitions(told) => told.results.iter().map(|it| it.error_code).collect(),
-        Response::AlterPartitionReassignments(told) => {
-            let partitions = told.responses.iter().flat_map(|topic| &topic.partitions);
-            partitions.map(|it| it.error_code).chain([told.error_code]).collect()
+        Response::CreateTopics(answer) => answer.topics.iter().map(|it| it.error_code).collect(),
+        Response::DeleteTopics(answer) => answer.responses.iter().map(|it| it.error_code).collect(),
+        Response::CreatePartitions(answer) => {
+            answer.results.iter().map(|it| it.error_code).collect()
         }
-        Response::ElectLeaders(told) => {
+        Response::AlterPartitionReassignments(answer) => {
+            let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+            partitions.map(|it| it.error_code).chain([answer.error_code]).collect()
+        }
+        Response::ElectLeaders(answer) => {
             let partitions =
-                told.replica_election_results.iter().flat_map(|it| &it.partition_result);
-            partitions.map(|it| it.error_code).chain([told.error_code]).collect()
+                answer.replica_election_results.iter().flat_map(|it| &it.partition_result);
+            partitions.map(|it| it.error_code).chain([answer.error_code]).collect()
         }
-        Response::AlterConfigs(told) => told.responses.iter().map(|it| it.error_code).collect(),
-        Response::IncrementalAlterConfigs(told) => {
-            told.responses.iter().map(|it| it.error_code).collect()
+        Response::AlterConfigs(answer) => answer.responses.iter().map(|it| it.error_code).collect(),
+        Response::IncrementalAlterConfigs(answer) => {
+            answer.responses.iter().map(|it| it.error_code).collect()
         }
-        Response::AlterClientQuotas(told) => told.entries.iter().map(|it| it.error_code).collect(),
-        Response::AlterUserScramCredentials(told) => {
-            told.results.iter().map(|it| it.error_code).collect()
+        Response::AlterClientQuotas(answer) => {
+            answer.entries.iter().map(|it| it.error_code).collect()
         }
-        Response::CreateAcls(told) => told.results.iter().map(|it| it.error_code).collect(),
-        Response::DeleteAcls(told) => told.filter_results.iter().map(|it| it.error_code).collect(),
-        Response::CreateDelegationToken(told) => vec![told.error_code],
-        Response::ExpireDelegationToken(told) => vec![told.error_code],
-        Response::RenewDelegationToken(told) => vec![told.error_code],
-        Response::UnregisterBroker(told) => vec![told.error_code],
-        Response::UpdateFeatures(told) => vec![told.error_code],
+        Response::AlterUserScramCredentials(answer) => {
+            answer.results.iter().map(|it| it.error_code).collect()
+        }
+        Response::CreateAcls(answer) => answer.results.iter().map(|it| it.error_code).collect(),
+        Response::DeleteAcls(answer) => {
+            answer.filter_results.iter().map(|it| it.error_code).collect()
+        }
+        Response::CreateDelegationToken(answer) => vec![answer.error_code],
+        Response::ExpireDelegationToken(answer) => vec![answer.error_code],
+        Response::RenewDelegationToken(answer) => vec![answer.error_code],
+        Response::UnregisterBroker(answer) => vec![answer.error_code],
+        Response::UpdateFeatures(answer) => vec![answer.error_code],
         _ => Vec::new(),
     };
     codes.retain(|code| *code != ErrorCode::NONE);
@@ -117,12 +123,12 @@ pub(crate) fn errors(response: &Response) -> String {
 
 /// The first things, and how many there are beside them; none for no things.
 pub(super) fn listed<T>(things: &[T], text: impl Fn(&T) -> String) -> Option<String> {
-    let mut told: Vec<_> = things.iter().take(THINGS_MAX).map(text).collect();
-    let others = things.len() - told.len();
+    let mut texts: Vec<_> = things.iter().take(THINGS_MAX).map(text).collect();
+    let others = things.len() - texts.len();
     if others > 0 {
-        told.push(format!("{others} more"));
+        texts.push(format!("{others} more"));
     }
-    (!told.is_empty()).then(|| told.join(", "))
+    (!texts.is_empty()).then(|| texts.join(", "))
 }
 
 fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
@@ -190,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn configs_are_told_without_their_values() {
+    fn configs_are_described_without_their_values() {
         let config = AlterableConfig {
             name: "ssl.key.password".to_owned(),
             config_operation: 0,
@@ -203,13 +209,13 @@ mod tests {
         };
         let request =
             IncrementalAlterConfigsRequest { resources: vec![resource; 21], validate_only: false };
-        let told = describe(&Request::IncrementalAlterConfigs(request)).unwrap();
-        assert!(told.starts_with("Broker 1: ssl.key.password, Broker 1: "), "{told}");
-        assert!(told.ends_with(", 1 more"), "{told}");
+        let text = describe(&Request::IncrementalAlterConfigs(request)).unwrap();
+        assert!(text.starts_with("Broker 1: ssl.key.password, Broker 1: "), "{text}");
+        assert!(text.ends_with(", 1 more"), "{text}");
     }
 
     #[test]
-    fn an_acl_is_told_as_it_is_meant() {
+    fn an_acl_is_described_in_words() {
         let creation = AclCreation {
             resource_type: 2,
             resource_name: "orders\n".to_owned(),

@@ -30,7 +30,7 @@ pub struct Listener {
     pub is_internal: bool,
 }
 
-/// An address that clients are told.
+/// An address that is advertised to clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdvertisedListener {
     /// Name of the listener that it leads to.
@@ -255,7 +255,7 @@ fn check_prefixes(
     Ok(())
 }
 
-/// What clients are told, and where controllers are.
+/// The advertised listeners: those for clients, and those of controllers.
 fn advertised(
     settings: &Settings,
     listeners: &[Listener],
@@ -301,7 +301,7 @@ fn inter_broker(
     match settings.text(name)? {
         Some(wanted) => {
             let wanted = wanted.to_ascii_uppercase();
-            // A controller has no such listener: it is told where to find the brokers'.
+            // A controller has no such listener: the setting names a listener of the brokers.
             if known(&wanted) || !roles.broker {
                 return Ok(wanted);
             }

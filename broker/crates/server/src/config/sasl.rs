@@ -348,7 +348,7 @@ mod tests {
     fn a_file_of_apache_kafka_s_is_understood() {
         let of_jvm = "ssl.provider=SunJSSE\nssl.secure.random.implementation=SHA1PRNG\n";
         let config = config(&format!("{SCRAM}{of_jvm}")).expect("valid");
-        assert_eq!(config.settings().inert().count(), 2, "each is told of");
+        assert_eq!(config.settings().inert().count(), 2, "each is reported");
         let login = config.sasl.to_brokers.as_ref();
         let Some(Credentials::Fixed(login)) = login else { panic!("brokers log in: {login:?}") };
         assert_eq!((login.mechanism.name(), login.user.as_str()), ("SCRAM-SHA-512", "admin"));

@@ -192,7 +192,7 @@ fn settings_of_older_releases_and_other_products_are_left_out() {
         auto.include.jmx.reporter=true\ncluster.id=x\nconfluent.metrics.enable=false\n\
         password.encoder.secret=hunter2";
     let settings = settings(old).expect("valid");
-    assert_eq!(settings.inert().count(), 8, "each is told of");
+    assert_eq!(settings.inert().count(), 8, "each is reported");
     assert!(!format!("{settings:?}").contains("hunter2"));
     BrokerConfig::new(settings).expect("valid");
 }

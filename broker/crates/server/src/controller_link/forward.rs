@@ -23,22 +23,22 @@ pub(super) async fn send(
                 $(Request::$api(request) => {
                     peers.call(to, request, limit).await.map(Response::$api)
                 })*
-                // Whose token it is to be, only an envelope tells. Another node has become the
-                // active controller meanwhile: the next request of the client goes there in one.
+                // Only an envelope carries the client's principal. Another node has become the
+                // active controller meanwhile: the client's next request goes there in an envelope.
                 Request::CreateDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let told = CreateDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::CreateDelegationToken(told))
+                    let answer = CreateDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::CreateDelegationToken(answer))
                 }
                 Request::ExpireDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let told = ExpireDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::ExpireDelegationToken(told))
+                    let answer = ExpireDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::ExpireDelegationToken(answer))
                 }
                 Request::RenewDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let told = RenewDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::RenewDelegationToken(told))
+                    let answer = RenewDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::RenewDelegationToken(answer))
                 }
                 // The observation of a controller about its own cluster: for itself only.
                 Request::BrokerUnreachable { .. } => Ok(Response::BrokerUnreachable(false)),

@@ -58,7 +58,7 @@ pub(super) async fn send(node: &Node) {
     }
 }
 
-/// Tells the partitions; returns whether one of them has to ask the same again.
+/// Passes the answers to the partitions; returns whether one of them has to retry.
 fn report(
     node: &Node,
     batch: &Batch,

@@ -24,8 +24,8 @@ pub(super) fn failed(
             tracing::error!(topic, partition, error = %fault, "gave up following a leader");
             source.core().fail(replica.key, leader_epoch);
         }
-        // Told once, by the log directory. The leader takes a follower for stopped that it does not
-        // hear of for so long, and goes on without it.
+        // The log directory logs this once. The pause is so long that the leader considers the
+        // follower stopped, and goes on without it.
         fault if fault.is_for_space() => {
             let until_ms = node.clock.monotonic_ms() + 2 * node.replication.silence_max_ms();
             source.core().suspend(replica.key, leader_epoch, until_ms);

@@ -1,4 +1,4 @@
-//! What the probes are told.
+//! The state that is reported to probes.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 

@@ -98,7 +98,7 @@ fn by_coordinator(
     all
 }
 
-/// What a share coordinator tells in time.
+/// The summaries that a share coordinator returns in time.
 async fn ask(
     node: &Node,
     image: &Image,
@@ -108,9 +108,9 @@ async fn ask(
     let mut known = Vec::with_capacity(groups.len());
     let asked = async {
         for (group, partitions) in groups {
-            let told =
+            let answer =
                 share_states::summaries_of(node, image, coordinator, &group, &partitions).await;
-            let Some(summaries) = told else { break };
+            let Some(summaries) = answer else { break };
             known.push((group, summaries));
             yield_now().await;
         }

@@ -1,4 +1,4 @@
-//! Tells the controller which log directories hold this broker's replicas (KIP-858).
+//! Reports to the controller which log directories hold this broker's replicas (KIP-858).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

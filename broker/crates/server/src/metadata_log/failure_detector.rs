@@ -51,7 +51,7 @@ async fn keep(
     }
 }
 
-/// Returns when there is nobody to tell any more.
+/// Returns when the channel of `commands` is closed.
 async fn watch(dialer: &dyn Dialer, leader: &PeerAddress, commands: &mpsc::WeakSender<Command>) {
     let mut next = LeaderProbe::first();
     loop {
@@ -117,33 +117,33 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_that_stands_still_is_told_of_until_another_one_leads() {
+    async fn a_leader_that_stands_still_is_reported_until_another_one_leads() {
         let (accepted, _open) = mpsc::unbounded_channel();
         let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: Some(accepted) });
-        let (commands, mut told) = mpsc::channel(8);
+        let (commands, mut receiver) = mpsc::channel(8);
         let (lead, leadership) = watch::channel(led_by(2));
         let silence = LeaderProbe::first().limit;
         let begun = Instant::now();
         start(&dialer, NodeId(1), leadership, commands.downgrade());
-        assert_eq!(silent(told.recv().await), 2);
+        assert_eq!(silent(receiver.recv().await), 2);
         assert!(begun.elapsed() >= silence && begun.elapsed() < silence * 2);
         let again = Instant::now();
-        assert_eq!(silent(told.recv().await), 2);
+        assert_eq!(silent(receiver.recv().await), 2);
         assert!(again.elapsed() < silence);
         lead.send_replace(led_by(3));
-        assert_eq!(silent(told.recv().await), 3);
+        assert_eq!(silent(receiver.recv().await), 3);
         lead.send_replace(led_by(1));
-        let waited = timeout(silence * 10, told.recv()).await;
+        let waited = timeout(silence * 10, receiver.recv()).await;
         assert!(waited.is_err(), "this node leads");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_process_that_ended_is_not_silent() {
         let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: None });
-        let (commands, mut told) = mpsc::channel(8);
+        let (commands, mut receiver) = mpsc::channel(8);
         let (_lead, leadership) = watch::channel(led_by(2));
         start(&dialer, NodeId(1), leadership, commands.downgrade());
         let long = LeaderProbe::first().limit * 10;
-        assert!(timeout(long, told.recv()).await.is_err());
+        assert!(timeout(long, receiver.recv()).await.is_err());
     }
 }

@@ -30,7 +30,7 @@ pub struct MetadataOptions {
     pub static_voters: VoterSet,
     /// The controller core's settings.
     pub controller: ControllerConfig,
-    /// Told what this node does as the active controller.
+    /// The metrics of what this node does as the active controller.
     pub metrics: Option<ControllerMetrics>,
     /// The broker of this process: its earlier process certainly ended, because this one holds
     /// the locks of its directories.

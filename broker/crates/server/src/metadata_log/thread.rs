@@ -506,7 +506,7 @@ impl State {
     }
 }
 
-/// What metrics tell of the quorum.
+/// The state of the quorum that metrics report.
 fn quorum_state(node: NodeId, driver: &Driver) -> QuorumState {
     let raft = &driver.raft;
     let is_voter = raft.voters().iter().any(|voter| voter.key.id == node);

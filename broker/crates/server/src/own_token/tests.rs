@@ -122,7 +122,7 @@ async fn a_token_is_renewed_soon_after_the_clock_was_set_forward() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_told() {
+async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_shown() {
     let server = Server::default();
     let old = server.grant(1000);
     let (mut tokens, token) = tokens(&server);

@@ -24,7 +24,7 @@ const LATEST: i64 = -1;
 /// The id of a client that is no replica.
 const CONSUMER: i32 = -1;
 
-/// The ends of partitions; errors for those whose leader does not tell.
+/// The ends of partitions; errors for those whose leader does not return one.
 pub async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
     let image = node.image.load_full();
     let mut results = Results::new();

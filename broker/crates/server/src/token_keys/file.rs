@@ -99,7 +99,7 @@ mod tests {
         assert_eq!(check(), InvalidToken::Signature);
         write("{", 2);
         assert!(file.refresh().is_err());
-        assert!(!file.refresh().unwrap(), "told once");
+        assert!(!file.refresh().unwrap(), "reported once");
         assert_eq!(check(), InvalidToken::Signature);
     }
 }

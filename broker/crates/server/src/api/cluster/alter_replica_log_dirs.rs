@@ -15,7 +15,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Serves the API. The answer comes when the moves begin; DescribeLogDirs tells how they go.
+/// Serves the API. The answer comes when the moves begin; DescribeLogDirs shows their progress.
 pub async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,

@@ -49,7 +49,7 @@ pub async fn handle(
     node.metrics.software.connected(&ctx.connection, [name, version, &ctx.connection.listener]);
     if ctx.version >= 3 {
         let (name, version) = (request.client_software_name, request.client_software_version);
-        // What a client tells first counts.
+        // The first name and version that a client sends are kept.
         let _ = ctx.connection.software.set(Software { name, version });
     }
     let image = node.image.load();

@@ -1,4 +1,4 @@
-//! AssignReplicasToDirs: a broker tells where it keeps its replicas (KIP-858).
+//! AssignReplicasToDirs: a broker reports where it keeps its replicas (KIP-858).
 
 use std::sync::Arc;
 

@@ -173,7 +173,7 @@ impl View<'_> {
         };
         // What is allowed does not depend on whether the topic exists.
         if let Some(name) = name.filter(|_| error_code != ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
-            self.tell_operations(&mut response, name);
+            self.set_operations(&mut response, name);
         }
         response.name =
             wanted.name.or_else(|| (self.ctx.version < NULL_NAMES_SINCE).then(String::new));
@@ -190,11 +190,11 @@ impl View<'_> {
             partitions: partitions.map(|(index, image)| self.partition(*index, image)).collect(),
             ..MetadataResponseTopic::default()
         };
-        self.tell_operations(&mut response, &topic.name);
+        self.set_operations(&mut response, &topic.name);
         response
     }
 
-    fn tell_operations(&self, response: &mut MetadataResponseTopic, name: &str) {
+    fn set_operations(&self, response: &mut MetadataResponseTopic, name: &str) {
         if self.with_operations {
             response.topic_authorized_operations =
                 self.ctx.authorized_operations(self.node, Resource::Topic(name));

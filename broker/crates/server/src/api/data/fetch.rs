@@ -38,8 +38,8 @@ pub async fn handle(
         Err(error) => return refused(error),
     };
     let mut round = fetch.read(&plan);
-    // Where the follower is was told by the request, not by the wait that follows.
-    fetch.told();
+    // Only the first read reports the follower's position: the wait does not change it.
+    fetch.mark_position_reported();
     if let Some(wait) = fetch.wait_for(&round) {
         let progress = |key: &_| {
             let replica = node.partitions.get(key)?;
@@ -54,7 +54,7 @@ pub async fn handle(
     }
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
-        // The client is told nothing and asks again, as with Apache Kafka.
+        // The client gets an empty response and asks again, as with Apache Kafka.
         let message = FetchResponse { session_id: plan.session_id().0, ..Default::default() };
         return Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) };
     }

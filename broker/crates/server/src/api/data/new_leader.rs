@@ -1,4 +1,4 @@
-//! Who leads instead, told with a refusal: the client goes there without asking for metadata
+//! A refusal names the current leader, so the client goes there without asking for metadata
 //! (KIP-951).
 
 use std::collections::BTreeSet;
@@ -22,7 +22,7 @@ pub(in crate::api) fn of(
         return None;
     }
     let (leader, epoch) = match node.partitions.get(key) {
-        // It knows before the image does, which is told when all logs are open.
+        // The replica knows the leader first: the image is replaced only when all logs are open.
         Some(replica) => replica.inspect(|core| {
             let leader = core.leader().map_or(-1, |leader| leader.0);
             (leader, core.leader_epoch().0)
@@ -38,7 +38,7 @@ pub(in crate::api) fn of(
     (!is_here || refusal == ErrorCode::FENCED_LEADER_EPOCH).then_some((leader, epoch))
 }
 
-/// Where those leaders are, each told once in an API's own form. -1 is none.
+/// The endpoints of those leaders, each listed once in an API's own form. -1 is none.
 pub(in crate::api) fn endpoints<E>(
     node: &Node,
     ctx: &RequestContext,
@@ -48,9 +48,9 @@ pub(in crate::api) fn endpoints<E>(
     let leaders: BTreeSet<i32> = leaders.filter(|id| *id >= 0).collect();
     let image = node.image.load();
     let brokers = leaders.into_iter().filter_map(|id| image.cluster.broker(id));
-    let told = brokers.filter_map(|broker| {
+    let found = brokers.filter_map(|broker| {
         let (host, port) = endpoint(broker, &ctx.connection.listener)?;
         Some(form(broker, host, port))
     });
-    told.collect()
+    found.collect()
 }

@@ -32,7 +32,7 @@ const ADMIN_CLIENT: &str = "__admin_client";
 const TOPIC_IDS_SINCE: i16 = 13;
 /// From this version on, batches may be compressed with zstd (KIP-110).
 const ZSTD_SINCE: i16 = 7;
-/// From this version on, refusals tell who leads instead (KIP-951).
+/// From this version on, refusals name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 10;
 
 /// Serves the API.
@@ -185,7 +185,7 @@ impl Appends<'_> {
                 Err(code) => failed(data.index, code),
             })
             .collect();
-        // A topic that was refused has nothing to be told of later.
+        // A refused topic needs no id: its response does not change later.
         let id = found.unwrap_or(Uuid::ZERO);
         (id, TopicProduceResponse { name, topic_id, partition_responses })
     }

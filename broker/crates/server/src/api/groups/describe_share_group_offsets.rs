@@ -19,7 +19,7 @@ use crate::api::questions::{add_topics, answer_each};
 use crate::node::Node;
 use crate::share_states::{self, Results, StateSummary};
 
-/// Versions from this on tell how many records are left (KIP-1226).
+/// From this version on, responses contain the lag (KIP-1226).
 const LAG_SINCE: i16 = 1;
 /// Stands for an offset, a lag or a number of records that is not known.
 const UNKNOWN: i32 = -1;

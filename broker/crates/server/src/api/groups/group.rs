@@ -59,7 +59,7 @@ pub(super) fn check_topics(
     }
 }
 
-/// What a client is told beside the error if a group is not described, or not changed.
+/// The error message for the client if a group is not described, or not changed.
 pub(super) fn describe_message(error: ErrorCode, group: &str) -> Option<String> {
     match error {
         ErrorCode::GROUP_ID_NOT_FOUND => Some(format!("Group {group} not found.")),

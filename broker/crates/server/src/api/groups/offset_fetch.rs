@@ -34,7 +34,7 @@ pub async fn handle(
     let require_stable = request.require_stable;
     if ctx.version < GROUPS_SINCE {
         let asked = single(request);
-        // The others need no names to tell an error.
+        // Later versions return an error for the whole group, so they need no topic names.
         let named = if ctx.version < GROUP_ERROR_SINCE { asked.topics.clone() } else { None };
         let answer = fetch(node, ctx, asked, require_stable).await;
         return flatten(answer, named, ctx.version);
@@ -85,7 +85,7 @@ async fn fetch_topics(
     };
     let mut refusals = Vec::new();
     let mut accepted = Vec::new();
-    // What a client has noted with an offset may be long: it is told once.
+    // The metadata of an offset may be long, so each partition is answered once.
     let mut named = Named::default();
     for mut topic in topics {
         match resolve(node, ctx, &image, &mut topic) {

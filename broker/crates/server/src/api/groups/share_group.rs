@@ -8,8 +8,8 @@ use barnabas_groups::{GroupError, InitialStates};
 use crate::node::Node;
 use crate::share_states::{self, Results};
 
-/// Has the state of partitions begun, and tells the group which of them have it. Until then, no
-/// member gets them.
+/// Initializes the share state of partitions, and reports the results to the group. Until then, no
+/// member gets these partitions.
 pub(super) async fn initialize(
     node: &Node,
     shard: &Arc<GroupShard>,

@@ -21,7 +21,7 @@ use crate::api::mutations::Mutations;
 use crate::creation::NotCreated;
 use crate::node::Node;
 
-/// Topics that a member is told the trouble of.
+/// The most topics that a response names when their creation fails.
 const SHOWN: usize = 3;
 
 /// An error code, and what there is to say about it.

@@ -21,8 +21,8 @@ pub async fn handle(
     request: SyncGroupRequest,
 ) -> SyncGroupResponse {
     sync(node, ctx, &request).await.unwrap_or_else(|error_code| {
-        // Java's consumer gives up at a code that it does not expect here; told of a rebalance, it
-        // joins again.
+        // Java's consumer gives up at a code that it does not expect here. It joins again after
+        // REBALANCE_IN_PROGRESS.
         let loading = error_code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
         let error_code = if loading { ErrorCode::REBALANCE_IN_PROGRESS } else { error_code };
         SyncGroupResponse { error_code, ..SyncGroupResponse::default() }

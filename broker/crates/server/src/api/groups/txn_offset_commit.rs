@@ -17,7 +17,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Producers before this version give up when they are told that the coordinator is loading.
+/// Producers before this version give up when they get COORDINATOR_LOAD_IN_PROGRESS.
 const LOADING_SINCE: i16 = 2;
 
 /// Serves the API.

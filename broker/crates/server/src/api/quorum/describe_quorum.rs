@@ -14,7 +14,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Directory ids and the voters' endpoints are told from here on.
+/// From this version on, responses contain directory ids and the voters' endpoints.
 const WITH_NODES: i16 = 2;
 
 /// Serves the API.

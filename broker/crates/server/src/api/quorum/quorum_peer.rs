@@ -9,7 +9,7 @@ use crate::api::RequestContext;
 pub(in crate::api) use crate::metadata_log::only;
 use crate::node::Node;
 
-/// Endpoints of the leader are told from this version on, of every API but Fetch.
+/// From this version on, responses of every API but Fetch contain the leader's endpoints.
 const WITH_ENDPOINTS: i16 = 1;
 
 /// The only partition of a request, if that is the metadata log's.
@@ -52,7 +52,7 @@ pub(super) fn endpoints(given: impl Iterator<Item = (String, String, u16)>) -> V
     given.map(|(listener, host, port)| Endpoint { listener, host, port }).collect()
 }
 
-/// Where the leader is, in an API's own form, if the client knows that it is told.
+/// Where the leader is, in an API's own form, if the request's version has endpoints.
 pub(super) fn node_endpoints<E>(
     ctx: &RequestContext,
     leadership: &Leadership,
@@ -72,11 +72,11 @@ pub(in crate::api) fn leader_id(leadership: &Leadership) -> i32 {
     leadership.leader.map_or(-1, |leader| leader.0)
 }
 
-/// Where the leader is, from the version on that tells it.
+/// Where the leader is, if the request's version has endpoints.
 pub(in crate::api) fn leader_endpoint(
     leadership: &Leadership,
-    told: bool,
+    has_endpoints: bool,
 ) -> Option<(i32, &Endpoint)> {
-    let endpoint = leadership.endpoint.as_ref().filter(|_| told)?;
+    let endpoint = leadership.endpoint.as_ref().filter(|_| has_endpoints)?;
     Some((leadership.leader?.0, endpoint))
 }

@@ -1,4 +1,4 @@
-//! UpdateRaftVoter: a voter tells the leader where it is now, and what it supports (KIP-853).
+//! UpdateRaftVoter: a voter sends the leader its endpoints and the versions it supports (KIP-853).
 
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use crate::access::Principal;
 use crate::api::RequestContext;
 
-/// The time that clients are told with an error (`DelegationTokenManager.ERROR_TIMESTAMP`).
+/// The timestamp in a response with an error (`DelegationTokenManager.ERROR_TIMESTAMP`).
 pub(super) const NO_TIME: i64 = -1;
 
 /// Whether the client has proved who it is, and otherwise than by a delegation token: whoever has

@@ -17,7 +17,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// The first version that tells who asked for a token.
+/// The first version whose response names the requester of a token.
 const WITH_REQUESTER: i16 = 3;
 
 /// Serves the API.

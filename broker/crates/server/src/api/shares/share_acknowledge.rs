@@ -104,5 +104,5 @@ fn topics(
     topics
 }
 
-/// Nobody is told to go elsewhere.
+/// The response names no other leader.
 const NO_LEADER: LeaderIdAndEpoch = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1 };

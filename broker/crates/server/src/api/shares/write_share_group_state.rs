@@ -1,4 +1,4 @@
-//! WriteShareGroupState: a leader tells what became of records (KIP-932).
+//! WriteShareGroupState: a leader reports the delivery state of records (KIP-932).
 
 use std::sync::Arc;
 

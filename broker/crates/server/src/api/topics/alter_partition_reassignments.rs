@@ -28,7 +28,7 @@ pub async fn handle(
     asked.unwrap_or_else(|_| refuse(Vec::new(), &no_controller()))
 }
 
-/// As in Apache Kafka, each partition is told, too.
+/// As in Apache Kafka, the error is repeated for each partition.
 fn refuse(
     topics: Vec<ReassignableTopic>,
     refused: &Refused,

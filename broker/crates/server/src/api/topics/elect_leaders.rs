@@ -30,7 +30,7 @@ pub async fn handle(
     answer(ctx, response)
 }
 
-/// Tells it of each partition, too: the first version has no other place for it.
+/// Repeats the error for each partition: the first version has no other place for it.
 fn refused(asked: Vec<TopicPartitions>, error_code: ErrorCode) -> ElectLeadersResponse {
     let partition =
         |partition_id| PartitionResult { partition_id, error_code, error_message: None };

@@ -88,7 +88,7 @@ async fn what_a_controller_says_of_an_envelope_decides_whether_it_is_sent_again(
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_wants_a_token_while_the_controller_changes_is_told_to_try_again() {
+async fn a_token_request_gets_not_controller_while_the_controller_changes() {
     let dialer: Arc<dyn Dialer> = Arc::new(Prepared(Mutex::new(None)));
     let remote = Remote::new(&dialer, 1);
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
@@ -109,9 +109,9 @@ async fn who_wants_a_token_while_the_controller_changes_is_told_to_try_again() {
     ];
     for request in requests {
         let code = match remote.ask(&to, request, LIMIT).await {
-            Verdict::Answered(Response::CreateDelegationToken(told)) => told.error_code,
-            Verdict::Answered(Response::ExpireDelegationToken(told)) => told.error_code,
-            Verdict::Answered(Response::RenewDelegationToken(told)) => told.error_code,
+            Verdict::Answered(Response::CreateDelegationToken(answer)) => answer.error_code,
+            Verdict::Answered(Response::ExpireDelegationToken(answer)) => answer.error_code,
+            Verdict::Answered(Response::RenewDelegationToken(answer)) => answer.error_code,
             _ => panic!("there is an answer for the client"),
         };
         assert_eq!(code, ErrorCode::NOT_CONTROLLER);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::{TOPIC, either, leadership, only};
 
-/// From KIP-853 on replicas tell their directory; with KIP-1166 their high watermark, too.
+/// From KIP-853 on replicas send their directory id; with KIP-1166 their high watermark, too.
 pub(super) const VERSIONS: VersionRange = VersionRange { min: 17, max: 18 };
 
 pub(super) fn request(request: FetchRequest) -> wire::FetchRequest {

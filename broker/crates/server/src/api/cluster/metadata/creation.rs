@@ -42,7 +42,7 @@ pub(super) async fn create_missing(
     let theirs = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
     let mut topics: Vec<_> =
         missing.iter().copied().filter(theirs).map(|name| creatable(node, name)).collect();
-    // The client is told that the topic does not exist, and asks again.
+    // A topic over the quota is answered as unknown, and the client asks again.
     let mut mutations = Mutations::new(node, ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);

@@ -26,7 +26,7 @@ use crate::node::Node;
 const INLINE_MAX: usize = 32 << 10;
 /// From this version on, clients know KAFKA_STORAGE_ERROR.
 const STORAGE_ERROR_SINCE: i16 = 6;
-/// From this version on, refusals tell who leads instead (KIP-951).
+/// From this version on, refusals name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 16;
 
 /// Builds the response.

@@ -17,9 +17,9 @@ use crate::node::Node;
 const WITH_REPLICA_STATE: i16 = 15;
 /// Topics are named by ids (KIP-516).
 const WITH_TOPIC_IDS: i16 = 13;
-/// Endpoints are told from here on (KIP-951).
+/// Responses contain endpoints from this version on (KIP-951).
 const WITH_ENDPOINTS: i16 = 16;
-/// A fetching replica tells its high watermark (KIP-1166).
+/// A fetching replica sends its high watermark (KIP-1166).
 const WITH_HIGH_WATERMARK: i16 = 18;
 
 pub(super) async fn handle(

@@ -31,7 +31,7 @@ pub(super) struct Fetch<'a> {
     max_bytes: usize,
     follower: Option<(NodeId, BrokerEpoch)>,
     /// Whether the leader has learnt where the follower is.
-    told: bool,
+    is_position_reported: bool,
     rack: String,
     may_wait: bool,
     pub(super) min_bytes: u64,
@@ -63,7 +63,7 @@ impl<'a> Fetch<'a> {
             },
             max_bytes,
             follower,
-            told: false,
+            is_position_reported: false,
             rack: request.rack_id.clone(),
             may_wait: max_wait_ms > 0 && min_bytes > 0,
             min_bytes,
@@ -72,8 +72,8 @@ impl<'a> Fetch<'a> {
     }
 
     /// The leader knows from now on where the follower is.
-    pub(super) fn told(&mut self) {
-        self.told = true;
+    pub(super) fn mark_position_reported(&mut self) {
+        self.is_position_reported = true;
     }
 
     /// Whether followers must not answer (before KIP-392).
@@ -217,8 +217,8 @@ impl<'a> Fetch<'a> {
                 }
                 fault.code()
             })?;
-            if read.diverging.is_none() && !self.told {
-                self.tell(image, &replica, asked, &mut read)?;
+            if read.diverging.is_none() && !self.is_position_reported {
+                self.report_position(image, &replica, asked, &mut read)?;
             }
             if throttled {
                 let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
@@ -242,8 +242,8 @@ impl<'a> Fetch<'a> {
             && !replica.inspect(|core| core.is_awaited(node, fetch_offset))
     }
 
-    /// Tells the leader where the follower is; the follower learns what came of it.
-    fn tell(
+    /// Reports the follower's position to the leader. `read` gets the resulting high watermark.
+    fn report_position(
         &self,
         image: &Image,
         replica: &Arc<Replica>,
@@ -261,8 +261,8 @@ impl<'a> Fetch<'a> {
             leader_end_offset: read.end_offset,
         };
         let brokers = ImageBrokers(image);
-        let told = self.node.partitions.follower_fetched(replica, &fetch, &brokers);
-        read.high_watermark = told.map_err(|error| match error {
+        let fetched = self.node.partitions.follower_fetched(replica, &fetch, &brokers);
+        read.high_watermark = fetched.map_err(|error| match error {
             FollowerFetchError::UnknownReplicaWithEpoch => ErrorCode::UNKNOWN_LEADER_EPOCH,
             _ => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         })?;

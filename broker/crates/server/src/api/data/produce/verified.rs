@@ -145,7 +145,7 @@ fn partition(replica: &Replica) -> TopicPartition {
     TopicPartition { topic: replica.topic().to_owned(), partition: replica.key.partition }
 }
 
-/// What a client is told whose transaction could not be verified (`ReplicaManager`).
+/// The response to a client whose transaction could not be verified (`ReplicaManager`).
 fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProduceResponse {
     // Old clients do not send their records again for errors of a coordinator. For this one they
     // do, without a look at the metadata.
@@ -157,7 +157,7 @@ fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProd
     ]
     .contains(&error);
     let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && joining != Joining::Add;
-    let told = if is_of_coordinator || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
+    let code = if is_of_coordinator || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
     let message = format!("The coordinator does not confirm the partition's transaction: {error}.");
-    PartitionProduceResponse { error_message: Some(message), ..failed(index, told) }
+    PartitionProduceResponse { error_message: Some(message), ..failed(index, code) }
 }

@@ -16,7 +16,7 @@ use crate::api::RequestContext;
 use crate::api::data::new_leader;
 use crate::node::Node;
 
-/// Builds the response. Partitions with nothing to tell are left out.
+/// Builds the response. Partitions with no records, error or acknowledgement are left out.
 pub(super) fn build(
     node: &Node,
     ctx: &RequestContext,
@@ -60,8 +60,8 @@ pub(super) fn build(
             }
         }
     }
-    let told = responses.iter().flat_map(|topic| &topic.partitions);
-    let leaders = told.map(|partition| partition.current_leader.leader_id);
+    let answered = responses.iter().flat_map(|topic| &topic.partitions);
+    let leaders = answered.map(|partition| partition.current_leader.leader_id);
     let node_endpoints = new_leader::endpoints(node, ctx, leaders, |broker, host, port| {
         let (host, rack) = (host.to_owned(), broker.rack.clone());
         NodeEndpoint { node_id: broker.id, host, port, rack }
