@@ -1,5 +1,5 @@
 //! `make test`: every check of the repository, in stages. One that fails does not stop those that
-//! follow, so that one run tells everything.
+//! follow, so that one run reports all failures.
 
 mod alerts;
 mod beside;
@@ -158,7 +158,7 @@ pub fn run(names: &[String], file: Option<&Path>) -> Result<()> {
     }
     match file {
         Some(file) => run.report.write(file),
-        None => run.report.tell(stopwatch.spent()),
+        None => run.report.print_summary(stopwatch.spent()),
     }
 }
 

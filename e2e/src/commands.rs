@@ -193,17 +193,17 @@ fn topics(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Brokers tell how full their disks are, and who votes.
+/// Brokers report how full their disks are, and who votes.
 fn status(person: &Person<'_>) -> Result<()> {
     until("all of it is known", SHOWN_MAX, || {
         let found = person.json("status")?;
         let all = |table: &str| found[table].as_array().cloned().unwrap_or_default();
         let (brokers, voters) = (all("brokers"), all("quorum"));
         let leaders = voters.iter().filter(|voter| voter["role"] == "leader").count();
-        let tells = |broker: &Value| {
+        let reports_disk = |broker: &Value| {
             broker["freeGib"].is_number() && broker["freePercent"].as_i64() <= Some(100)
         };
-        let is_known = brokers.len() == 3 && brokers.iter().all(tells) && leaders == 1;
+        let is_known = brokers.len() == 3 && brokers.iter().all(reports_disk) && leaders == 1;
         Ok((!is_known).then(|| found.to_string()))
     })?;
     Ok(())

@@ -158,7 +158,7 @@ fn try_out(proposed: &str) -> Result<()> {
 fn end_samples(kubernetes: &Kubernetes) -> Result<()> {
     let of_samples = ["--all", "--timeout=60s", "-n", NAMESPACE];
     for quickly in [&["delete", "kafkaclusters"][..], &["wait", "pods", "--for=delete"]] {
-        // What is in the way of this, or not there, the deletion of the namespace tells.
+        // Errors are ignored: the deletion of the namespace reports those that matter.
         let _ended = kubernetes.kubectl(&[quickly, &of_samples].concat());
     }
     let whole = ["delete", "namespace", NAMESPACE, "--ignore-not-found"];

@@ -27,8 +27,8 @@ pub fn tls_routes() -> Result<PathBuf> {
 
 fn fetch(target: &Path) -> Result<()> {
     let mut go = Command::new("go");
-    let told = program::output(go.args(["mod", "download", "-json", MODULE]))?;
-    let module: Value = serde_json::from_str(&told)?;
+    let printed = program::output(go.args(["mod", "download", "-json", MODULE]))?;
+    let module: Value = serde_json::from_str(&printed)?;
     let folder = module["Dir"].as_str().context("Go does not say where the module is")?;
     let source = Path::new(folder).join(DEFINITION);
     fs::copy(&source, target).context(source.display())?;

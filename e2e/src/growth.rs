@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cost_that_grows_with_the_number_is_told_from_other_work() {
+    fn a_cost_that_grows_with_the_number_is_distinguished_from_other_work() {
         let cost = |range: std::ops::Range<u32>| range.map(f64::from).sum::<f64>();
         assert!(!is_steady(cost(0..100), cost(100..200)));
         assert!(is_steady(10.0, 12.0) && is_steady(0.0, 0.4));

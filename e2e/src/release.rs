@@ -228,7 +228,7 @@ mod tests {
             for (value, is_wanted) in [(None, true), (Some(1), true), (Some(0), false)] {
                 let said = value.map(|value| format!("{variable}={value}"));
                 let mut make = Command::new("make");
-                // Another make may have started the tests, and hands down what it was told.
+                // Another make may have started the tests, and hands down its flags and variables.
                 make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove(variable);
                 let printed = program::output(make.args(["--dry-run", "release"]).args(&said))?;
                 assert_eq!(printed.contains(option), is_wanted, "{said:?}: {printed}");

@@ -17,7 +17,7 @@ mod users;
 use std::path::Path;
 use std::thread;
 
-use self::acls::Told;
+use self::acls::SetAnswers;
 use self::place::Place;
 use self::row::Row;
 use self::server::{Server, Side};
@@ -32,7 +32,7 @@ const NOT_ASKED: &str = "not asked";
 /// Opens to everybody what no ACL names.
 const OPEN: &str = "allow.everyone.if.no.acl.found=true";
 
-/// What one user was told.
+/// The answer that one user got.
 struct Answer {
     /// Who asked what, where.
     question: Question,
@@ -53,7 +53,7 @@ struct Answers {
     /// To the requests of all rows.
     rows: Vec<Answer>,
     /// About the sets of ACLs.
-    acls: Vec<Told>,
+    acls: Vec<SetAnswers>,
 }
 
 /// What both systems answered.
@@ -108,9 +108,9 @@ fn ask_closed(apache: Server, system: &System, rows: &[Row]) -> Result<Both<Answ
 }
 
 /// Asks nodes with [`OPEN`] about the sets of ACLs.
-fn ask_open(system: &System) -> Result<Both<Vec<Told>>> {
+fn ask_open(system: &System) -> Result<Both<Vec<SetAnswers>>> {
     let users: Vec<String> = acls::users().chain([NOBODY.to_owned()]).collect();
-    let ask = |system: &System| -> Result<Vec<Told>> {
+    let ask = |system: &System| -> Result<Vec<SetAnswers>> {
         let server = Server::start(system, &users, &format!("{OPEN}\n"))?;
         acls::ask(&server).context(format!("{} with {OPEN}", system.name()))
     };
@@ -159,9 +159,11 @@ fn ask(
 
 /// Prints and returns what is wrong with a row whose rights are none.
 fn check_rights(row: &Row, answers: &[&Answer]) -> Option<String> {
-    let told = |user| answers.iter().filter(move |answer| answer.question.user == user);
+    let answers_to = |user| answers.iter().filter(move |answer| answer.question.user == user);
     let is_idle = !row.rights.is_empty()
-        && told(User::Right).zip(told(User::Nobody)).all(|(one, other)| one.said == other.said);
+        && answers_to(User::Right)
+            .zip(answers_to(User::Nobody))
+            .all(|(one, other)| one.said == other.said);
     is_idle.then(|| {
         let Row { api, version, what, rights, .. } = row;
         let wrong = format!("{api} {version} {what}: {rights:?} open nothing at Apache Kafka");

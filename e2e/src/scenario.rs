@@ -339,8 +339,8 @@ fn operator_log(kubernetes: &Kubernetes, scenario: &str) -> String {
     let log = kubernetes.kubectl(&arguments).unwrap_or_else(|error| error.to_string());
     let all: Vec<&str> = log.lines().collect();
     let own: Vec<&str> = all.iter().copied().filter(|line| line.contains(scenario)).collect();
-    let told = if own.is_empty() { all } else { own };
-    told[told.len().saturating_sub(LOG_LINES)..].join("\n")
+    let shown = if own.is_empty() { all } else { own };
+    shown[shown.len().saturating_sub(LOG_LINES)..].join("\n")
 }
 
 /// Selects the pods of the operator.

@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_of_children_is_told_from_ones_own() -> Result<()> {
+    fn the_time_of_children_is_distinguished_from_ones_own() -> Result<()> {
         let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 250 50 500 100 20 0";
         let (own, all) = (cpu_of(stat, OWN)?, cpu_of(stat, WITH_CHILDREN)?);
         assert!(own > 0.0 && (all / own - 3.0).abs() < 1e-9, "{own} and {all}");

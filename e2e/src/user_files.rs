@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kcat_is_told_all_that_a_secret_has() {
+    fn kcat_is_given_all_that_a_secret_has() {
         let folder = tempfile::tempdir().unwrap();
         let data = [("bootstrap.servers", "b:9093"), ("sasl.password", "secret"), ("ca.crt", "C")];
         let data = data.map(|(key, text)| (key.to_owned(), json!(STANDARD.encode(text))));

@@ -115,7 +115,7 @@ fn tests_that_are_left_out_are_counted() {
         let list = format!("e2e/clients/{suite}/left-out.txt");
         let text = read(&list);
         let count = text.lines().filter(|it| !it.is_empty() && !it.starts_with('#')).count();
-        let told = format!("[{count} of its own tests](../{list})");
-        assert!(rows.iter().any(|row| row.state.contains(&told)), "the page lacks {told}");
+        let link = format!("[{count} of its own tests](../{list})");
+        assert!(rows.iter().any(|row| row.state.contains(&link)), "the page lacks {link}");
     }
 }

@@ -25,7 +25,7 @@ const PASSWORD: &str = "a password";
 /// How long it may take until a new user is known.
 const KNOWN_WITHIN: Duration = Duration::from_secs(10);
 
-/// Both systems encrypt in the same way: as each does with this client unless told otherwise.
+/// Both systems encrypt in the same way: as each does with this client by default.
 pub(super) const CIPHER: [(&str, &str); 2] =
     [("ssl.enabled.protocols", "TLSv1.3"), ("ssl.cipher.suites", "TLS_AES_256_GCM_SHA384")];
 /// The node itself is a user without authentication at its controller.

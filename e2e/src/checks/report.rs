@@ -1,4 +1,4 @@
-//! What came of stages, and how it is told.
+//! The outcomes of stages, and their summary.
 
 use std::path::Path;
 
@@ -79,7 +79,7 @@ impl Report {
     ///
     /// # Errors
     /// When something failed.
-    pub fn tell(&self, spent: Spent) -> Result<()> {
+    pub fn print_summary(&self, spent: Spent) -> Result<()> {
         println!();
         let mut total = Tally::default();
         for stage in &self.stages {
@@ -108,12 +108,12 @@ mod tests {
 
         let mut own = Report::default();
         own.add("format", "Format", Ok(Tally::ONE), Spent::default());
-        assert!(own.tell(Spent::default()).is_ok());
+        assert!(own.print_summary(Spent::default()).is_ok());
         own.append(Report::read(file.path())?);
         assert_eq!(own.stages[1].tally.causes, ["bugs: bug VoteTwice NOT FOUND"]);
         let line = own.stages[1].line();
         assert!(line.contains("1 min 01 s") && line.ends_with(" 2 min 05 s CPU"), "{line}");
-        assert_eq!(own.tell(Spent::default()).unwrap_err().to_string(), "1 checks failed");
+        assert_eq!(own.print_summary(Spent::default()).unwrap_err().to_string(), "1 checks failed");
         Ok(())
     }
 

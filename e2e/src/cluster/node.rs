@@ -192,7 +192,7 @@ impl Node {
     /// SIGTERM, and waits for the end.
     ///
     /// # Errors
-    /// When it ends with a status that tells of a failure, or not in time.
+    /// When its exit status shows a failure, or it does not end in time.
     pub fn terminate(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         let Some(mut child) = self.process.take() else { return Ok(Duration::ZERO) };

@@ -32,8 +32,8 @@ pub(super) fn change_nothing(person: &Person<'_>) -> Result<()> {
     for line in REAL {
         person.types(line)?;
     }
-    let told = person.pipes("produce rehearsed --dry-run", "never sent\n")?;
-    ensure!(told.contains("would be sent"), "a dry run says {told:?}");
+    let printed = person.pipes("produce rehearsed --dry-run", "never sent\n")?;
+    ensure!(printed.contains("would be sent"), "a dry run says {printed:?}");
     for line in DRY {
         // The broker that is asked may not know yet what the line is about.
         until(line, SHOWN_MAX, || person.types(&format!("{line} --dry-run")).map(|_| None))?;

@@ -71,7 +71,7 @@ fn copier(cluster: &Cluster, folder: &Path, from: &str, to: &str) -> Result<Jvm>
     let class = "org.apache.kafka.tools.TransactionalMessageCopier";
     let ids = ["--transactional-id", &name, "--consumer-group", &name];
     let topics = ["--input-topic", from, "--output-topic", to];
-    // As a member of its group it takes all partitions, but wants to be told one.
+    // As a member of its group it takes all partitions, but it still requires `--input-partition`.
     let group = ["--group-mode", "--use-group-metadata", "--input-partition", "0"];
     // Many small transactions, some of them aborted: a fault meets one of them.
     let transactions = ["--transaction-size", "50", "--enable-random-aborts"];

@@ -1,4 +1,4 @@
-//! What it costs to tell how far many groups are behind.
+//! What it costs to report the lag of many groups.
 
 use std::path::Path;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Passwords and tokens that a broker is told, looked for wherever it speaks or writes.
+//! Gives a broker passwords and tokens, and looks for them in all that it answers or writes.
 
 mod tokens;
 
@@ -54,7 +54,7 @@ const UNUSABLE: [&str; 3] = [
     "ssl.key.pasword=canary-refused-c1d8",
 ];
 
-/// Tells a broker passwords in every way, right and wrong ones.
+/// Gives a broker passwords in every way, right and wrong ones.
 pub fn run(binary: &Path, tally: &mut Tally) {
     tally.check("no password is shown", || play(binary));
     tally.check("no password is shown by a broker that cannot start", || start_in_vain(binary));
@@ -106,7 +106,7 @@ fn play(binary: &Path) -> Result<()> {
     })
 }
 
-/// All that a broker answers to clients who tell it passwords.
+/// All that a broker answers to clients who send it passwords.
 fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
     let mut heard = String::new();
     let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
@@ -157,7 +157,7 @@ fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
     Ok(heard + &configs)
 }
 
-/// What somebody is told who must not be let in.
+/// The error that a client gets whose login must be refused.
 fn refusal(address: &str, access: &Access) -> Result<String> {
     match Connection::open_by(address, access) {
         Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),

@@ -179,11 +179,11 @@ impl Client {
             }
             for partition in response.topics.into_iter().flat_map(|topic| topic.partitions) {
                 let index = partition.partition_index;
-                let told = Leader { id: partition.leader_id, epoch: partition.leader_epoch };
+                let reported = Leader { id: partition.leader_id, epoch: partition.leader_epoch };
                 // A broker that is behind does not take back what is known.
-                match view.leader(index).filter(|known| known.epoch > told.epoch) {
+                match view.leader(index).filter(|known| known.epoch > reported.epoch) {
                     Some(known) => new.leaders.insert(index, known),
-                    None if told.id >= 0 => new.leaders.insert(index, told),
+                    None if reported.id >= 0 => new.leaders.insert(index, reported),
                     None => None,
                 };
             }

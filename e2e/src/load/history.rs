@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_due_afterwards_tells_that_sends_resumed() {
+    fn only_what_was_due_afterwards_shows_that_sends_resumed() {
         let mut history = History::default();
         let from = Instant::now();
         let ms = Duration::from_millis;

@@ -152,9 +152,9 @@ impl Reader {
             return Err(Refused::Wrong(what));
         }
         if code != ErrorCode::NONE {
-            let told = data.current_leader;
-            if told.leader_id >= 0 {
-                let leader = Leader { id: told.leader_id, epoch: told.leader_epoch };
+            let reported = data.current_leader;
+            if reported.leader_id >= 0 {
+                let leader = Leader { id: reported.leader_id, epoch: reported.leader_epoch };
                 self.client.learn(self.partition, leader);
             }
             self.client.renew();

@@ -18,7 +18,7 @@ impl Id {
         let mut value = Vec::with_capacity(bytes.max(ID_LEN));
         value.extend(self.key.to_be_bytes());
         value.extend(self.number.to_be_bytes());
-        // The rest tells the record apart from any other, too: a torn or mixed one is noticed.
+        // The rest also distinguishes the record from others: a torn or mixed one is noticed.
         let filling = self.filling();
         value.resize(bytes.max(ID_LEN), filling);
         value

@@ -77,7 +77,7 @@ impl Drop for Remote {
     }
 }
 
-/// The other side: a load that is told on the standard input what to do.
+/// The other side: a load that reads its commands from the standard input.
 ///
 /// # Errors
 /// When it cannot be started or judged.

@@ -1,4 +1,4 @@
-//! What can be told of a program for macOS without a Mac to run it.
+//! What can be checked in a program for macOS without a Mac to run it.
 
 use object::macho::{self, MachHeader64};
 use object::read::macho::{LoadCommandVariant, MachHeader};

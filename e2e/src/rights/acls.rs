@@ -20,9 +20,9 @@ const HERE: &str = "127.0.0.1";
 /// Where nobody comes from: an address of examples (RFC 5737).
 const ELSEWHERE: &str = "192.0.2.1";
 
-/// What the users of a set are told.
+/// The answers that users get under one set of ACLs.
 #[derive(PartialEq, Eq)]
-pub struct Told {
+pub struct SetAnswers {
     /// What the set is called.
     set: &'static str,
     said: String,
@@ -141,8 +141,8 @@ fn topic(set: usize) -> String {
     prefix(set) + "topic"
 }
 
-/// Creates topics and ACLs; returns what the user of each set and somebody else are told.
-pub fn ask(server: &Server) -> Result<Vec<Told>> {
+/// Creates topics and ACLs; returns the answers to the user of each set and to somebody else.
+pub fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for set in 0..SETS.len() {
         admin.create_topic(&topic(set), 1, &[])?;
@@ -154,7 +154,7 @@ pub fn ask(server: &Server) -> Result<Vec<Told>> {
         .iter()
         .enumerate()
         .partition(|(_, (_, acls))| acls.iter().any(|acl| matches!(acl.resource, Everything)));
-    let mut told = Vec::new();
+    let mut answers = Vec::new();
     for sets in [first, last] {
         let mut creations = Vec::new();
         for (set, (_, acls)) in &sets {
@@ -162,10 +162,10 @@ pub fn ask(server: &Server) -> Result<Vec<Told>> {
         }
         add_acls(server, creations)?;
         for (set, (name, _)) in sets {
-            told.push(Told { set: name, said: ask_about(server, set)? });
+            answers.push(SetAnswers { set: name, said: ask_about(server, set)? });
         }
     }
-    Ok(told)
+    Ok(answers)
 }
 
 fn ask_about(server: &Server, set: usize) -> Result<String> {
@@ -206,9 +206,9 @@ fn produce_in_transaction(connection: &mut Connection, topic: &str) -> Result<St
     Ok(said(&connection.request(&request, PRODUCE_VERSION)?))
 }
 
-/// Compares the answers for each set, and prints those that differ, or all. `what` tells these
-/// answers from others about the same sets.
-pub fn compare(what: &str, theirs: &[Told], ours: &[Told], print: bool) -> Tally {
+/// Compares the answers for each set, and prints those that differ, or all. `what` distinguishes
+/// these answers from others about the same sets.
+pub fn compare(what: &str, theirs: &[SetAnswers], ours: &[SetAnswers], print: bool) -> Tally {
     let mut tally = Tally::default();
     for (theirs, ours) in theirs.iter().zip(ours) {
         let (set, is_equal) = (theirs.set, theirs == ours);

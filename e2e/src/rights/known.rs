@@ -9,7 +9,7 @@ use super::users::User;
 struct Difference {
     api: ApiKey,
     side: Side,
-    /// Who is told so; none for everybody.
+    /// The user who gets this answer; none for everybody.
     user: Option<User>,
     theirs: &'static str,
     ours: &'static str,
@@ -31,7 +31,7 @@ const DIFFERENCES: &[Difference] = &[
     Difference { api: ApiKey::FetchSnapshot, ..NONSENSE },
     Difference { api: ApiKey::AddRaftVoter, ..NONSENSE },
     Difference { api: ApiKey::AddRaftVoter, side: Side::Broker, ..NONSENSE },
-    // Who is refused is told once.
+    // A refusal is reported once, not again for each partition.
     Difference {
         api: ApiKey::Fetch,
         side: Side::Controller,
@@ -94,10 +94,10 @@ pub fn is_comparable(api: ApiKey, side: Side) -> bool {
     }
 }
 
-/// What we have to answer a user whom Apache Kafka tells `theirs`.
+/// What we have to answer a user to whom Apache Kafka answers `theirs`.
 pub fn expected(api: ApiKey, side: Side, user: User, theirs: &str) -> String {
     let known = DIFFERENCES.iter().filter(|known| {
-        known.api == api && known.side == side && known.user.is_none_or(|told| told == user)
+        known.api == api && known.side == side && known.user.is_none_or(|only| only == user)
     });
     known.fold(theirs.to_owned(), |said, known| said.replace(known.theirs, known.ours))
 }

@@ -33,7 +33,7 @@ impl Place {
     }
 }
 
-/// [`TOPIC`] and [`ABSENT`]: who may not see topics is told the same of both.
+/// [`TOPIC`] and [`ABSENT`]: a user who may not see topics gets the same answer for both.
 pub fn both() -> [String; 2] {
     [TOPIC, ABSENT].map(str::to_owned)
 }

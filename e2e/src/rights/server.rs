@@ -17,7 +17,7 @@ use crate::{fail, ports, program};
 
 /// The user that may do everything: the node itself is one, too.
 pub const ADMIN: &str = "admin";
-/// The cluster, as both systems are told.
+/// The cluster id that both systems are given.
 pub const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
 /// Of all users.

@@ -1,5 +1,5 @@
-//! Records of a transaction, for a partition that no topic has: who may write them is told so.
-//! Nothing is written, and no coordinator is asked.
+//! Records of a transaction, for a partition that no topic has. A user who may write them gets the
+//! answer that the partition is unknown. Nothing is written, and no coordinator is asked.
 
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_wire::Uuid;

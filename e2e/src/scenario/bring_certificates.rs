@@ -29,7 +29,7 @@ const LASTS: Duration = Duration::from_secs(90 * 86_400);
 /// The cluster is there before the certificates are.
 pub fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
-    let missing = stage.told(CLUSTER, "Stalled", "CertificateUnusable", READY_MAX)?;
+    let missing = stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_MAX)?;
     ensure!(missing.contains("Secret web"), "{missing}");
     let before = stage.pod_uid(CLUSTER)?;
 
@@ -48,8 +48,8 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     stage.kubectl(&["create", "secret", "generic", "company", &authority])?;
     certificate::bring(stage, CLUSTER, &company, LASTS)?;
     stage.settled(CLUSTER, NOTICED_MAX)?;
-    let told = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
-    let expires = &told["status"]["listeners"][0]["certificateExpires"];
+    let resource = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+    let expires = &resource["status"]["listeners"][0]["certificateExpires"];
     ensure!(expires.is_string(), "the status does not say when the certificate of {CLUSTER} ends");
     stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;

@@ -53,12 +53,12 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
         .until("the pods of two controllers are gone", READY_MAX, || Ok(pods(stage)? == before))?;
     brokers.judge(load)?;
 
-    told(stage, &witness.finish()?)?;
+    check_voters(stage, &witness.finish()?)?;
     let mut replaced = Pods::of(&pods_seen.finish()?).replaced;
     replaced.sort_by(|one, other| one.1.cmp(&other.1));
     let gone: Vec<&str> = replaced.iter().map(|(_, name)| name.as_str()).collect();
     ensure!(gone == ["voting-control-3", "voting-control-4"], "these pods ended: {gone:?}");
-    status_told(&states.finish()?)
+    check_status(&states.finish()?)
 }
 
 fn up(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
@@ -102,7 +102,7 @@ fn quorum_is(stage: &Stage<'_>, voters: &[i32]) -> Result<()> {
 }
 
 /// Voters came and went one by one, and there was a majority of them all the time.
-fn told(stage: &Stage<'_>, testimony: &Testimony) -> Result<()> {
+fn check_voters(stage: &Stage<'_>, testimony: &Testimony) -> Result<()> {
     let (wait, usual) = (testimony.longest_wait(), testimony.usual_wait());
     stage.say(&format!(
         "{} changes of metadata, longest wait {:.2} s, usual one {:.2} s, active one after the \
@@ -144,7 +144,7 @@ fn voters(stage: &Stage<'_>) -> Result<Vec<BTreeSet<i64>>> {
 }
 
 /// Ready all the time, and the status said when voters left.
-fn status_told(states: &[Change<KafkaCluster>]) -> Result<()> {
+fn check_status(states: &[Change<KafkaCluster>]) -> Result<()> {
     always_ready(states)?;
     let conditions =
         states.iter().filter_map(|state| Some(&state.object.status.as_ref()?.conditions));

@@ -54,7 +54,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     by_properties(stage, &user)?;
     by_java(stage, &user)?;
     by_command_line(stage)?;
-    tells_no_secret(stage, &user)?;
+    shows_no_secret(stage, &user)?;
     reports(stage, &user)?;
     reverts_drift(stage)?;
 
@@ -150,7 +150,7 @@ fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let path = folder.path().join("report.tar.gz");
     let report = ["--user", "orders-app", "report", "-o"];
     program::output(stage.barnabas()?.args(report).arg(&path))?;
-    let told = program::output(Command::new("tar").arg("-xzOf").arg(&path))?;
+    let content = program::output(Command::new("tar").arg("-xzOf").arg(&path))?;
     let files = program::output(Command::new("tar").arg("-tzf").arg(&path))?;
     for pod in ["events-brokers-0.", "barnabas-operator-"] {
         for file in [format!("logs/{pod}"), format!("metrics/{pod}")] {
@@ -158,12 +158,15 @@ fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
         }
     }
     for metric in ["kafka_server_raftmetrics_current_leader", "barnabas_resource_condition"] {
-        let is_there = told.lines().any(|line| line.starts_with(metric));
+        let is_there = content.lines().any(|line| line.starts_with(metric));
         ensure!(is_there, "the report has no {metric}");
     }
-    ensure!(told.contains("scram-sha-512"), "the report has no KafkaUser");
+    ensure!(content.contains("scram-sha-512"), "the report has no KafkaUser");
     let password = user.files.text("password")?;
-    ensure!(!told.contains(&password) && !told.contains("PRIVATE"), "the report has a secret");
+    ensure!(
+        !content.contains(&password) && !content.contains("PRIVATE"),
+        "the report has a secret"
+    );
     Ok(())
 }
 
@@ -189,8 +192,8 @@ spec:
         types(&format!("acl create {user} --on topic:salaries --operation read"))?;
     }
     stage.kubernetes.until("the right of others is taken back", READY_MAX, || {
-        let told = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
-        let events = stage.kubectl(&["get", "events", told, "-o", "name"])?;
+        let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
+        let events = stage.kubectl(&["get", "events", selector, "-o", "name"])?;
         Ok(!events.is_empty() && !types("acl list orders-app")?.contains("salaries"))
     })?;
     let users = types("user list --output name")?;
@@ -231,14 +234,14 @@ fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     stage.kubernetes.until("the user is refused", REFUSED_MAX, refused)?;
     let taken = begun.elapsed();
     let (seconds, goal) = (taken.as_secs_f64(), REFUSED_GOAL.as_secs());
-    let told = format!("refused {seconds:.2} s after its deletion, goal {goal}");
-    stage.say(&told);
-    ensure!(stage.is_shared || taken <= REFUSED_GOAL, "the user is {told}");
+    let message = format!("refused {seconds:.2} s after its deletion, goal {goal}");
+    stage.say(&message);
+    ensure!(stage.is_shared || taken <= REFUSED_GOAL, "the user is {message}");
     Ok(())
 }
 
 /// Whoever may look at resources, Events, metrics and the log of the operator learns no password.
-fn tells_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn shows_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let password = user.files.text("password")?;
     let all = "events,kafkausers,kafkaclusters,statefulsets,configmaps,pods";
     let logs = ["logs", "-n", SYSTEM, "-l", OPERATOR_LABEL, "--tail=-1"];
@@ -246,13 +249,13 @@ fn tells_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
         let path = format!("/api/v1/namespaces/{namespace}/{of}/proxy/metrics");
         stage.kubernetes.kubectl(&["get", "--raw", &path])
     };
-    for told in [
+    for text in [
         stage.kubectl(&["get", all, "-o", "yaml"])?,
         stage.kubernetes.kubectl(&logs)?,
         metrics(SYSTEM, "services/barnabas-operator-metrics:http")?,
         metrics(&stage.namespace, "pods/events-brokers-0:8080")?,
     ] {
-        let found = told.lines().find(|line| line.contains(&password) || line.contains("PRIVATE"));
+        let found = text.lines().find(|line| line.contains(&password) || line.contains("PRIVATE"));
         ensure!(found.is_none(), "a secret: {}", found.unwrap_or_default());
     }
     Ok(())

@@ -13,7 +13,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("growing")?;
     let started = restart(stage)?;
     resize(stage, "10Ti")?;
-    stage.told("growing", "Reconciling", "GrowingStorage", READY_MAX)?;
+    stage.until_condition("growing", "Reconciling", "GrowingStorage", READY_MAX)?;
     resize(stage, "2Gi")?;
     stage.kubernetes.until("the claim has 2Gi", READY_MAX, || {
         let capacity = "jsonpath={.items[*].status.capacity.storage}";
@@ -22,8 +22,8 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     })?;
     stage.ready("kafkacluster/growing")?;
     resize(stage, "1Gi")?;
-    let told = stage.told("growing", "Stalled", "StorageCannotShrink", READY_MAX)?;
-    ensure!(told.contains("has 2Gi and cannot shrink"), "{told}");
+    let message = stage.until_condition("growing", "Stalled", "StorageCannotShrink", READY_MAX)?;
+    ensure!(message.contains("has 2Gi and cannot shrink"), "{message}");
     resize(stage, "2Gi")?;
     stage.settled("growing", READY_MAX)?;
     ensure!(stage.pod_uid("growing")? == started, "the broker was restarted");

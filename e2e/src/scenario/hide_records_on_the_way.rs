@@ -58,10 +58,10 @@ fn nodes_refuse(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
             let address = format!("{}:{port}", broker.address);
             // With TLS 1.3, a client learns of the refusal when it reads.
             let connection = Connection::open_to(&address, host, &access);
-            let told = connection.and_then(|mut connection| connection.receive_bytes());
+            let received = connection.and_then(|mut connection| connection.receive_bytes());
             let is_refused =
-                told.as_ref().is_err_and(|why| why.to_string().contains("CertificateRequired"));
-            ensure!(is_refused, "without a certificate, {address} leads to {told:?}");
+                received.as_ref().is_err_and(|why| why.to_string().contains("CertificateRequired"));
+            ensure!(is_refused, "without a certificate, {address} leads to {received:?}");
         }
     }
     Ok(())

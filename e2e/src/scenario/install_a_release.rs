@@ -103,7 +103,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     deployment::install(&stage.kubernetes, &[])
 }
 
-/// Does something, and tells how long it takes beside its budget.
+/// Does something, and prints how long it takes beside its budget.
 fn timed<T>(stage: &Stage<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let begun = Instant::now();
     let done = work()?;
@@ -323,7 +323,7 @@ impl<'a> Person<'a> {
         kubectl
     }
 
-    /// Types a command, and tells how long it takes.
+    /// Types a command, and prints how long it takes.
     fn types(&self, line: &str) -> Result<String> {
         let begun = Instant::now();
         let printed = program::output(&mut self.command(line))?;

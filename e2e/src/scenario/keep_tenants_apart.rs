@@ -29,7 +29,7 @@ const POOLS: &str = "  - name: brokers
 /// What the tenant may have of each cluster: bytes a second, and percent of a thread.
 const PRODUCER_BYTE_RATE: u32 = 10_000;
 const REQUEST_PERCENTAGE: u32 = 1;
-/// What a broker tells of a user that had to wait.
+/// The metric of a broker for a user that had to wait.
 const THROTTLED: &str = "kafka_server_request_throttle_time_ms_total";
 /// The topic of the neighbour.
 const ORDERS: &str = "orders";
@@ -87,9 +87,9 @@ fn beside_tenant(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     )?;
     let metrics =
         format!("/api/v1/namespaces/{}/pods/{}:8080/proxy/metrics", stage.namespace, busy.pod);
-    let told = stage.kubernetes.kubectl(&["get", "--raw", &metrics])?;
+    let scraped = stage.kubernetes.kubectl(&["get", "--raw", &metrics])?;
     let throttled = format!("{THROTTLED}{{user=\"{}\"}}", user.files.text("sasl.username")?);
-    ensure!(told.contains(&throttled), "the greedy user never had to wait");
+    ensure!(scraped.contains(&throttled), "the greedy user never had to wait");
     Ok(())
 }
 

@@ -100,8 +100,8 @@ fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     }
     let hint = format!("drained brokers get no replicas: {id}");
     for line in ["why", "status --wait 60"] {
-        let told = person.types(line)?;
-        ensure!(told.contains(&hint), "`{line}` says {told:?}");
+        let printed = person.types(line)?;
+        ensure!(printed.contains(&hint), "`{line}` says {printed:?}");
     }
     ensure!(brokers.list()? == before, "the drain restarted a broker");
     Ok(())

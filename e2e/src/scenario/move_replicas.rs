@@ -64,7 +64,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
     holds_the_same(brokers, &all).context("after the move to two racks")?;
     brokers.judge(load)?;
-    told(stage, &states)
+    check_progress(stage, &states)
 }
 
 /// The limit holds, begins with the move and ends with it, although another operator ends it.
@@ -88,12 +88,13 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
         stage.topic_settled(topic, MOVED_MAX)?;
         until_throttled(broker, topic, false)?;
     }
-    let told = begun.elapsed().as_secs_f64();
+    let ended = begun.elapsed().as_secs_f64();
     let bytes = BULK_REPLICAS as usize * BATCHES * BATCH_RECORDS * RECORD_BYTES;
     #[expect(clippy::cast_precision_loss, reason = "megabytes")]
     let least = bytes as f64 / f64::from(THROTTLE);
     stage.say(&format!(
-        "{} MB to each of three brokers in {moved:.1} s, at 1 MB/s at most; told after {told:.1} s",
+        "{} MB to each of three brokers in {moved:.1} s, at 1 MB/s at most; \
+         told after {ended:.1} s",
         bytes / 1_000_000
     ));
     ensure!(moved * THROTTLE_SLACK > least, "{moved:.1} s are too fast for the throttle");
@@ -151,8 +152,8 @@ fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     Ok(())
 }
 
-/// What the status told of the move: how many partitions still move, fewer and fewer.
-fn told(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()> {
+/// The status reported how many partitions still move: fewer and fewer.
+fn check_progress(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()> {
     let mut progress: Vec<&str> = Vec::new();
     for Change { object, .. } in states {
         let is_bulk = object.metadata.name.as_deref() == Some(BULK);

@@ -103,8 +103,8 @@ fn passes_checkov(stage: &Stage<'_>) -> Result<()> {
     let file = folder.path().join("objects.yaml");
     let label = format!("kafka.barnabas.dev/cluster={CLUSTER}");
     fs::write(&file, stage.kubectl(&["get", MADE, "-l", &label, "-o", "yaml"])?)?;
-    let told = program::output(checkov::check()?.arg("-f").arg(&file))?;
-    let counts = told.lines().find(|line| line.starts_with("Passed checks: "));
+    let printed = program::output(checkov::check()?.arg("-f").arg(&file))?;
+    let counts = printed.lines().find(|line| line.starts_with("Passed checks: "));
     let counts = counts.filter(|counts| !counts.starts_with("Passed checks: 0,"));
     let counts = counts.context("checkov has found nothing to look at")?;
     stage.say(&format!("checkov: {counts}"));

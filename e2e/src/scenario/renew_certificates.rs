@@ -107,15 +107,15 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
         take(stage, step, change)?;
         let what = format!("the Secrets of users are as after {step:?}");
         stage.kubernetes.until(&what, NOTICED_MAX, || {
-            let mut are_told = true;
+            let mut have_authorities = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
                 clients.take(&user.files)?;
                 let trusted = user.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
-                are_told &= trusted == step.trusted;
+                have_authorities &= trusted == step.trusted;
             }
             let is_renewed = users[1].files.text("user.key")? != old_key;
-            Ok(are_told && (is_renewed || !step.renews_users))
+            Ok(have_authorities && (is_renewed || !step.renews_users))
         })?;
         if step.nodes == Given::Certificate {
             await_certificates(stage, &users[1])?;

@@ -44,7 +44,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
 
     let (pods, states) = (Pods::of(&pods.finish()?), states.finish()?);
     one_at_a_time(&pods, &states)?;
-    status_told(&pods, &states)
+    check_status(&pods, &states)
 }
 
 /// Every node once, never two away, the active controller last.
@@ -68,7 +68,7 @@ fn one_at_a_time(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
 }
 
 /// Ready all the time; at work, for the new generation, until every node was replaced.
-fn status_told(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
+fn check_status(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
     let generation = states.last().context("no status")?.object.metadata.generation;
     always_ready(states)?;
     let mut rolled = false;

@@ -80,7 +80,7 @@ fn lead(brokers: Brokers<'_>) -> Result<Duration> {
 /// Three brokers again: not as long as one holds replicas.
 fn refused(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     stage.apply(&manifest(3))?;
-    let message = stage.told(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_MAX)?;
+    let message = stage.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_MAX)?;
     stage.say(&message);
     for word in [FOURTH.to_string().as_str(), TOPIC, "wide", "kafka-reassign-partitions"] {
         ensure!(message.contains(word), "the status does not speak of {word}: {message}");

@@ -128,7 +128,13 @@ impl Stage<'_> {
     }
 
     /// Waits until a condition of a cluster is true for this reason, and returns its message.
-    pub fn told(&self, cluster: &str, kind: &str, reason: &str, limit: Duration) -> Result<String> {
+    pub fn until_condition(
+        &self,
+        cluster: &str,
+        kind: &str,
+        reason: &str,
+        limit: Duration,
+    ) -> Result<String> {
         let mut message = String::new();
         let what = format!("{cluster} is {kind}: {reason}");
         let object = format!("kafkacluster/{cluster}");
@@ -147,12 +153,12 @@ impl Stage<'_> {
 
     /// Waits until an object says that it breaks this rule of a KafkaTenant.
     pub fn refused(&self, object: &str, rule: &str) -> Result<()> {
-        let told = || {
+        let is_refused = || {
             let found = self.get(object)?;
             Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
         };
         let what = format!("{object} is refused: {rule}");
-        self.kubernetes.until(&what, READY_MAX, told).map(|_| ())
+        self.kubernetes.until(&what, READY_MAX, is_refused).map(|_| ())
     }
 
     /// Has the kubelets write the files of a cluster's pods now. They do it for a pod that changes,

@@ -62,7 +62,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
 /// it names.
 fn broken_by(stage: &Stage<'_>, image: &str, reason: &str) -> Result<i32> {
     stage.change(CLUSTER, &json!({ "image": image }))?;
-    let message = stage.told(CLUSTER, "Stalled", reason, STUCK_MAX)?;
+    let message = stage.until_condition(CLUSTER, "Stalled", reason, STUCK_MAX)?;
     stage.say(&message);
     let (_, rest) = message.split_once("broker ").context("the status names no broker")?;
     let id = rest.split_whitespace().next().and_then(|word| word.parse().ok());

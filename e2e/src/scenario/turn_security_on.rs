@@ -46,7 +46,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
     };
     let guarded = [secure("users", 9093, "scram-sha-512"), secure("partners", 9094, "tls")];
     stage.change(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
-    stage.told(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
     operator::kill(stage)?;
     let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
     brokers.whole(3)?;

@@ -80,7 +80,7 @@ fn upgrade(
     let mut load = brokers.load(Patience::Default)?;
     load.mark()?;
     let new = install_next(stage)?;
-    stage.told(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
     meanwhile()?;
     let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
     brokers.whole(3)?;

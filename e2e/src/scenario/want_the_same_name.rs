@@ -23,8 +23,8 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
         Ok(!owner.is_empty())
     })?;
     let other = if owner == "shop" { "shop-eu" } else { "shop" };
-    let told = stage.told(other, "Stalled", "NameTaken", READY_MAX)?;
-    ensure!(told.contains(&format!("belongs to KafkaCluster {owner}:")), "{told}");
+    let message = stage.until_condition(other, "Stalled", "NameTaken", READY_MAX)?;
+    ensure!(message.contains(&format!("belongs to KafkaCluster {owner}:")), "{message}");
     stage.settled(&owner, READY_MAX)?;
     Ok(())
 }

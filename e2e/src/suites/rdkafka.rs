@@ -12,7 +12,7 @@ use crate::{cache, program, progress};
 
 /// What the tests take the broker for.
 const KAFKA_VERSION: &str = "4.0.0";
-/// Some tests connect to localhost:9092, whatever they are told.
+/// Some tests connect to localhost:9092, whatever address they are given.
 const PORT: u16 = 9092;
 const PROPERTIES: &[&str] = &[
     "node.id=0",

@@ -1,5 +1,5 @@
-//! What Kubernetes would tell Prometheus about the volume of a broker. The bytes are those of a
-//! real file system, which the kubelet asks in the same way.
+//! What Kubernetes would report to Prometheus about the volume of a broker. The bytes are those of
+//! a real file system, which the kubelet asks in the same way.
 
 use std::io;
 use std::path::{Path, PathBuf};

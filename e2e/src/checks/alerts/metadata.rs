@@ -1,4 +1,4 @@
-//! A broker that the controllers cannot tell anything more, while Prometheus still reaches it.
+//! A broker that gets no more metadata from the controllers, while Prometheus still reaches it.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ const END: &str = "kafka_server_raftmetrics_log_end_offset";
 /// More records than the alert bears.
 const QUOTAS: usize = 1_500;
 
-/// The first broker is the only controller, and tells the second one to reach it by the way alone.
+/// The first broker is the only controller. It advertises only the address of the [`Way`].
 pub(super) fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let [one, other, controller, entrance] = ports::free()?;

@@ -1,4 +1,4 @@
-//! Tokens that a broker is told: those of OAUTHBEARER, and delegation tokens.
+//! Tokens that a broker is sent: those of OAUTHBEARER, and delegation tokens.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -54,8 +54,8 @@ impl Tokens {
         lines
     }
 
-    /// Logs in with each, and has a delegation token made and renewed. Returns what those are told
-    /// who are refused, and the HMAC.
+    /// Logs in with each, and has a delegation token made and renewed. Returns the errors of the
+    /// refused logins, and the HMAC.
     pub(super) fn show(&self, secured: &Secured, address: &str) -> Result<(String, Bytes)> {
         let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
         Connection::open_by(address, &by(&self.valid))?.brokers()?;

@@ -140,7 +140,7 @@ fn offsets() -> Vec<Row> {
     ]
 }
 
-/// Share groups: [`GROUP`] is none, which who may see it is told.
+/// Share groups. [`GROUP`] is not one, and the answer says so to a user who may see it.
 fn share() -> Vec<Row> {
     use Kind::{Group, Topic};
     use Operation::{Delete, Describe, Read};

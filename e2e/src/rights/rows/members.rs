@@ -69,7 +69,7 @@ pub fn rows() -> Vec<Row> {
     rows
 }
 
-/// Only who joins may tell one: nobody does.
+/// Only a member that joins may send a topology. No member joins here.
 fn topology() -> Topology {
     let reads = Subtopology {
         subtopology_id: "0".to_owned(),
@@ -90,7 +90,7 @@ fn describe() -> ConsumerGroupDescribeRequest {
 fn read(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     let version = ConsumerGroupHeartbeatRequest::KEY.latest_stable_version();
-    // A heartbeat that tells everything is answered with the whole assignment.
+    // A full heartbeat is answered with the whole assignment.
     let mut heartbeat = ConsumerGroupHeartbeatRequest {
         group_id: READING.to_owned(),
         member_id: "reader".to_owned(),

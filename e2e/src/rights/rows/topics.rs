@@ -15,7 +15,7 @@ use crate::rights::place::{ABSENT, DOOMED, both};
 use crate::rights::right::{Kind, Operation};
 use crate::rights::row::{Row, row};
 
-/// The last version that tells the operations allowed on the cluster.
+/// The last version that returns the operations allowed on the cluster.
 const METADATA_OF_CLUSTER: i16 = 10;
 /// The last version that names topics only.
 const DELETE_BY_NAME: i16 = 5;

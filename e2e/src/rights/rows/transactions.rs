@@ -100,7 +100,7 @@ fn steps() -> Vec<Row> {
     ]
 }
 
-/// What is told of [`COORDINATED`].
+/// Requests that ask about [`COORDINATED`].
 fn coordinated() -> Vec<Row> {
     use Kind::{Topic, TransactionalId};
     use Operation::Describe;

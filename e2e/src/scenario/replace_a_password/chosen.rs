@@ -55,8 +55,8 @@ spec:
 "
     ))?;
     let user = User::of(stage, USER)?;
-    let told = [user.files.text("sasl.mechanisms")?, user.files.text("sasl.password")?];
-    ensure!(told == ["SCRAM-SHA-256", password], "clients are told to log in with {told:?}");
+    let login = [user.files.text("sasl.mechanisms")?, user.files.text("sasl.password")?];
+    ensure!(login == ["SCRAM-SHA-256", password], "the Secret has the login {login:?}");
     let lets_in = || brokers.iter().try_for_each(|broker| log_in(&user, broker)).map(|()| true);
     stage.kubernetes.until("all brokers take the chosen password", READY_MAX, lets_in)?;
     Ok(user)

@@ -24,7 +24,7 @@ const STRICT: &str = "strict";
 const LEFT: Duration = Duration::from_secs(10 * 86_400);
 
 /// Creates the certificate of a listener, which somebody should have replaced. It is there before
-/// the cluster is: no watch would tell the operator of another one.
+/// the cluster is: no watch would notify the operator of another one.
 pub(super) fn bring_an_old_certificate(stage: &Stage<'_>) -> Result<()> {
     let folder = tempfile::tempdir()?;
     certificate::bring(stage, CLUSTER, &Authority::create(folder.path())?, LEFT)

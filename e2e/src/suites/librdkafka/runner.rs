@@ -48,7 +48,7 @@ pub struct Test {
     pub number: String,
     /// Settings of its clients, a line each.
     pub settings: String,
-    /// What else it is told.
+    /// Its additional environment variables.
     pub environment: Vec<(&'static str, String)>,
 }
 
@@ -170,12 +170,12 @@ fn outcome(said: &str) -> Outcome {
     Outcome::Skipped(reason.map_or("no part of it is for this broker", |(_, it)| it).to_owned())
 }
 
-/// The lines that tell why a test failed.
+/// The lines that show why a test failed.
 fn reasons(said: &str) -> String {
     let lines: Vec<&str> = said.lines().collect();
     let marked = lines.iter().enumerate().filter(|(_, line)| line.contains("### Test"));
-    let told: Vec<&str> =
+    let excerpt: Vec<&str> =
         marked.flat_map(|(at, _)| lines[at..lines.len().min(at + 2)].to_vec()).take(8).collect();
     let last = &lines[lines.len().saturating_sub(3)..];
-    if told.is_empty() { last.join("\n") } else { told.join("\n") }
+    if excerpt.is_empty() { last.join("\n") } else { excerpt.join("\n") }
 }
