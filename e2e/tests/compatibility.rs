@@ -30,6 +30,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("command line tools of Apache Kafka", POM),
     ("three nodes with containerd", ("e2e/kubernetes/go.mod", "k8s.io/kubernetes v")),
+    ("the same from conda-forge", ("e2e/src/bed/binaries.rs", "kubernetes-server=")),
     ("any that is older than", ("charts/barnabas-operator/Chart.yaml", "kubeVersion: \">=")),
 ];
 

@@ -1,4 +1,5 @@
-//! Kubernetes itself, CoreDNS and helm: built from their Go modules once.
+//! Kubernetes itself, CoreDNS and helm: installed from conda-forge where there is micromamba, and
+//! otherwise built from their Go modules.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -14,6 +15,15 @@ const SUMS: &[u8] = include_bytes!("../../kubernetes/go.sum");
 const FOLDER: &str = "kubernetes";
 const SOURCES: &[&[u8]] = &[MAIN, MODULE, SUMS];
 const VERSION: &str = "v1.34.4";
+const MICROMAMBA: &str = "micromamba";
+/// The same programs in conda-forge.
+const PACKAGES: [&str; 5] = [
+    "kubernetes-server=1.34.3",
+    "kubernetes-node=1.34.3",
+    "kubernetes-client=1.34.3",
+    "kubernetes-helm=3.19.0",
+    "coredns=1.8.4",
+];
 
 /// What the multi-call binary is called as.
 const NAMES: &[&str] = &[
@@ -26,20 +36,40 @@ const NAMES: &[&str] = &[
     "coredns",
 ];
 
-/// The folder that holds the programs, built if they are not in the cache.
+/// The folder that holds the programs, installed or built if they are not in the cache.
 ///
 /// # Errors
-/// When Go is missing or the build fails.
+/// When they cannot be installed, and Go is missing or the build fails.
 pub fn folder() -> Result<PathBuf> {
+    if program::exists(MICROMAMBA) && !cache::has(FOLDER, SOURCES) {
+        match cache::folder(FOLDER, &PACKAGES.map(str::as_bytes), install) {
+            Ok(folder) => return Ok(folder),
+            Err(error) => println!("  Kubernetes has to be built: {error}"),
+        }
+    }
     cache::folder(FOLDER, SOURCES, build)
 }
 
-/// Checks that they can be built, if they have to be.
+/// Checks that they can be installed or built, if they have to be.
 ///
 /// # Errors
-/// When Go is missing.
+/// When there is neither micromamba nor Go.
 pub fn check() -> Result<()> {
-    if cache::has(FOLDER, SOURCES) { Ok(()) } else { program::require(&[("go", "Go")]) }
+    if program::exists(MICROMAMBA) || cache::has(FOLDER, SOURCES) {
+        return Ok(());
+    }
+    program::require(&[("go", "micromamba or Go")])
+}
+
+fn install(folder: &Path) -> Result<()> {
+    let mut create = Command::new(MICROMAMBA);
+    create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge", "--prefix"]);
+    create.arg(folder.join("packages")).args(PACKAGES);
+    progress::step("install Kubernetes from conda-forge (once)", || program::output(&mut create))?;
+    for name in NAMES.iter().chain(&["helm"]) {
+        symlink(Path::new("packages/bin").join(name), folder.join(name)).context(*name)?;
+    }
+    Ok(())
 }
 
 fn build(folder: &Path) -> Result<()> {
