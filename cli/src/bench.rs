@@ -28,7 +28,7 @@ use crate::position::{Position, locate};
 use crate::produce::ALL_IN_SYNC;
 use crate::topic::{self, Create, TopicCommand};
 
-/// What ends a benchmark that is told neither records nor seconds.
+/// The limits of a benchmark that is given neither records nor seconds.
 const RECORDS: u64 = 100_000;
 const SECONDS: u32 = 10;
 /// Records a second from end to end. At full speed they would only wait for each other.

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_reason_of_a_failure_is_told() {
+    async fn an_error_contains_the_reason_of_the_failure() {
         let error = cluster(&["down"]).metadata(None).await.unwrap_err();
         let text = error.to_string();
         assert!(text.starts_with("cannot connect to down:9092: the cable is cut"), "{text}");

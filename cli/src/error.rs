@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn exit_codes_tell_scripts_what_is_missing_from_what_failed() {
+    fn exit_codes_distinguish_what_is_missing_from_what_failed() {
         assert_eq!(Error::Usage(String::new()).exit_code(), 2);
         assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).exit_code(), 3);
         assert_eq!(refused(ErrorCode::POLICY_VIOLATION).exit_code(), 1);

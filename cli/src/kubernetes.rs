@@ -1,6 +1,6 @@
 //! A KafkaCluster, found in Kubernetes: where its brokers are, and what a KafkaUser needs.
 //!
-//! From outside, brokers are reached through the API server, by the names that they tell clients:
+//! From outside, brokers are reached through the API server, by their advertised names:
 //! the certificates are for these names, and no name has to be resolved.
 
 mod namespace;
@@ -38,7 +38,7 @@ use crate::text::remark;
 
 /// The key of a KafkaUser's Secret with what a Java client needs.
 const PROPERTIES: &str = "client.properties";
-/// Most names that people are told to choose from.
+/// Most names that an error lists to choose from.
 const NAMES_MAX: usize = 20;
 /// One process has one Kubernetes. Another client would run the login program of the kubeconfig
 /// again.

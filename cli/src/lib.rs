@@ -100,7 +100,7 @@ pub fn main() -> ExitCode {
     code.into()
 }
 
-/// What people are told about failures, and the exit code, about which the first one decides.
+/// The messages of the failures, and the exit code. The first failure decides the code.
 fn verdict(failures: &[Error]) -> (Vec<String>, u8) {
     let failures: Vec<&Error> = failures.iter().filter(|error| !is_closed(error)).collect();
     let code = failures.first().map_or(0, |first| first.exit_code());
@@ -191,11 +191,11 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_told_in_order_and_the_first_decides() {
+    fn failures_are_reported_in_order_and_the_first_decides() {
         let missing = Error::NotFound("a".to_owned());
         let failed = Error::Failed("b".to_owned());
-        let told = (vec!["a".to_owned(), "b".to_owned()], 3);
-        assert_eq!(verdict(&[missing, failed]), told);
+        let expected = (vec!["a".to_owned(), "b".to_owned()], 3);
+        assert_eq!(verdict(&[missing, failed]), expected);
     }
 
     #[test]

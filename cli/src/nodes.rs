@@ -169,7 +169,7 @@ impl Place {
         self.namespace.annotate((KAFKA_CLUSTER, &name), (&annotation, value), is_dry_run).await
     }
 
-    /// Waits as long as is asked for, and tells how far the operator is. Answers whether the goal
+    /// Waits as long as is asked for, and prints how far the operator is. Answers whether the goal
     /// is known to be reached.
     async fn reach(&self, goal: &Goal, manner: Manner) -> Result<bool> {
         if manner.dry_run || manner.wait == 0 {
@@ -178,7 +178,7 @@ impl Place {
         let begun = Instant::now();
         let deadline = begun + Duration::from_secs(manner.wait.into());
         let name = self.cluster.name_any();
-        let mut told = String::new();
+        let mut printed = String::new();
         loop {
             let cluster = self.namespace.get(KAFKA_CLUSTER, &name).await?.data;
             if self.is_reached(goal, &cluster).await? {
@@ -190,9 +190,9 @@ impl Place {
                 return Err(Error::Failed(why.to_owned()));
             }
             let message = progress(&cluster);
-            if message != told {
+            if message != printed {
                 remark(message);
-                message.clone_into(&mut told);
+                message.clone_into(&mut printed);
             }
             if Instant::now() >= deadline {
                 let text = format!(

@@ -111,8 +111,8 @@ impl Properties {
         Ok(Credentials::Fixed(Login { mechanism, user, password: option("password")? }))
     }
 
-    /// Whether these configs are for a user, as far as they tell: certificates and tokens have the
-    /// name inside.
+    /// Whether these configs are for a user. A certificate or a token counts for any user: the name
+    /// is inside it, not in the configs.
     pub fn are_for(&self, user: &str) -> Result<bool> {
         if !self.protocol()?.has_sasl() {
             return Ok(self.0.keys().any(|name| name.starts_with("ssl.keystore.")));

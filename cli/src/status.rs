@@ -23,8 +23,8 @@ use crate::watch::Watch;
 
 /// Between two looks.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How long others may take to tell what is good to know besides. One that hangs must not keep the
-/// rest from whoever looks for it.
+/// How long a request for optional details may take. One that hangs must not hold back the rest of
+/// the status.
 const DETAILS_MAX: Duration = Duration::from_secs(3);
 /// Most groups that are shown.
 const GROUPS_MAX: usize = 3;
@@ -99,7 +99,7 @@ async fn detail<T>(
     found.map_err(|error| format!("{what} is not known: {error}"))
 }
 
-/// Brokers that only replicas tell of are down.
+/// A broker is down if the metadata has it only in lists of replicas.
 fn report(metadata: &Metadata, disks: &[(i32, Free)]) -> Report {
     let mut loads: BTreeMap<i32, Load> =
         metadata.brokers.keys().map(|id| (*id, Load::default())).collect();

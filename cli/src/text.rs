@@ -54,27 +54,27 @@ pub fn records<T: Copy + Display + PartialEq + From<u8>>(count: T) -> String {
     format!("{count} {noun}")
 }
 
-/// Tells the person at the terminal what went wrong.
+/// Prints an error on the standard error stream.
 pub fn complain(message: &str) {
-    tell("error", message);
+    print_labeled("error", message);
 }
 
-/// Tells the person at the terminal what is good to know.
+/// Prints a note on the standard error stream.
 pub fn remark(message: &str) {
-    tell("note", message);
+    print_labeled("note", message);
 }
 
-/// The same for a place that is drawn by somebody else.
+/// The text that [`complain`] prints, for a caller that draws the screen itself.
 pub fn complaint(message: &str) -> String {
-    told("error", message)
+    labeled("error", message)
 }
 
-fn tell(kind: &str, message: &str) {
-    // There may be nobody left to tell.
-    let _ = writeln!(io::stderr(), "{}", told(kind, message));
+fn print_labeled(kind: &str, message: &str) {
+    // The stream may be closed already.
+    let _ = writeln!(io::stderr(), "{}", labeled(kind, message));
 }
 
-fn told(kind: &str, message: &str) -> String {
+fn labeled(kind: &str, message: &str) -> String {
     let lines: Vec<String> = message.lines().map(printable).collect();
     format!("{kind}: {}", lines.join("\n"))
 }

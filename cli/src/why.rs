@@ -245,12 +245,12 @@ mod tests {
 
     #[test]
     fn certificates_are_counted_in_whole_days() {
-        let told = |now: &str| {
+        let text_at = |now: &str| {
             let status = json!({"certificateExpires": "2026-03-01T00:00:00Z"});
             certificate(&status, now.parse().unwrap()).unwrap()
         };
-        assert_eq!(told("2026-02-01T12:00:00Z"), "Days left of its certificate: 27.");
-        assert_eq!(told("2026-03-09T00:00:00Z"), "Days left of its certificate: 0.");
+        assert_eq!(text_at("2026-02-01T12:00:00Z"), "Days left of its certificate: 27.");
+        assert_eq!(text_at("2026-03-09T00:00:00Z"), "Days left of its certificate: 0.");
         assert_eq!(certificate(&json!({}), Timestamp::UNIX_EPOCH), None);
     }
 

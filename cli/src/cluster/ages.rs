@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 use super::{Cluster, EARLIEST, Isolation, Partition};
 use crate::error::Result;
 
-/// How long a leader may take to tell all ages.
+/// How long a leader may take to return all ages.
 const AGES_MAX: Duration = Duration::from_secs(3);
 /// Later versions name topics by their ids.
 const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
@@ -32,7 +32,7 @@ const BATCH_MAX: usize = 64 << 20;
 /// An offset or an age for each partition.
 type Numbers = BTreeMap<Partition, i64>;
 
-/// What an answer tells about the first record of a partition.
+/// What an answer shows about the first record of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum First {
     /// Its age, s; 0 if there is none up to the end.
@@ -43,7 +43,7 @@ enum First {
 }
 
 impl Cluster {
-    /// The ages of the first records from these offsets on, s, as far as the leaders tell them.
+    /// The ages of the first records from these offsets on, s, as far as the leaders return them.
     /// Those that are too slow are not waited for again: `slow` has their ids.
     pub async fn ages(&self, unread: Numbers, slow: &mut BTreeSet<i32>, now_ms: i64) -> Numbers {
         let mut ages = Numbers::new();
@@ -54,9 +54,9 @@ impl Cluster {
         let Ok(Ok(mut leaders)) = leaders else { return ages };
         leaders.retain(|leader, _| !slow.contains(&leader.id));
         let answers = leaders.into_iter();
-        let answers = answers.map(|(leader, unread)| self.told_by(leader, unread, now_ms));
-        for (told, late) in join_all(answers).await {
-            ages.extend(told);
+        let answers = answers.map(|(leader, unread)| self.ages_at_leader(leader, unread, now_ms));
+        for (found, late) in join_all(answers).await {
+            ages.extend(found);
             slow.extend(late);
         }
         ages
@@ -80,9 +80,9 @@ impl Cluster {
         Ok(leaders)
     }
 
-    /// Asks a leader until it has told all ages, or tells no more. Its id comes with them if it did
-    /// not answer in time.
-    async fn told_by(
+    /// Asks a leader until it has returned all ages, or an answer makes no progress. Also returns
+    /// the leader's id if it did not answer in time.
+    async fn ages_at_leader(
         &self,
         leader: PeerAddress,
         mut unread: Numbers,
@@ -90,19 +90,19 @@ impl Cluster {
     ) -> (Numbers, Option<i32>) {
         let deadline = Instant::now() + AGES_MAX;
         let mut ages = Numbers::new();
-        let mut tells_more = true;
-        while tells_more && !unread.is_empty() {
+        let mut has_advanced = true;
+        while has_advanced && !unread.is_empty() {
             // With a limit of its own, a request that is late does not hold up the next ones.
             let left = deadline.duration_since(Instant::now());
             let answer = self.peers.call_in(&leader, VERSIONS, request(&unread), left).await;
             let Ok(answer) = answer else { return (ages, Some(leader.id)) };
-            tells_more = false;
+            has_advanced = false;
             for topic in answer.responses {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);
                     let Some(from) = unread.remove(&partition) else { continue };
                     let first = first(&data, from, now_ms);
-                    tells_more |= first != Some(First::From(from));
+                    has_advanced |= first != Some(First::From(from));
                     match first {
                         Some(First::Age(age)) => ages.insert(partition, age),
                         Some(First::From(next)) => unread.insert(partition, next),

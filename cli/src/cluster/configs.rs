@@ -55,7 +55,7 @@ impl ResourceKind {
 }
 
 impl Resource {
-    /// The broker that alone can tell and change the configs, if there is one.
+    /// The broker that alone can describe and change the configs, if there is one.
     fn broker(&self) -> Result<Option<i32>> {
         if self.kind != ResourceKind::Broker || self.name == "default" {
             return Ok(None);

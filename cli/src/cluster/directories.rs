@@ -10,11 +10,11 @@ use tokio::time::timeout;
 use super::{Cluster, Metadata};
 
 /// How long a broker may take. One that hangs must not keep the rest from whoever looks for it.
-const TOLD_MAX: Duration = Duration::from_secs(3);
+const ANSWER_MAX: Duration = Duration::from_secs(3);
 
 impl Cluster {
-    /// Asks all brokers. Each answer comes with the id of its broker. Some are too old to tell, or
-    /// tell only users who may describe the cluster.
+    /// Asks all brokers. Each answer comes with the id of its broker. Some brokers are too old for
+    /// the request, or answer only users who may describe the cluster.
     pub async fn directories(
         &self,
         metadata: &Metadata,
@@ -30,7 +30,7 @@ impl Cluster {
         broker: &PeerAddress,
         request: DescribeLogDirsRequest,
     ) -> Option<(i32, DescribeLogDirsResponse)> {
-        let answer = timeout(TOLD_MAX, self.ask(broker, request)).await.ok()?.ok()?;
+        let answer = timeout(ANSWER_MAX, self.ask(broker, request)).await.ok()?.ok()?;
         Some((broker.id, answer))
     }
 }

@@ -51,16 +51,16 @@ impl Cluster {
         let mut is_first = true;
         settle(async || {
             if std::mem::take(&mut is_first) {
-                return self.told_by_leaders(metadata, wanted, isolation).await;
+                return self.offsets_at_leaders(metadata, wanted, isolation).await;
             }
             // Others may lead by now.
             let metadata = self.metadata(Some(&topics)).await?;
-            self.told_by_leaders(&metadata, wanted, isolation).await
+            self.offsets_at_leaders(&metadata, wanted, isolation).await
         })
         .await
     }
 
-    async fn told_by_leaders(
+    async fn offsets_at_leaders(
         &self,
         metadata: &Metadata,
         wanted: &BTreeMap<Partition, i64>,
@@ -73,8 +73,8 @@ impl Cluster {
             for partition in topic.partitions {
                 let index = partition.partition_index;
                 let what = format!("{}-{index}", topic.name);
-                let told = Refusal::unless_none(what, partition.error_code, None);
-                told.map_err(Refusal::by_leader)?;
+                let checked = Refusal::unless_none(what, partition.error_code, None);
+                checked.map_err(Refusal::by_leader)?;
                 found.insert((topic.name.clone(), index), partition.offset);
             }
         }

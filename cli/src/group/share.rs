@@ -80,7 +80,7 @@ impl Cluster {
     }
 }
 
-/// Before Apache Kafka 4.2, brokers do not tell how many records are left: -1.
+/// Before Apache Kafka 4.2, brokers do not report how many records are left: -1.
 fn offset((start, lag): Place, end: Option<i64>) -> i64 {
     let end = end.filter(|_| lag >= 0);
     end.map_or(start, |end| end.saturating_sub(lag).max(start))

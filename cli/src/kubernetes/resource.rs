@@ -18,7 +18,7 @@ pub fn open_port(cluster: &Value) -> Option<u16> {
 }
 
 /// The port of the first listener that asks for this. One of the type `internal` goes before all
-/// others, which tell clients addresses outside of Kubernetes.
+/// others, which advertise addresses outside of Kubernetes.
 pub fn port_for(cluster: &Value, authentication: &str) -> Option<u16> {
     let listeners = items(&cluster["spec"]["listeners"]);
     let meant = listeners.filter(|listener| listener["authentication"]["type"] == authentication);

@@ -39,7 +39,7 @@ impl Archive {
         self.files.is_empty()
     }
 
-    /// What people are told about it.
+    /// The table of its files, to be printed.
     pub fn list(&self) -> Report {
         let mut table = Table::new(&["name", "bytes", "content"]);
         for (name, size, about) in &self.entries {

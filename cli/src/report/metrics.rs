@@ -48,7 +48,7 @@ async fn ask(mut stream: Box<dyn PeerStream>) -> io::Result<String> {
         let status = head.lines().next().unwrap_or_default();
         return Err(io::Error::other(format!("the pod answers {status}")));
     };
-    // Port-forwards tell late, or not at all, that the pod has closed the connection.
+    // Port-forwards report late, or not at all, that the pod has closed the connection.
     let mut rest = answer.take(length);
     let mut bytes = Vec::new();
     rest.read_to_end(&mut bytes).await?;

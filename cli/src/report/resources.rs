@@ -36,8 +36,8 @@ pub fn pod(pod: &DynamicObject) -> Value {
 }
 
 pub fn event(event: &DynamicObject) -> Value {
-    let told = ["type", "reason", "message", "count", "firstTimestamp", "lastTimestamp"];
-    let mut shown = only(&event.data, &told);
+    let fields = ["type", "reason", "message", "count", "firstTimestamp", "lastTimestamp"];
+    let mut shown = only(&event.data, &fields);
     shown["eventTime"] = event.data["eventTime"].clone();
     shown["series"] = event.data["series"].clone();
     shown["about"] = only(&event.data["involvedObject"], &["kind", "namespace", "name"]);

@@ -23,18 +23,18 @@ impl Free {
     }
 }
 
-/// What the brokers tell, each by its id.
+/// The free space that each broker reports, with the broker's id.
 pub async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, Free)> {
     // The directories alone, without what is in them.
     let request = DescribeLogDirsRequest { topics: Some(Vec::new()) };
-    let told = cluster.directories(metadata, &request).await;
-    told.iter().filter_map(|(id, answer)| Some((*id, fullest(answer)?))).collect()
+    let answers = cluster.directories(metadata, &request).await;
+    answers.iter().filter_map(|(id, answer)| Some((*id, fullest(answer)?))).collect()
 }
 
 /// The directory with the smallest free part: it is the first one that fails.
 fn fullest(answer: &DescribeLogDirsResponse) -> Option<Free> {
-    let told = answer.results.iter().filter(|dir| dir.total_bytes > 0 && dir.usable_bytes >= 0);
-    let free = told.map(|dir| Free { usable: dir.usable_bytes, total: dir.total_bytes });
+    let measured = answer.results.iter().filter(|dir| dir.total_bytes > 0 && dir.usable_bytes >= 0);
+    let free = measured.map(|dir| Free { usable: dir.usable_bytes, total: dir.total_bytes });
     free.min_by_key(|free| free.percent())
 }
 
@@ -51,13 +51,13 @@ mod tests {
             total_bytes,
             ..DescribeLogDirsResult::default()
         };
-        let told = |dirs: &[(i64, i64)]| {
+        let free_of = |dirs: &[(i64, i64)]| {
             let results = dirs.iter().copied().map(dir).collect();
             let answer = DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() };
             fullest(&answer).map(|free| (free.gib(), free.percent()))
         };
         let gib = 1 << 30;
-        assert_eq!(told(&[(9 * gib, 10 * gib), (25 * gib / 2, 100 * gib)]), Some((12.5, 12)));
-        assert_eq!(told(&[(-1, -1)]), None, "older brokers do not tell it");
+        assert_eq!(free_of(&[(9 * gib, 10 * gib), (25 * gib / 2, 100 * gib)]), Some((12.5, 12)));
+        assert_eq!(free_of(&[(-1, -1)]), None, "older brokers do not report it");
     }
 }

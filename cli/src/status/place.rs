@@ -17,8 +17,8 @@ const WARNINGS_MAX: usize = 3;
 
 /// Adds to a report what Kubernetes knows of the KafkaCluster.
 pub async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
-    let told = detail("what Kubernetes says", Box::pin(look(kubernetes)));
-    report.and_if_known(["cluster", "certificates", "warnings"], told.await)
+    let tables = detail("what Kubernetes says", Box::pin(look(kubernetes)));
+    report.and_if_known(["cluster", "certificates", "warnings"], tables.await)
 }
 
 async fn look(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
@@ -70,7 +70,7 @@ mod tests {
     use crate::output::Format;
 
     #[test]
-    fn what_matters_most_is_told_of_a_cluster() {
+    fn what_matters_most_is_shown_of_a_cluster() {
         let shown = |conditions: &[(&str, &str, &str)]| {
             let conditions = conditions.iter().map(|(kind, status, reason)| {
                 let message = format!("{reason}\u{1b}");

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_to_choose_a_router_is_told_so() {
+    fn a_note_says_when_the_user_has_to_choose_a_router() {
         let cases = [("route", json!(null)), ("ingress", json!(null)), ("ingress", json!("nginx"))];
         for (kind, class) in cases {
             let configuration = json!({"class": class, "bootstrap": {"host": "all.example.com"}});

@@ -18,7 +18,7 @@ type Numbers = BTreeMap<Partition, i64>;
 #[derive(Debug)]
 struct Extent {
     ends: Numbers,
-    /// What the leaders have on their disks, as far as they tell.
+    /// What the leaders have on their disks, as far as they report it.
     bytes: Numbers,
 }
 
@@ -40,9 +40,9 @@ async fn extent(cluster: &Cluster) -> Result<Extent> {
 
 /// The sizes of the replicas that lead. Those that are still being moved to another directory count
 /// where they are now.
-fn bytes(metadata: &Metadata, told: Vec<(i32, DescribeLogDirsResponse)>) -> Numbers {
+fn bytes(metadata: &Metadata, answers: Vec<(i32, DescribeLogDirsResponse)>) -> Numbers {
     let mut bytes = Numbers::new();
-    for (broker, answer) in told {
+    for (broker, answer) in answers {
         for topic in answer.results.into_iter().flat_map(|dir| dir.topics) {
             for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
                 let index = replica.partition_index;
@@ -120,15 +120,15 @@ mod tests {
             offset_lag: 0,
             is_future_key,
         };
-        let told = |id: i32, replicas: &[(i32, i64, bool)]| {
+        let answer = |id: i32, replicas: &[(i32, i64, bool)]| {
             let partitions = replicas.iter().copied().map(replica).collect();
             let topics = vec![DescribeLogDirsTopic { name: "a".to_owned(), partitions }];
             let dir = DescribeLogDirsResult { topics, ..DescribeLogDirsResult::default() };
             let results = vec![dir];
             (id, DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() })
         };
-        let first = told(1, &[(0, 100, false), (1, 40, false)]);
-        let second = told(2, &[(0, 90, false), (1, 50, false), (1, 7, true)]);
+        let first = answer(1, &[(0, 100, false), (1, 40, false)]);
+        let second = answer(2, &[(0, 90, false), (1, 50, false), (1, 7, true)]);
         assert_eq!(bytes(&metadata, vec![first, second]), numbers(&[("a", 0, 100), ("a", 1, 50)]));
     }
 

@@ -59,7 +59,7 @@ pub async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     for (leader, request) in requests(&metadata, topic, &places)? {
         let answer = match cluster.ask(leader, request).await {
             Ok(answer) => answer,
-            // Others may have deleted theirs already, which has to be told.
+            // Other leaders may have deleted records already, and the report must show that.
             Err(error) => {
                 failures.push(error);
                 continue;

@@ -20,8 +20,8 @@ use crate::text::{records, remark};
 /// Most bytes that a record and a header need beside their keys and values.
 const RECORD_OVERHEAD: usize = 36;
 const HEADER_OVERHEAD: usize = 10;
-/// How often people hear how far it is.
-const TELL_EVERY: Duration = Duration::from_secs(5);
+/// How often the progress is printed.
+const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 
 /// Writes to one topic.
 pub struct Writer<'a> {
@@ -36,7 +36,7 @@ pub struct Writer<'a> {
     copied: u64,
     /// How many there are at most.
     most: i64,
-    told: Instant,
+    printed_at: Instant,
 }
 
 impl<'a> Writer<'a> {
@@ -47,8 +47,18 @@ impl<'a> Writer<'a> {
         batch_bytes: usize,
         most: i64,
     ) -> Self {
-        let (waiting, told) = (BTreeMap::new(), Instant::now());
-        Self { cluster, topic, metadata, batch_bytes, waiting, taken: 0, copied: 0, most, told }
+        let (waiting, printed_at) = (BTreeMap::new(), Instant::now());
+        Self {
+            cluster,
+            topic,
+            metadata,
+            batch_bytes,
+            waiting,
+            taken: 0,
+            copied: 0,
+            most,
+            printed_at,
+        }
     }
 
     /// How many records the topic surely has.
@@ -88,9 +98,9 @@ impl Sink for Writer<'_> {
         // Nothing may be read again because of it.
         try_join_all(sent).await.map_err(|error| Error::Failed(error.to_string()))?;
         self.copied = self.taken;
-        if self.told.elapsed() >= TELL_EVERY {
+        if self.printed_at.elapsed() >= PROGRESS_EVERY {
             remark(&format!("{} of at most {} copied", self.copied, records(self.most)));
-            self.told = Instant::now();
+            self.printed_at = Instant::now();
         }
         // Others may lead by now.
         if let Ok(metadata) = self.cluster.metadata(Some(&[self.topic.to_owned()])).await
