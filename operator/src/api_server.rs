@@ -41,8 +41,8 @@ fn patient(mut config: Config) -> Config {
     config.read_timeout = Some(ANSWER_MAX);
     // Otherwise the time between two requests on a connection would count.
     config.reset_reader_on_write = true;
-    // Kube would ask up to 15 times before it says that the API server refuses: minutes in which
-    // nobody is told, and in which other resources wait.
+    // Kube would retry up to 15 times before it returns a refusal. For minutes, nothing would be
+    // reported, and other resources would wait.
     config.default_retry = false;
     config
 }
@@ -52,15 +52,15 @@ fn patient(mut config: Config) -> Config {
 /// # Errors
 /// It refuses this client, or is none.
 pub async fn answers(client: &Client) -> Result<(), Error> {
-    let mut is_told = false;
+    let mut is_logged = false;
     loop {
         match within(HERE_MAX, client.apiserver_version()).await {
             Ok(_) => return Ok(()),
             Err(error) if !may_pass(&error) => return Err(error),
-            Err(error) if !is_told => {
+            Err(error) if !is_logged => {
                 let error = error_text(&error);
                 tracing::warn!(error, "cannot reach the API server, trying again");
-                is_told = true;
+                is_logged = true;
             }
             Err(_) => {}
         }
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refusal_is_told_at_once_with_the_pause_that_it_asks_for() {
+    async fn a_refusal_is_returned_at_once_with_the_pause_that_it_asks_for() {
         let asked = Arc::new(AtomicUsize::new(0));
         let count = Arc::clone(&asked);
         let busy = warp::any().map(move || {
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_that_has_nothing_to_tell_is_not_broken() {
+    async fn a_watch_without_events_is_not_broken() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(async move {

@@ -106,7 +106,7 @@ pub struct Context {
     pub failures: Failures,
     /// What was read of clusters last.
     pub views: Views,
-    /// Where acts are told.
+    /// Where actions are published as Events.
     pub events: Events,
     /// Where they are counted.
     pub metrics: Metrics,

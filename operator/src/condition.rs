@@ -95,7 +95,7 @@ impl Health {
         self
     }
 
-    /// The same, with something that will come by itself, unless there is more to tell.
+    /// The same, with something that will come by itself, unless it is reconciling or stalled.
     #[must_use]
     pub fn but_reconciling(mut self, reason: &'static str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {

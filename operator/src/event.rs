@@ -25,7 +25,7 @@ impl Events {
         Self { recorder: Recorder::new(client, reporter) }
     }
 
-    /// Tells of something that happened to `resource`.
+    /// Publishes an Event about `resource`.
     pub async fn publish<K>(&self, resource: &K, type_: EventType, reason: &str, note: &str)
     where
         K: Resource<DynamicType = ()>,
@@ -59,7 +59,7 @@ impl Events {
         }
     }
 
-    /// Tells when somebody has to change something, or something else than before.
+    /// Publishes a warning when a resource stalls, or stalls for another reason than before.
     pub async fn stall<K>(&self, resource: &K, before: &[Condition], now: &[Condition])
     where
         K: Resource<DynamicType = ()>,
@@ -72,7 +72,7 @@ impl Events {
         }
     }
 
-    /// Tells when a resource becomes ready, or stalls for another reason than before.
+    /// Publishes an Event when a resource becomes ready, or stalls for another reason than before.
     pub async fn transition<K>(&self, resource: &K, before: &[Condition], health: &Health)
     where
         K: Resource<DynamicType = ()>,

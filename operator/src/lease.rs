@@ -127,7 +127,7 @@ impl Election {
     /// and when that was asked: the lease runs from then on, however late the answer is. Tries
     /// again until there is an answer, and logs once for each reason why there is none.
     async fn ask(&self, sight: &mut Sight) -> (bool, Instant) {
-        let mut told = None;
+        let mut logged = None;
         loop {
             let asked_at = Instant::now();
             let failure = match within(TRY_MAX, self.take(sight)).await {
@@ -135,9 +135,9 @@ impl Election {
                 Ok(None) => None,
                 Err(error) => Some(error_text(&error)),
             };
-            if failure.is_some() && failure != told {
+            if failure.is_some() && failure != logged {
                 tracing::warn!(error = failure, "lease not taken or renewed, trying again");
-                told = failure;
+                logged = failure;
             }
             sleep(LOOK_EVERY).await;
         }

@@ -84,7 +84,7 @@ pub struct Context<K: Member> {
     pub reach: Arc<Reach>,
     /// What other namespaces may have.
     pub tenants: Arc<Tenants>,
-    /// Where acts are told.
+    /// Where actions are published as Events.
     pub events: Events,
     /// Where they are counted.
     pub metrics: Metrics,

@@ -23,7 +23,7 @@ const SECONDS_PER_DAY: f64 = 24.0 * 3600.0;
 /// When the authorities of a cluster end that sign now, by whom they sign for.
 pub type AuthorityEnds = BTreeMap<&'static str, Timestamp>;
 
-/// A resource whose status metrics tell.
+/// A resource whose status is exported as metrics.
 pub trait Reported: Resource<DynamicType = ()> + Clone + Send + Sync + 'static {
     /// `status.conditions`.
     fn conditions(&self) -> &[Condition];
@@ -96,7 +96,7 @@ impl Reported for KafkaUser {
 /// a resource does. Clones share them.
 #[derive(Clone, Default)]
 pub struct Resources {
-    kinds: Arc<Mutex<BTreeMap<String, Tell>>>,
+    kinds: Arc<Mutex<BTreeMap<String, Scrape>>>,
     /// What no status says.
     authorities: Arc<Mutex<BTreeMap<Key, AuthorityEnds>>>,
     /// When the certificates of the nodes of clusters end.
@@ -104,22 +104,22 @@ pub struct Resources {
 }
 
 /// What all resources of a kind say at a time.
-type Tell = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
+type Scrape = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
 
 impl Resources {
-    /// Tells of the resources that a watch knows from now on.
+    /// Exports the resources that a watch knows from now on.
     pub fn watch<K: Reported>(&self, store: Store<K>) {
-        let tell = move |now: Timestamp| -> Vec<MetricFamily> {
+        let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
             let shown = resources.iter().take(RESOURCES_MAX);
             shown.flat_map(|resource| of_status(&**resource, now)).collect()
         };
         let mut kinds = self.kinds.lock().unpoisoned();
-        kinds.insert(K::kind(&()).into_owned(), Box::new(tell));
+        kinds.insert(K::kind(&()).into_owned(), Box::new(scrape));
     }
 
-    /// Tells when the authorities of a cluster end, if it has some.
+    /// Records when the authorities of a cluster end, if it has some.
     pub fn note_authorities(&self, cluster: &Key, ends: AuthorityEnds) {
         let mut authorities = self.authorities.lock().unpoisoned();
         if ends.is_empty() {
@@ -129,7 +129,7 @@ impl Resources {
         }
     }
 
-    /// Tells when the certificate of a cluster's nodes ends, if they have one.
+    /// Records when the certificate of a cluster's nodes ends, if they have one.
     pub fn note_certificate(&self, cluster: &Key, expires: Option<Timestamp>) {
         let mut certificates = self.certificates.lock().unpoisoned();
         if let Some(expires) = expires {
@@ -139,7 +139,7 @@ impl Resources {
         }
     }
 
-    /// Tells of no resources until others are watched.
+    /// Exports no resources until others are watched.
     pub fn clear(&self) {
         self.kinds.lock().unpoisoned().clear();
         self.authorities.lock().unpoisoned().clear();
@@ -156,8 +156,8 @@ impl Collector for Resources {
     fn collect(&self) -> Vec<MetricFamily> {
         let now = Timestamp::now();
         let mut series = Vec::new();
-        for tell in self.kinds.lock().unpoisoned().values() {
-            series.extend(tell(now));
+        for scrape in self.kinds.lock().unpoisoned().values() {
+            series.extend(scrape(now));
         }
         for (cluster, ends) in self.authorities.lock().unpoisoned().iter().take(RESOURCES_MAX) {
             series.extend(of_authorities(cluster, ends, now));
@@ -210,8 +210,8 @@ const TO_RESTART: Family<2> = Family {
 impl<const N: usize> Family<N> {
     /// The family with one series. The registry puts those with the same name together.
     ///
-    /// The library's vectors of gauges tell series apart by a hash of their label values, one after
-    /// the other without a border: `a`, `bc` and `ab`, `c` would be one series.
+    /// The library's vectors of gauges distinguish series by a hash of their label values, joined
+    /// without a separator: `a`, `bc` and `ab`, `c` would be one series.
     fn series(&self, values: [&str; N], number: f64) -> Vec<MetricFamily> {
         let labels = self.labels.into_iter().zip(values);
         let labels = labels.map(|(label, value)| (label.to_owned(), value.to_owned()));
@@ -337,8 +337,8 @@ mod tests {
             certificate("clients", "", 3),
             certificate("nodes", "", 2),
         ];
-        let told: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
-        assert_eq!(told, expected);
+        let samples: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
+        assert_eq!(samples, expected);
     }
 
     #[test]
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_that_is_not_ready_is_told_of() {
+    fn a_tenant_that_is_not_ready_shows_in_the_metrics() {
         let (tenants, mut writer) = Tenants::new();
         let metrics = Metrics::new().unwrap();
         metrics.resources.watch(tenants.store.clone());

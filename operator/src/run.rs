@@ -214,11 +214,11 @@ async fn controllers(
     }));
     let (all_tenants, writer) = Tenants::new();
     metrics.resources.watch(all_tenants.store.clone());
-    let telling = (events.clone(), metrics.clone());
+    let sinks = (events.clone(), metrics.clone());
     let site = (reach, Arc::clone(&all_tenants));
     let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
-    let users = user::run(client.clone(), &namespaces, site.clone(), telling.clone(), stop.clone());
-    let topics = topic::run(client.clone(), &namespaces, site, telling, stop.clone());
+    let users = user::run(client.clone(), &namespaces, site.clone(), sinks.clone(), stop.clone());
+    let topics = topic::run(client.clone(), &namespaces, site, sinks, stop.clone());
     let clusters = clusters.map(|_| Ok(())).boxed();
     let (ended, _, rest) =
         select_all([clusters, topics.boxed(), users.boxed(), tenants.boxed()]).await;

@@ -53,7 +53,7 @@ where
         .try_flatten()
 }
 
-/// What the API server has in a scope, as far as it has told.
+/// What the API server has listed so far in a scope.
 struct List<K> {
     scope: Scope,
     begun: Vec<K>,
@@ -151,7 +151,7 @@ mod tests {
         }
         let events = list.take(Event::InitDone, &store, &mut writer);
         assert_eq!(names(), ["elsewhere", "stays"]);
-        let told: Vec<String> = events
+        let described: Vec<String> = events
             .iter()
             .map(|event| match event {
                 Event::InitApply(topic) => format!("has {}", topic.name_any()),
@@ -159,6 +159,6 @@ mod tests {
                 other => format!("{other:?}"),
             })
             .collect();
-        assert_eq!(told, ["has stays", "lacks goes", "InitDone"]);
+        assert_eq!(described, ["has stays", "lacks goes", "InitDone"]);
     }
 }

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finalizer_that_is_refused_is_told_and_one_that_may_pass_is_tried_again() {
+    fn a_finalizer_that_is_refused_is_reported_and_one_that_may_pass_is_tried_again() {
         let refusal = |code: u16| {
             let status = json!({"status": "Failure", "code": code, "message": "no finalizers."});
             lasting(kube::Error::Api(serde_json::from_value(status).unwrap()))

@@ -21,7 +21,7 @@ use super::roll::{Node, Phase};
 use super::step::Action;
 use super::validate::{Cluster, Pool};
 
-/// Why a broker is restarted whose clients are told other addresses than it has.
+/// Why a broker is restarted when it advertises outdated addresses.
 const MOVED: &str = "its addresses for clients changed";
 /// How long a broker is kept waiting for a load balancer. Without its address it serves clients
 /// inside of Kubernetes, and is restarted when it has one.
@@ -61,19 +61,19 @@ fn outside(
     }
 }
 
-/// The host of a load balancer. Some have several, which come and go with Kubernetes nodes: as long
-/// as it has the one that the pod tells clients, the broker need not restart.
+/// The host of a load balancer. Some have several, which come and go with Kubernetes nodes. The
+/// host that the pod advertises is preferred, so that the broker need not restart.
 fn balancer(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<String> {
-    let told = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
+    let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
     let name = listeners::name_of(listener);
-    let is_told = |host: &&str| {
+    let is_advertised = |host: &&str| {
         let address = format!("{name}://{}", joined(host, listener.port.into()));
-        told.is_some_and(|told| has(told, &address))
+        annotation.is_some_and(|annotation| has(annotation, &address))
     };
     let ingress = service["status"]["loadBalancer"]["ingress"].as_array()?.iter();
     let hosts = ingress.filter_map(|it| it["hostname"].as_str().or_else(|| it["ip"].as_str()));
     let hosts: Vec<&str> = hosts.collect();
-    let host = hosts.iter().copied().find(is_told).or_else(|| hosts.first().copied())?;
+    let host = hosts.iter().copied().find(is_advertised).or_else(|| hosts.first().copied())?;
     Some(host.to_owned())
 }
 
@@ -100,8 +100,8 @@ pub fn are_those_of_nodes(cluster: &Cluster) -> bool {
     listeners.any(|it| it.reach() == ListenerType::NodePort && it.host.is_none())
 }
 
-/// What a broker is to tell clients (`advertised.listeners`), and whether all of it is known. What
-/// is not is the address inside of Kubernetes.
+/// A broker's `advertised.listeners`, and whether all addresses are known. The address inside of
+/// Kubernetes replaces an unknown one.
 fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) -> (String, bool) {
     let (number, pod) = (id.to_string(), pool.pod(id));
     let mut is_complete = true;
@@ -136,16 +136,16 @@ fn learners(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
 /// Addresses that pods wait for.
 #[must_use]
 pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
-    let told = |(id, pool): (i32, &Pool)| {
+    let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
-        let is_told = pod.annotations().contains_key(ADVERTISED);
+        let has_addresses = pod.annotations().contains_key(ADVERTISED);
         let is_placed = pod.spec.as_ref()?.node_name.is_some();
         let ends = pod.metadata.deletion_timestamp.is_some();
         // A pod of another spec may have other listeners, and would not start with these.
         let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
         let config = pod.annotations().get(CONFIG)?;
         let is_alike = config.lines().any(|line| line == sockets);
-        if is_told || !is_placed || ends || !is_alike || pods::has_started(pod) {
+        if has_addresses || !is_placed || ends || !is_alike || pods::has_started(pod) {
             return None;
         }
         let age = pods::runs_for(pod, observed.at).unwrap_or_default();
@@ -157,10 +157,10 @@ pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
             addresses,
         })
     };
-    learners(cluster).filter_map(told).collect()
+    learners(cluster).filter_map(action).collect()
 }
 
-/// Marks brokers for a restart that tell clients other addresses than they have.
+/// Marks brokers for a restart if they advertise outdated addresses.
 pub fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
     for (id, pool) in learners(cluster) {
         let node = nodes.iter_mut().find(|node| node.id == id);
@@ -168,17 +168,18 @@ pub fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
         if pod.phase != Phase::Ready || pod.outdated.is_some() {
             continue;
         }
-        let told = observed.pods.get(&pod.name).and_then(|pod| pod.annotations().get(ADVERTISED));
+        let current =
+            observed.pods.get(&pod.name).and_then(|pod| pod.annotations().get(ADVERTISED));
         let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
-        if is_complete && told != Some(&addresses) {
+        if is_complete && current != Some(&addresses) {
             pod.outdated = Some(MOVED);
         }
     }
 }
 
 /// `bootstrap.servers` for clients outside of Kubernetes, if any address is known. While a pod is
-/// made again, it has no Kubernetes node, and so no address: clients are told the same as before.
-/// One that begins with an address inside of Kubernetes would never find the cluster.
+/// made again, it has no Kubernetes node, and so no address: the previous value is kept. A client
+/// that begins with an address inside of Kubernetes would never find the cluster.
 #[must_use]
 pub fn bootstrap(cluster: &Cluster, listener: &Listener, observed: &Observed) -> Option<String> {
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
@@ -187,10 +188,10 @@ pub fn bootstrap(cluster: &Cluster, listener: &Listener, observed: &Observed) ->
         all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
     let is_away = listener.reach() == ListenerType::NodePort && known.len() < all.len();
     let still_leads =
-        |told: &&String| known.is_empty() || known.iter().any(|address| has(told, address));
-    let told = cluster.known_addresses.get(&listener.name).filter(|_| is_away);
-    if let Some(told) = told.filter(still_leads) {
-        return Some(told.clone());
+        |previous: &&String| known.is_empty() || known.iter().any(|address| has(previous, address));
+    let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_away);
+    if let Some(previous) = previous.filter(still_leads) {
+        return Some(previous.clone());
     }
     known.truncate(BOOTSTRAP_MAX);
     (!known.is_empty()).then(|| known.join(","))

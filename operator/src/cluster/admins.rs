@@ -42,14 +42,14 @@ impl Admins {
         Arc::clone(clients.entry(key.clone()).or_insert_with(made))
     }
 
-    /// How long ago a cluster began to stand as it does `now`, by all that is told of it.
+    /// For how long the `description` of a cluster has been the same.
     #[must_use]
-    pub fn unchanged(&self, key: &Key, told: &str, now: Instant) -> Duration {
+    pub fn unchanged(&self, key: &Key, description: &str, now: Instant) -> Duration {
         let mut stands = self.stands.lock().unpoisoned();
-        let told = fingerprint::fnv(told);
-        let stood = stands.entry(key.clone()).or_insert((told, now));
-        if stood.0 != told {
-            *stood = (told, now);
+        let digest = fingerprint::fnv(description);
+        let stood = stands.entry(key.clone()).or_insert((digest, now));
+        if stood.0 != digest {
+            *stood = (digest, now);
         }
         now.duration_since(stood.1)
     }
@@ -73,12 +73,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_stands_as_it_does_until_something_else_is_told() {
+    fn a_cluster_is_unchanged_until_its_description_changes() {
         let admins = Admins::new(Arc::new(Reach::new(Box::new(|_| String::new()))));
         let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let begun = Instant::now();
-        let at = |told: &str, second: u64| {
-            admins.unchanged(&key, told, begun + Duration::from_secs(second)).as_secs()
+        let at = |description: &str, second: u64| {
+            admins.unchanged(&key, description, begun + Duration::from_secs(second)).as_secs()
         };
         assert_eq!((at("starts", 0), at("starts", 7), at("starts", 9)), (0, 7, 9));
         assert_eq!((at("serves", 10), at("serves", 12), at("starts", 13)), (0, 2, 0));

@@ -145,7 +145,7 @@ pub async fn would_change(
     let manager = PatchParams::apply(MANAGER).force().dry_run();
     let after = match api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await {
         Ok(after) => serde_json::to_value(&after).map_err(Error::SerdeError)?,
-        // Whoever applies it is told why.
+        // The real apply reports the refusal.
         Err(Error::Api(_)) => return Ok(true),
         Err(error) => return Err(error),
     };

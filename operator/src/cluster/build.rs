@@ -58,7 +58,7 @@ pub const GOES: &str = "true";
 pub const DRAINED: &str = "drained";
 /// Annotation of pods with the rack of the node that they run on.
 pub const RACK: &str = "kafka.barnabas.dev/rack";
-/// Annotation of pods with the addresses that their broker tells clients: `advertised.listeners`.
+/// Annotation of pods with the `advertised.listeners` of their broker.
 pub const ADVERTISED: &str = "kafka.barnabas.dev/advertised.listeners";
 /// Annotation with which people ask for the restart of a pod's node, if it is `true`. The next pod
 /// does not have it.
@@ -125,7 +125,7 @@ pub fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
     names
 }
 
-/// The APIs of what tells routers the way to single brokers: Ingresses and TLSRoutes.
+/// The APIs of the objects that route traffic to single brokers: Ingresses and TLSRoutes.
 #[must_use]
 pub fn routes() -> [ApiResource; 2] {
     [api::<Ingress>(), tls_routes::api()]

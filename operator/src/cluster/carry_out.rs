@@ -1,4 +1,4 @@
-//! Takes the steps of a pass, and tells of them.
+//! Takes the steps of a pass, and reports them.
 
 use std::fmt::Display;
 
@@ -113,7 +113,7 @@ async fn in_kubernetes(
     match apply::apply(&context.client, &namespace, action, observed).await {
         Ok(()) => {
             let (reason, about) = event(&namespace, action);
-            tell(context, cluster, &title, reason, about).await;
+            report_step(context, cluster, &title, reason, about).await;
             Ok(Ok(()))
         }
         Err(error) if namespace_ends(&error) => Ok(Err(Undone::Ending)),
@@ -162,7 +162,7 @@ async fn in_kafka(
     };
     let title = request.title();
     match result {
-        Ok(Ok(())) => tell(context, cluster, &title, reason, None).await,
+        Ok(Ok(())) => report_step(context, cluster, &title, reason, None).await,
         // The steps after this one rely on the cordon.
         Ok(Err(refusal)) if matches!(request, Request::Cordon { .. }) => {
             return Err(trying_again(&title, &refusal));
@@ -185,7 +185,7 @@ fn trying_again(title: &str, why: &dyn Display) -> Undone {
 }
 
 /// Logs a step that was taken; one with a `reason` is an Event, too.
-async fn tell(
+async fn report_step(
     context: &Context,
     cluster: &KafkaCluster,
     title: &str,
@@ -195,12 +195,12 @@ async fn tell(
     let namespace = cluster.namespace().unwrap_or_default();
     tracing::info!(cluster = cluster.name_any(), namespace, "{title}");
     if let Some(reason) = reason {
-        let told = (EventType::Normal, reason);
-        context.events.publish_about(cluster, about, told, title).await;
+        let kind = (EventType::Normal, reason);
+        context.events.publish_about(cluster, about, kind, title).await;
     }
 }
 
-/// The reason of the Event that tells of a step, and the part of the cluster that it is about.
+/// The reason of a step's Event, and the part of the cluster that it is about.
 fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<ObjectReference>) {
     let about = |kind: &str, name: &str, uid: Option<&String>| {
         Some(ObjectReference {

@@ -36,7 +36,7 @@ use crate::resources::AuthorityEnds;
 
 /// How often the Secrets of a cluster are read again.
 const CHECK_EVERY: Duration = Duration::from_secs(60);
-/// How long before its end people are told of what somebody else made for listeners, in seconds.
+/// How many seconds before a listener's external certificate expires the operator warns.
 const LISTENERS_NOTICE: i64 = 14 * DAY;
 /// How many hosts outside of Kubernetes a certificate names before it forgets old ones.
 const OUTSIDE_MAX: usize = 64;
@@ -66,7 +66,7 @@ pub struct Expiry {
     pub authorities: AuthorityEnds,
     /// What clients need before another authority signs for the brokers, if there is one.
     pub succession: Option<String>,
-    /// What to tell people if some should have been replaced by now.
+    /// The warning, if some should have been replaced by now.
     warning: Option<String>,
 }
 
@@ -85,8 +85,8 @@ struct Checked {
     outside: BTreeSet<String>,
     at: Instant,
     expires: Expiry,
-    /// What people were told last.
-    told: Vec<News>,
+    /// The notes that were reported last.
+    reported: Vec<News>,
     /// Why something that somebody else made is not used.
     unusable: Option<Conflict>,
 }
@@ -162,7 +162,7 @@ impl Certificates {
             outside,
             at: Instant::now(),
             expires,
-            told: all.get(&key).map(|before| before.told.clone()).unwrap_or_default(),
+            reported: all.get(&key).map(|before| before.reported.clone()).unwrap_or_default(),
             unusable: unusable.clone(),
         };
         all.insert(key, checked);
@@ -176,13 +176,13 @@ impl Certificates {
         checked.get(key).map(|checked| checked.expires.clone()).unwrap_or_default()
     }
 
-    /// What people have to do soon, if they have not been told yet. The note about certificates
+    /// What people have to do soon, unless it was reported already. The note about certificates
     /// that end soon names the days that are left, so it is new each day.
     pub fn news(&self, key: &Key) -> Vec<News> {
         let mut all = self.0.lock().unpoisoned();
         let Some(checked) = all.get_mut(key) else { return Vec::new() };
         let news = checked.expires.news();
-        let before = std::mem::replace(&mut checked.told, news.clone());
+        let before = std::mem::replace(&mut checked.reported, news.clone());
         news.into_iter().filter(|note| !before.contains(note)).collect()
     }
 
@@ -266,7 +266,7 @@ fn succession(cluster: &Cluster, nodes: &Authorities, now: i64) -> Option<String
     ))
 }
 
-/// What to tell people of the certificates that somebody else made for listeners, if some end soon.
+/// The warning about certificates that somebody else made for listeners, if some end soon.
 fn warning(shown: &BTreeMap<String, Outline>, now: i64) -> Option<String> {
     let days = |outline: &Outline| (outline.ends - now) / DAY;
     let late = shown.iter().filter(|(_, outline)| outline.ends_soon(LISTENERS_NOTICE, now));
@@ -317,7 +317,7 @@ async fn authorities(
             Err(conflict) => return Ok(Err(conflict)),
         },
     };
-    // A conflict about their Secret is told when it is to be written.
+    // A conflict about their Secret is reported when it is to be written.
     let before = said.as_deref().and_then(Replacement::parse);
     let of_nodes = if before.is_some_and(Replacement::goes_on) {
         read(client, cluster, &cluster.tls_secret()).await?.ok().flatten().map(texts_of)
@@ -392,8 +392,8 @@ fn renewed(
     let own = of_nodes.get(NODE).and_then(|text| Identity::parse(text));
     let is_certified = own.is_some_and(|own| nodes.is_of_newest(&own))
         || !before.is_some_and(Replacement::signs_for_nodes);
-    let are_told = knows(NODES_CA, &nodes) && knows(CLIENTS_CA, &clients) && is_certified;
-    let replacement = Replacement::advance(said, are_told, [&mut nodes, &mut clients], now);
+    let is_distributed = knows(NODES_CA, &nodes) && knows(CLIENTS_CA, &clients) && is_certified;
+    let replacement = Replacement::advance(said, is_distributed, [&mut nodes, &mut clients], now);
     has_changed |= replacement != before;
     Ok(Renewed { nodes, clients, replacement, has_changed })
 }
@@ -440,7 +440,7 @@ fn kept<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T
     }
 }
 
-/// Gives the nodes their certificates, and tells them whom to trust. They read it while they run.
+/// Gives the nodes their certificates and the authorities to trust. They read both while they run.
 /// Answers with their own, and with what the Secret has for listeners.
 async fn nodes(
     client: &Client,
@@ -668,7 +668,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_are_told_of_a_new_authority_if_they_meet_what_it_signs() {
+    fn a_new_authority_is_announced_if_clients_meet_what_it_signs() {
         const BEGUN: i64 = 1_800_000_000;
         let mut nodes = Authorities::default();
         nodes.renew("events-nodes", BEGUN).unwrap();
@@ -681,15 +681,15 @@ mod tests {
         assert_eq!(succession(&with_tls(None), &nodes, BEGUN), None, "there is no new one");
         let late = BEGUN + 4 * 365 * DAY + DAY;
         assert!(nodes.renew("events-nodes", late).unwrap());
-        let told = succession(&with_tls(None), &nodes, late).unwrap();
+        let note = succession(&with_tls(None), &nodes, late).unwrap();
         // Half a year after midnight of the day before it was made.
-        assert!(told.contains("need the new ca.crt before 2031-07-13,"), "{told}");
+        assert!(note.contains("need the new ca.crt before 2031-07-13,"), "{note}");
         assert_eq!(succession(&with_tls(Some("web")), &nodes, late), None);
         assert_eq!(succession(&cluster(|_| {}), &nodes, late), None);
     }
 
     #[test]
-    fn people_are_told_of_a_certificate_that_ends_soon_once_a_day() {
+    fn the_warning_about_a_certificate_that_ends_soon_changes_once_a_day() {
         let lasts = |begins: i64, ends: i64| {
             let (begins, ends) = (begins * DAY, ends * DAY);
             Outline { hosts: Vec::new(), begins, ends }
@@ -698,12 +698,12 @@ mod tests {
             ("office".to_owned(), lasts(270, 360)),
             ("web".to_owned(), lasts(260, 290)),
         ]);
-        let told = |day: i64| warning(&shown, day * DAY).unwrap_or_default();
-        assert_eq!(told(270), "");
-        assert_eq!(told(280), "", "it is not late");
-        assert!(told(284).contains("by listener: web 6 "), "{}", told(284));
-        assert!(told(350).contains("by listener: office 10 "), "{}", told(350));
-        assert_ne!(told(350), told(351));
-        assert_eq!(warning(&shown, 350 * DAY - 60), Some(told(350)));
+        let warning_on = |day: i64| warning(&shown, day * DAY).unwrap_or_default();
+        assert_eq!(warning_on(270), "");
+        assert_eq!(warning_on(280), "", "it is not late");
+        assert!(warning_on(284).contains("by listener: web 6 "), "{}", warning_on(284));
+        assert!(warning_on(350).contains("by listener: office 10 "), "{}", warning_on(350));
+        assert_ne!(warning_on(350), warning_on(351));
+        assert_eq!(warning(&shown, 350 * DAY - 60), Some(warning_on(350)));
     }
 }

@@ -50,7 +50,7 @@ fn with_disks(set: &str, observed: &Observed) -> BTreeSet<String> {
 }
 
 /// Claims of a pool without a disk that an earlier spec got wrong. What is younger than the
-/// StatefulSet is as that wants it, or as admission does. Kubernetes tells whole seconds: of two
+/// StatefulSet is as that wants it, or as admission does. Timestamps have whole seconds: of two
 /// objects of the same second, the claim may be the older one.
 #[must_use]
 pub fn wrong(pool: &Pool, set: &StatefulSet, observed: &Observed) -> Vec<Action> {

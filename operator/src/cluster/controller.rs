@@ -15,7 +15,7 @@ use kube::runtime::{Controller, PredicateConfig, WatchStreamExt, watcher};
 use kube::{Resource, ResourceExt};
 
 use super::build::labels;
-use super::pass::{reconcile, tell_of_failure};
+use super::pass::{reconcile, report_failure};
 use super::{Context, Error, forget, key_of};
 use crate::api_server::{api, watching};
 use crate::fingerprint;
@@ -96,7 +96,7 @@ async fn timed(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next
     let result = reconcile(Arc::clone(&cluster), Arc::clone(&context)).await;
     timer.observe_duration();
     if let Err(error) = &result {
-        tell_of_failure(&context, &cluster, error).await;
+        report_failure(&context, &cluster, error).await;
     }
     result
 }
@@ -131,12 +131,12 @@ mod tests {
             asked(&cluster)
         };
         let before = after(|_| {});
-        let told = after(|cluster| {
+        let with_status = after(|cluster| {
             cluster.metadata.resource_version = Some("8".to_owned());
             let brokers = Some("2/3".to_owned());
             cluster.status = Some(KafkaClusterStatus { brokers, ..Default::default() });
         });
-        assert_eq!(told, before, "each status would begin the next pass");
+        assert_eq!(with_status, before, "each status would begin the next pass");
         let news: [fn(&mut KafkaCluster); 3] = [
             |cluster| cluster.metadata.generation = Some(2),
             |cluster| {

@@ -21,8 +21,8 @@ pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) -> 
     let mut waits = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
         let leaving = surplus(pool, observed);
-        let told = |id: i32| observed.claims.get(&pool.claim(id)).is_none_or(was_to_go);
-        let cordoned = live.is_some_and(|live| live.cordoned) && leaving.clone().all(told);
+        let is_marked = |id: i32| observed.claims.get(&pool.claim(id)).is_none_or(was_to_go);
+        let cordoned = live.is_some_and(|live| live.cordoned) && leaving.clone().all(is_marked);
         if leaving.is_empty() || cordoned {
             continue;
         }

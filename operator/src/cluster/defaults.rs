@@ -28,9 +28,9 @@ pub const MANAGED: &[&str] = &[MIN_ISR, THROTTLES[0], THROTTLES[1]];
 const THROTTLES: [&str; 2] =
     ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 
-/// What brokers are told unless the user says otherwise: topics have three replicas, of which two
-/// have to be in sync, as soon as there are brokers for that; and never more replicas than
-/// brokers: nobody could create them.
+/// The default configs of brokers. Topics have three replicas, of which two have to be in sync, as
+/// soon as there are brokers for that. They never have more replicas than there are brokers: nobody
+/// could create them.
 #[must_use]
 pub fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
     let brokers = cluster.brokers();

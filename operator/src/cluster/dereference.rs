@@ -77,7 +77,7 @@ async fn dereference(
         }
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), &namespace, &resource);
         let found = match api.get_opt(&name).await {
-            // Without the right to routes, the rest goes on: whoever applies one is told why.
+            // Without the right to routes, the rest goes on: applying one reports the refusal.
             Err(kube::Error::Api(status)) if status.code == 403 && routes().contains(&resource) => {
                 continue;
             }

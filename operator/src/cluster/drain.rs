@@ -38,7 +38,7 @@ pub fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
 
 /// Which brokers are drained, for people.
 #[must_use]
-pub fn told(cluster: &Cluster) -> Option<String> {
+pub fn status_note(cluster: &Cluster) -> Option<String> {
     (!cluster.drained.is_empty())
         .then(|| format!("drained brokers get no replicas: {}", ids(cluster)))
 }
@@ -191,7 +191,7 @@ mod tests {
             raw.metadata.annotations = Some(all.into());
         });
         assert_eq!(cluster.drained, BTreeSet::from([1]), "also one that is to go");
-        assert_eq!(told(&cluster).unwrap(), "drained brokers get no replicas: 1");
+        assert_eq!(status_note(&cluster).unwrap(), "drained brokers get no replicas: 1");
     }
 
     #[test]

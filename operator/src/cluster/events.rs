@@ -16,7 +16,7 @@ const CLAIMS_MAX: usize = 3;
 /// Reasons of Events that say why a claim gets no disk.
 const REASONS: [&str; 2] = ["ProvisioningFailed", "FailedBinding"];
 
-/// Why the StatefulSets could not make the pods that they lack: the last that was told of each. A
+/// Why the StatefulSets could not make the pods that they lack, from the last Event of each. A
 /// quota or an admission rule refuses them, and no object but an Event says so.
 ///
 /// # Errors
@@ -59,9 +59,9 @@ pub fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
             continue;
         };
         let why = rest.split_once("failed error: ").map(|(_, why)| why.to_owned());
-        let told = last.entry(pod.to_owned()).or_default();
-        if event.last_timestamp >= told.0 {
-            *told = (event.last_timestamp, why);
+        let latest = last.entry(pod.to_owned()).or_default();
+        if event.last_timestamp >= latest.0 {
+            *latest = (event.last_timestamp, why);
         }
     }
     last.into_iter().filter_map(|(pod, (_, why))| Some((pod, why?))).collect()
@@ -94,10 +94,11 @@ pub async fn refused_claims(
 
 /// What was said last.
 fn why(events: Vec<Event>) -> Option<String> {
-    let tells = |event: &Event| event.reason.as_deref().is_some_and(|it| REASONS.contains(&it));
+    let is_failure =
+        |event: &Event| event.reason.as_deref().is_some_and(|it| REASONS.contains(&it));
     let last = events
         .into_iter()
-        .filter(tells)
+        .filter(is_failure)
         .max_by_key(|event| event.last_timestamp.as_ref().map(|at| at.0));
     last?.message
 }

@@ -1,4 +1,4 @@
-//! What the API server refuses: how soon it is asked again, and what is told of it.
+//! Refusals of the API server: how soon to retry, and what to report.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -60,8 +60,8 @@ impl Failures {
         pause
     }
 
-    /// How long a pass has to wait that something has begun earlier, such as the status that told
-    /// of the failure. A changed spec does not wait.
+    /// How long a pass has to wait if it was triggered early, for example by the status that
+    /// reported the failure. A changed spec does not wait.
     pub fn too_early(&self, key: &Key, generation: Option<i64>) -> Option<Duration> {
         let (due, about) = self.clusters().get(key)?.next?;
         let rest = due.saturating_duration_since(Instant::now());
@@ -135,7 +135,7 @@ mod tests {
         let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let busy = json!({"code": 429, "details": {"retryAfterSeconds": 30}});
         failures.note(&key, &serde_json::from_value(busy).unwrap());
-        // The status that tells of it is refused, too.
+        // The status that reports it is refused, too.
         failures.note(&key, &answer(429));
         assert_eq!(failures.pause(&key, Some(1)), Duration::from_secs(30));
         assert_eq!(failures.pause(&key, Some(1)), FIRST);
@@ -143,16 +143,16 @@ mod tests {
 
     #[test]
     fn what_admission_denies_stalls_at_once_and_what_is_away_after_a_while() {
-        let told = |code: u16, seconds: u64| {
+        let reported = |code: u16, seconds: u64| {
             let health = health(&answer(code), "no", Duration::from_secs(seconds));
             (health.stalled.is_some(), health.message)
         };
         for code in [400, 403, 406, 422] {
-            assert_eq!(told(code, 0), (true, "no".to_owned()), "{code}");
+            assert_eq!(reported(code, 0), (true, "no".to_owned()), "{code}");
         }
         for code in [401, 409, 429, 500, 503] {
-            assert_eq!(told(code, 10), (false, "no; trying again".to_owned()), "{code}");
-            assert_eq!(told(code, 61), (true, "no".to_owned()), "{code}");
+            assert_eq!(reported(code, 10), (false, "no; trying again".to_owned()), "{code}");
+            assert_eq!(reported(code, 61), (true, "no".to_owned()), "{code}");
         }
     }
 }

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tag_tells_whether_nodes_know_tls() {
+    fn the_tag_shows_whether_nodes_know_tls() {
         let of_now = concat!("registry.example.com:5000/broker:", env!("CARGO_PKG_VERSION"));
         for known in [of_now, "broker:0.2.0-rc.1", "broker:1.0.0@sha256:ab"] {
             assert!(is_named_with_tls(known), "{known}");

@@ -18,7 +18,7 @@ use super::{disks, pods};
 pub struct Observed {
     /// When this was true.
     pub at: Timestamp,
-    /// Whether it was read for an earlier pass, and no watch has told of anything new since.
+    /// Whether it was read for an earlier pass, and no watch has reported a change since.
     pub is_kept: bool,
     /// The objects that the operator applies, by kind and name.
     pub objects: BTreeMap<(String, String), Value>,

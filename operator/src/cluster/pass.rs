@@ -96,8 +96,8 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         facts.placements = dereference::placements(&context.client, cluster).await?;
     }
     let conflict = conflict.or(certify_open(context, (cluster, spec), &mut facts).await?);
-    let told = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());
-    let uncertified = Refusals { aside: conflict.map(told), ..Refusals::default() };
+    let stalled = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());
+    let uncertified = Refusals { aside: conflict.map(stalled), ..Refusals::default() };
     let target = match target(spec, &facts) {
         Ok(target) => target,
         Err(conflict) => return stop_at(context, cluster, &conflict).await,
@@ -114,7 +114,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
 }
 
 /// Makes and renews the certificates that the nodes need, and answers with what is in the way: of
-/// everything, or of something that nothing else waits for. Tells what people have to do about
+/// everything, or of something that nothing else waits for. Reports what people have to do about
 /// certificates.
 async fn certify(
     context: &Context,
@@ -141,7 +141,7 @@ async fn certify(
 }
 
 /// Makes certificates for open nodes that have just said that they know TLS: they need them before
-/// they are told to use it.
+/// they are configured to use it.
 async fn certify_open(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
@@ -178,7 +178,7 @@ async fn finish(
         let expires = expires.listeners.get(&listener.name);
         listener.certificate_expires = expires.map(ToString::to_string);
     }
-    let told_aside = refusals.aside.is_some();
+    let has_aside = refusals.aside.is_some();
     health = refusals.aside.into_iter().fold(health, and_aside);
     if let Some(more) = expires.succession
         && health.reconciling.is_none()
@@ -187,11 +187,11 @@ async fn finish(
         health.message = format!("{}; {more}", health.message);
     }
     health.unseen = health.unseen.map(|_| context.admins.of(&key).silence());
-    let told = format!("{status:?}{:?}", Health { unseen: None, ..health.clone() });
-    let unchanged = context.admins.unchanged(&key, &told, Instant::now());
+    let description = format!("{status:?}{:?}", Health { unseen: None, ..health.clone() });
+    let unchanged = context.admins.unchanged(&key, &description, Instant::now());
     let again = patient(again(valid, &health), unchanged);
     if health.stalled.is_some() {
-        // Objects of others may be in the way, and of those no watch tells.
+        // Objects of others may be in the way, and no watch covers those.
         context.views.outdate(&key);
     }
     if store_status(context, cluster, status, &health).await?.is_none() {
@@ -200,7 +200,7 @@ async fn finish(
     if refusals.by_kubernetes {
         return Ok(Next::requeue(context.failures.pause(&key, cluster.metadata.generation)));
     }
-    if !told_aside {
+    if !has_aside {
         context.failures.end(&key);
     }
     Ok(Next::requeue(again))
@@ -217,7 +217,7 @@ async fn stop_at(
     let key = key_of(cluster);
     context.views.outdate(&key);
     store_status(context, cluster, cluster.status.clone().unwrap_or_default(), &health).await?;
-    // What an earlier cluster of this name left goes in a moment, and no watch tells of Secrets.
+    // What an earlier cluster of this name left goes in a moment, and Secrets are not watched.
     let unchanged = context.admins.unchanged(&key, &conflict.to_string(), Instant::now());
     Ok(Next::requeue(patient(SOON, unchanged)))
 }
@@ -232,7 +232,7 @@ fn and_aside(mut health: Health, aside: Health) -> Health {
 }
 
 /// Writes down why passes fail, once that repeats. What is known of the cluster stays.
-pub async fn tell_of_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
+pub async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
     let Error::Kube(kube::Error::Api(answer)) = error else { return };
     let lasting = context.failures.note(&key_of(cluster), answer);
     if !failures::repeats(lasting) {
@@ -247,7 +247,7 @@ pub async fn tell_of_failure(context: &Context, cluster: &KafkaCluster, error: &
     }
 }
 
-/// When to look again without being woken: what the brokers do, Kubernetes does not tell.
+/// When to look again without being woken: Kubernetes does not report what the brokers do.
 fn again(cluster: &Cluster, health: &Health) -> Duration {
     let many = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {

@@ -61,7 +61,7 @@ pub fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
     }
 }
 
-/// Where a cluster is, as its disks are told.
+/// The namespace and name of a cluster, as written on its disks.
 fn place(cluster: &Cluster) -> String {
     format!("{}/{}", cluster.namespace, cluster.name)
 }

@@ -111,8 +111,8 @@ mod tests {
     }
 
     #[test]
-    fn a_label_that_no_node_has_is_told_when_the_spec_names_it() {
-        let told = |key: Option<&str>, written: &str| {
+    fn a_label_that_no_node_has_is_reported_when_the_spec_names_it() {
+        let reported = |key: Option<&str>, written: &str| {
             let cluster = cluster(|raw| {
                 raw.spec.node_pools[0].replicas = 3;
                 let rack = |key: &str| Rack { topology_key: key.to_owned() };
@@ -125,11 +125,11 @@ mod tests {
             });
             absent(&cluster, &observed)
         };
-        let message = told(Some("example.com/rakc"), NO_RACK).unwrap();
+        let message = reported(Some("example.com/rakc"), NO_RACK).unwrap();
         assert!(message.starts_with("brokers 0, 1 are in no rack"), "{message}");
         assert!(message.contains("no label example.com/rakc"), "{message}");
-        assert_eq!(told(Some("example.com/rack"), "a"), None);
-        assert_eq!(told(None, NO_RACK), None, "a cluster in one zone is nothing to tell of");
+        assert_eq!(reported(Some("example.com/rack"), "a"), None);
+        assert_eq!(reported(None, NO_RACK), None, "a cluster in one zone is nothing to tell of");
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! What else has to wait when a step is refused: pure.
 //!
-//! A refusal is told, and every step that does not rely on the refused one is still taken: it may
-//! be the one that mends the cause. Nodes that serve are not restarted into a spec of which a part
-//! is missing.
+//! A refusal is reported, and every step that does not rely on the refused one is still taken: it
+//! may be the one that mends the cause. Nodes that serve are not restarted into a spec of which a
+//! part is missing.
 
 use serde_json::Value;
 

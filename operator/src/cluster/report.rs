@@ -31,7 +31,7 @@ pub fn report(
         None => health,
     };
     let mut health = but_held_up(explain(health, target, &seen), target, facts);
-    if let Some(more) = security::told(cluster, facts) {
+    if let Some(more) = security::status_note(cluster, facts) {
         health.message = format!("{}; {more}", health.message);
     }
     (status::status(cluster, &seen), health)
@@ -45,7 +45,7 @@ fn explain(health: Health, target: &Target, seen: &Seen<'_>) -> Health {
         return Health::stalled("MetadataLost", why);
     }
     let absent = [racks::absent(cluster, seen.observed), addresses::absent(cluster, seen.observed)];
-    for more in absent.into_iter().flatten().chain(drain::told(cluster)) {
+    for more in absent.into_iter().flatten().chain(drain::status_note(cluster)) {
         health.message = format!("{}; {more}", health.message);
     }
     health
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn a_cluster_whose_nodes_talk_plaintext_says_so_and_how_that_ends() {
-        let told = |annotation: Option<&str>, live: Option<Live>| {
+        let message_of = |annotation: Option<&str>, live: Option<Live>| {
             let spec = spec(|raw| {
                 raw.spec.node_pools[0].replicas = 3;
                 let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
@@ -119,11 +119,11 @@ mod tests {
             (None, Some(old), "they have a newer image"),
             (None, None, "the operator has asked them"),
         ] {
-            let message = told(annotation, live);
+            let message = message_of(annotation, live);
             let expected = format!("; the nodes talk plaintext among themselves until {end}");
             assert!(message.contains(&expected), "{message}");
         }
-        let message = told(None, Some(well()));
+        let message = message_of(None, Some(well()));
         assert!(!message.contains("plaintext"), "they are about to get TLS: {message}");
     }
 }

@@ -18,8 +18,8 @@ use super::validate::{Cluster, Pool};
 /// How long a disk may take to grow.
 const GROWING_MAX: SignedDuration = SignedDuration::from_mins(5);
 
-/// Conditions of a claim that say why it does not grow, the most telling first.
-const TELLING: [&str; 4] =
+/// Conditions of a claim that say why it does not grow, the most informative first.
+const RESIZE_CONDITIONS: [&str; 4] =
     ["ControllerResizeError", "NodeResizeError", "FileSystemResizePending", "Resizing"];
 
 /// What is the matter with the sizes of disks that somebody has to change, and the reason for
@@ -166,7 +166,7 @@ fn is_infeasible(claim: &PersistentVolumeClaim) -> bool {
 /// What Kubernetes says about the growth of a disk.
 fn quote(claim: &PersistentVolumeClaim) -> Option<&str> {
     let conditions = claim.status.as_ref()?.conditions.as_ref()?;
-    TELLING.iter().find_map(|type_| {
+    RESIZE_CONDITIONS.iter().find_map(|type_| {
         let condition = conditions.iter().find(|condition| condition.type_ == *type_)?;
         condition.message.as_deref().filter(|message| !message.is_empty())
     })

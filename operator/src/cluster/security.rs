@@ -127,7 +127,7 @@ pub fn leave_out(
 /// Says that nodes talk plaintext and how that ends, if it does not end by a rolling update that is
 /// due. Those that cannot get certificates have a [`Conflict`] that says so.
 #[must_use]
-pub fn told(cluster: &Cluster, facts: &Facts) -> Option<String> {
+pub fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
     let is_open = of_pods(&facts.observed).any(|(_, stage)| stage == Stage::Open);
     if !is_open || cluster.stage != Stage::Open || facts.uncertified {
         return None;

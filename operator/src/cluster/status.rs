@@ -334,7 +334,7 @@ fn work(
         Next::Done | Next::Elect(_) => {}
     }
     let applied = steps.iter().find_map(|step| match step {
-        // It follows how the cluster stands, which is told anyway.
+        // The budget follows the cluster's health, which is reported anyway.
         Step::Kubernetes(Action::Apply(rendered)) if rendered.api.kind == BUDGET => None,
         Step::Kubernetes(Action::Apply(rendered)) => Some(format!("applying {}", rendered.title())),
         Step::Kubernetes(Action::Replace { name, .. }) => {

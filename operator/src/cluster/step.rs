@@ -109,7 +109,7 @@ pub enum Action {
         /// The rack; empty if the node has none.
         rack: String,
     },
-    /// Writes on a pod which addresses its broker tells clients.
+    /// Writes on a pod which addresses its broker advertises.
     SetAddresses {
         /// Name of the pod.
         pod: String,

@@ -30,7 +30,7 @@ fn reconciling(cluster: &KafkaCluster) -> Option<&str> {
     Some(&condition.reason)
 }
 
-/// Writes the status if it says something new, and tells of a change between ready, working and
+/// Writes the status if it says something new, and reports a change between ready, working and
 /// stalled. Answers with the resource as it is then; with none, and nothing written, if it is no
 /// longer the one that was read: the pass that follows knows more.
 ///
@@ -69,13 +69,13 @@ pub async fn store_status(
 }
 
 /// Writes a status. Fields that the CustomResourceDefinition lacks, because it is older than the
-/// operator, are left out: otherwise nothing at all would be told.
+/// operator, are left out: otherwise no status would be written at all.
 async fn write(
     api: &Api<KafkaCluster>,
     cluster: &KafkaCluster,
     status: &KafkaClusterStatus,
 ) -> kube::Result<KafkaCluster> {
-    static TOLD: Once = Once::new();
+    static WARNING: Once = Once::new();
     let mut patch = json!({
         "apiVersion": "kafka.barnabas.dev/v1alpha1",
         "kind": "KafkaCluster",
@@ -93,7 +93,7 @@ async fn write(
         if !leave_out(&mut patch["status"], &undeclared(&answer.message)) {
             return written;
         }
-        TOLD.call_once(|| {
+        WARNING.call_once(|| {
             tracing::warn!(
                 error = answer.message.as_str(),
                 "the CustomResourceDefinitions are older than the operator, so statuses lack \

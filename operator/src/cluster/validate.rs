@@ -42,7 +42,7 @@ impl Invalid {
     }
 }
 
-/// What the operator was told when it started.
+/// The defaults that the operator was started with.
 #[derive(Clone, Debug)]
 pub struct Defaults {
     /// Image of brokers whose spec names none.
@@ -150,7 +150,7 @@ pub struct Cluster {
     pub drained: BTreeSet<i32>,
     /// Ids of the voters, as they were known last.
     pub known_voters: BTreeSet<i32>,
-    /// `bootstrap.servers` by listener, as clients were told last.
+    /// `bootstrap.servers` by listener, as last written to the status.
     pub known_addresses: BTreeMap<String, String>,
     /// How many pods a drain may take away at a time.
     pub disruptions: i32,

@@ -1,5 +1,5 @@
-//! What was read of clusters in Kubernetes, kept until a watch tells of something new. Otherwise
-//! most requests of the operator would read what has not changed.
+//! What was read of clusters in Kubernetes, kept until a watch reports a change. Otherwise most
+//! requests of the operator would read what has not changed.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -15,7 +15,7 @@ use super::observed::Observed;
 use crate::key::Key;
 use crate::poison::Unpoisoned;
 
-/// How long a view is kept: a watch that broke may not have told of everything.
+/// How long a view is kept: a watch that broke may have missed changes.
 const AGE_MAX: Duration = Duration::from_secs(300);
 
 /// The views of clusters. They are for passes that find nothing to do: before anything is changed,
@@ -25,7 +25,7 @@ pub struct Views(Mutex<BTreeMap<Key, View>>);
 
 #[derive(Debug, Default)]
 struct View {
-    /// How often a watch has told of something new.
+    /// How often a watch has reported a change.
     news: u64,
     /// What was read, when, and for which spec.
     seen: Option<(Observed, Instant, Version)>,

@@ -53,7 +53,7 @@ pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) {
 }
 
 /// Each controller writes the list of the first voters on its disk. So their number must not change
-/// before they have formed a quorum. Without a ConfigMap that has the list, the disks tell how many
+/// before they have formed a quorum. Without a ConfigMap that has the list, the disks show how many
 /// they are.
 fn pin(cluster: &mut Cluster, observed: &Observed) {
     let maps = observed.objects.iter().filter(|((kind, _), _)| kind == "ConfigMap");
@@ -65,8 +65,9 @@ fn pin(cluster: &mut Cluster, observed: &Observed) {
         return;
     }
     for pool in cluster.pools.iter_mut().filter(|pool| pool.controller) {
-        let told = |pool: &Pool, replicas: i32| first.contains(&(pool.first_node_id + replicas));
-        pool.replicas = (0..).find(|replicas| !told(pool, *replicas)).unwrap_or_default();
+        let is_listed =
+            |pool: &Pool, replicas: i32| first.contains(&(pool.first_node_id + replicas));
+        pool.replicas = (0..).find(|replicas| !is_listed(pool, *replicas)).unwrap_or_default();
     }
 }
 

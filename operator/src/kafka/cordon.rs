@@ -37,8 +37,8 @@ impl Admin {
     /// Whether the controllers place new replicas on no more than so many brokers, as far as they
     /// can be kept from it. The broker that was asked then knows of all replicas placed before.
     ///
-    /// Who is cordoned is told by no other request but to the broker itself, which learns it
-    /// before the controllers do. They say it when a topic is to have one replica more.
+    /// Only the broker itself reports that it is cordoned, and it learns that before the
+    /// controllers do. So this asks them to validate a topic with one replica more.
     ///
     /// # Errors
     /// When the cluster does not answer.

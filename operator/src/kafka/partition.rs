@@ -1,4 +1,4 @@
-//! A partition as the brokers tell of it.
+//! A partition as the brokers describe it.
 
 use std::sync::Arc;
 

@@ -144,7 +144,7 @@ async fn a_question_to_a_broker_that_has_gone_is_asked_of_another() {
 }
 
 #[tokio::test]
-async fn the_controllers_tell_on_how_many_brokers_they_place_replicas() {
+async fn the_controllers_show_on_how_many_brokers_they_place_replicas() {
     let asked = async |level: i16, refused: ErrorCode| {
         let (listener, admin) = peer().await;
         let served = tokio::spawn(async move {
@@ -171,9 +171,9 @@ async fn the_controllers_tell_on_how_many_brokers_they_place_replicas() {
                 answer(&mut stream, &header, &topics).await;
             }
         });
-        let told = admin.places_on_at_most(2).await.unwrap();
+        let is_limited = admin.places_on_at_most(2).await.unwrap();
         served.await.unwrap();
-        told
+        is_limited
     };
     assert!(!asked(30, ErrorCode::NONE).await);
     assert!(asked(30, ErrorCode::INVALID_REPLICATION_FACTOR).await);

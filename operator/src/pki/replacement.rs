@@ -30,7 +30,7 @@ pub struct Replacement {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    /// Nodes and clients are told to trust the new authorities.
+    /// Nodes and clients are given the new authorities to trust.
     Trusted,
     /// One of them signs for clients: it is the brokers that have to trust that one.
     ForClients,
@@ -93,11 +93,11 @@ impl Replacement {
 
     /// Begins a replacement by the newest authorities, or takes its next step, if it is time.
     /// `said` is the text of the last step, or that of people who ask for it.
-    /// `are_told` is whether the nodes have been given all authorities that there are, and the
-    /// certificate that this step is for.
+    /// `is_distributed` is whether the nodes have been given all authorities that there are, and
+    /// the certificate that this step is for.
     pub fn advance(
         said: Option<&str>,
-        are_told: bool,
+        is_distributed: bool,
         [nodes, clients]: [&mut Authorities; 2],
         now: i64,
     ) -> Option<Self> {
@@ -107,7 +107,9 @@ impl Replacement {
             || has_lost_keys(nodes, now)
             || has_lost_keys(clients, now);
         let after = match going_on {
-            Some(it) if are_told && leads_on(nodes) && leads_on(clients) => Some(it.next(now)),
+            Some(it) if is_distributed && leads_on(nodes) && leads_on(clients) => {
+                Some(it.next(now))
+            }
             Some(it) => Some(it),
             None if is_due => Some(Self { step: Step::Trusted, since: now }),
             None => before,

@@ -87,7 +87,7 @@ impl Server {
         lease.as_ref().map_or(Value::Null, |lease| lease["spec"]["holderIdentity"].clone())
     }
 
-    /// Runs an operator, which is told to end after `script`, and has to do so in time.
+    /// Runs an operator, which is asked to end after `script`, and has to do so in time.
     async fn operate(&self, script: impl AsyncFnOnce(&Metrics, &AtomicBool)) -> Result<(), Error> {
         let arguments = ["barnabas-operator", "run", "--identity=a", "--lease-namespace=kafka"];
         let Command::Run(options) = Cli::parse_from(arguments).command else { panic!() };
@@ -101,8 +101,8 @@ impl Server {
             Instant::now()
         };
         let operator = operate(&client, &options, &metrics, &ready, &stop);
-        let (outcome, told) = tokio::join!(operator, played);
-        let took = told.elapsed();
+        let (outcome, stopped_at) = tokio::join!(operator, played);
+        let took = stopped_at.elapsed();
         assert!(took < GRACE, "it takes {took:?}: Kubernetes kills it");
         outcome
     }
@@ -163,7 +163,7 @@ async fn an_operator_whose_credentials_are_refused_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_operator_ends_when_it_is_told_to_while_it_waits() {
+async fn an_operator_ends_when_it_is_asked_to_while_it_waits() {
     let server = Server::default();
     let lease = json!({"metadata": {"name": "barnabas-operator"}, "spec": {
         "holderIdentity": "b", "leaseDurationSeconds": 15,

@@ -56,13 +56,13 @@ pub async fn run(
                 Some(_) => {}
                 None => return Ok(()),
             },
-            _ = ticks.tick() => tell(&client, &tenants, namespaces, &mut named).await,
+            _ = ticks.tick() => write_statuses(&client, &tenants, namespaces, &mut named).await,
         }
     }
 }
 
 /// Writes the statuses that have changed.
-async fn tell(
+async fn write_statuses(
     client: &Client,
     tenants: &Tenants,
     watched: &[Option<String>],

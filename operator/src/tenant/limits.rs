@@ -102,7 +102,7 @@ impl State {
 /// else takes the room meanwhile.
 ///
 /// A spec that breaks a rule is not carried out, and the last one is not known any more. Until it
-/// is corrected, nobody gets more of what only specs tell: quotas.
+/// is corrected, nobody gets more quota: only the specs show how much is used.
 #[must_use]
 pub fn judge(
     limits: &TenantLimits,

@@ -1,4 +1,4 @@
-//! The namespaces that KafkaTenants name, as far as statuses tell of them.
+//! The namespaces that KafkaTenants name, as far as statuses report them.
 //!
 //! What a namespace gets does not follow from this: labels that are read ahead of its resources
 //! would delay what a new label gives them.

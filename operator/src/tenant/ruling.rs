@@ -191,18 +191,18 @@ mod tests {
             ..Rulings::default()
         };
         let waiting = Health::reconciling("WaitingForCluster", "");
-        let told = |uid: &str, is_adopted: bool, metadata: &Value| {
+        let stall_reason = |uid: &str, is_adopted: bool, metadata: &Value| {
             let topic = topic("shop", uid, metadata);
             let health = rulings.unasked(&*topic, is_adopted, &waiting)?;
             Some(health.stalled.clone().unwrap_or_default())
         };
         let stays = json!({});
-        assert_eq!(told("large", true, &stays).as_deref(), Some("PartitionLimit"));
-        assert_eq!(told("other", true, &stays).as_deref(), Some(""));
-        assert_eq!(told("late", true, &stays), None);
-        assert_eq!(told("late", false, &stays).as_deref(), Some(""), "it has nothing yet");
+        assert_eq!(stall_reason("large", true, &stays).as_deref(), Some("PartitionLimit"));
+        assert_eq!(stall_reason("other", true, &stays).as_deref(), Some(""));
+        assert_eq!(stall_reason("late", true, &stays), None);
+        assert_eq!(stall_reason("late", false, &stays).as_deref(), Some(""), "it has nothing yet");
         let leaving = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
-        assert_eq!(told("late", true, &leaving).as_deref(), Some(""));
-        assert_eq!(told("large", true, &leaving).as_deref(), Some(""));
+        assert_eq!(stall_reason("late", true, &leaving).as_deref(), Some(""));
+        assert_eq!(stall_reason("large", true, &leaving).as_deref(), Some(""));
     }
 }

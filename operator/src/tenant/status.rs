@@ -113,7 +113,7 @@ mod tests {
     }
 
     /// Status, reason and message of `Ready`, and the reason of `Stalled`.
-    fn told(spec: &Value, seen: Seen<'_>) -> (String, String, String, Option<String>) {
+    fn reported(spec: &Value, seen: Seen<'_>) -> (String, String, String, Option<String>) {
         let status = status(&tenant("a", spec), seen, Timestamp::UNIX_EPOCH);
         let stalled = status.conditions.iter().find(|condition| condition.type_ == STALLED);
         let ready = status.conditions[0].clone();
@@ -130,11 +130,11 @@ mod tests {
         leaving.metadata.deletion_timestamp =
             serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap();
         for cluster in [None, Some(&leaving)] {
-            let (ready, reason, message, _) = told(&json!({}), seen(cluster, ALL));
+            let (ready, reason, message, _) = reported(&json!({}), seen(cluster, ALL));
             assert_eq!((ready.as_str(), reason.as_str()), ("False", "WaitingForCluster"));
             assert!(message.contains("no KafkaCluster events in namespace kafka"), "{message}");
         }
-        let (ready, reason, message, _) = told(&json!({}), seen(Some(&closed()), ALL));
+        let (ready, reason, message, _) = reported(&json!({}), seen(Some(&closed()), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "Granted"));
         assert_eq!(message, "no namespace uses it");
     }
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn a_listener_that_passes_the_rules_by_is_named() {
         let open = resource();
-        let (ready, reason, message, _) = told(&json!({}), seen(Some(&open), ALL));
+        let (ready, reason, message, _) = reported(&json!({}), seen(Some(&open), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "OpenListener"));
         assert!(message.contains("listener clients, which is open to everybody"), "{message}");
     }
@@ -159,19 +159,19 @@ mod tests {
             (&shop, &["kafka", "shop"][..], None),
         ] {
             let scopes: Vec<_> = watched.iter().map(|name| Some((*name).to_owned())).collect();
-            let (ready, .., stalled) = told(spec, seen(Some(&cluster), &scopes));
+            let (ready, .., stalled) = reported(spec, seen(Some(&cluster), &scopes));
             assert_eq!(stalled.as_deref(), expected, "{spec} {watched:?}");
             assert_eq!(ready == "True", expected.is_none(), "{spec} {watched:?}");
         }
     }
 
     #[test]
-    fn a_namespace_that_is_named_and_missing_is_told() {
+    fn a_namespace_that_is_named_and_missing_is_reported() {
         let cluster = closed();
         let labels = json!({"kubernetes.io/metadata.name": "shpo"});
         let spec = json!({"namespaceSelector": {"matchLabels": labels}});
         let seen = Seen { lacks_namespace: true, ..seen(Some(&cluster), ALL) };
-        let (ready, reason, message, _) = told(&spec, seen);
+        let (ready, reason, message, _) = reported(&spec, seen);
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "NoNamespace"), "it may come yet");
         assert!(message.starts_with("there is no namespace shpo"), "{message}");
     }

@@ -2,7 +2,7 @@
 
 use super::step::Step;
 
-/// What to tell of a topic whose resource may not have the finalizer, in the words of Kubernetes.
+/// Stalls a topic whose resource may not have the finalizer, in the words of Kubernetes.
 #[must_use]
 pub fn refused(words: &str) -> Step {
     let message = format!(

@@ -67,7 +67,7 @@ fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
     }
 }
 
-/// A step that Kafka refused: what to tell. What may succeed when it is tried again is waited for.
+/// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
 #[must_use]
 pub fn refused(refusal: &Refusal, observed: &Observed) -> Step {
     let starting = observed.brokers.len() < observed.brokers_wanted;

@@ -80,7 +80,7 @@ pub fn state(topic: &KafkaTopic, said: Option<&KafkaTopicStatus>, exists: bool) 
     State::new(true, is_current, &said.conditions)
 }
 
-/// What to tell of the topics that break a rule, by name. One that goes is let go.
+/// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
 #[must_use]
 pub fn refused(topics: &[&Topic], rulings: &Rulings) -> BTreeMap<String, Step> {
     let refused = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_breaks_a_rule_is_told_which() {
+    fn the_rule_that_a_topic_breaks_is_named() {
         let storage = json!({"limits": {"storageBytes": 1000}});
         let sized = |config: Value| json!({"partitions": 3, "config": config});
         assert_eq!(asked(&json!({}), &json!({})), (0, ""));

@@ -41,7 +41,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// Most topics of a pass over changes, so that the first are ready early.
 const PASS_MAX: usize = 500;
 /// Most topics that a pass says are no longer well because of their cluster.
-const TOLD_MAX: usize = 100;
+const REPORTED_MAX: usize = 100;
 /// Statuses that are written at the same time.
 const WRITES: usize = 16;
 
@@ -68,7 +68,7 @@ impl Worker {
     pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
-        // Told once: a cluster that starts or stops is no news every second.
+        // A failure is logged once, not every second while a cluster starts or stops.
         let mut failing = None;
         // Passes that see a change through, such as the election of leaders.
         let mut recheck = Recheck::default();
@@ -211,7 +211,7 @@ impl Worker {
         }
         match TenantTopics::read(&self.admin, grants).await {
             Ok(found) => self.found = Some(found),
-            // The pass asks the same brokers next, and tells if they do not answer.
+            // The pass asks the same brokers next, and reports it if they do not answer.
             Err(error) => tracing::debug!(%error, "cannot count the topics of tenants"),
         }
     }
@@ -314,9 +314,9 @@ impl Worker {
         steps.extend(unmade.clone());
         let requests = plan::gather(&steps);
         if requests != plan::Requests::default() {
-            let told = steps.clone();
+            let planned = steps.clone();
             let changed = self.change(&owned, &mut observed, (steps, requests));
-            steps = join(changed, self.tell(&owned, &told)).await.0?;
+            steps = join(changed, self.report_changes(&owned, &planned)).await.0?;
             steps.extend(unmade);
         }
         let now = Timestamp::now();
@@ -402,8 +402,8 @@ impl Worker {
         Ok((guarded, unmade))
     }
 
-    /// Counts and tells of topics that go, or are set back to a spec that they had reached before.
-    async fn tell(&self, topics: &[&Topic], steps: &BTreeMap<String, Step>) {
+    /// Counts and reports topics that go, or are set back to a spec that they had reached before.
+    async fn report_changes(&self, topics: &[&Topic], steps: &BTreeMap<String, Step>) {
         let news = topics.iter().filter_map(|topic| {
             let (reason, note) = self.news(topic, steps.get(&topic.name)?)?;
             tracing::info!(topic = topic.name, reason, "{note}");
@@ -480,15 +480,15 @@ impl Worker {
                 status: status::unknown(topic, &health, now),
             })
         };
-        let mut told = 0;
+        let mut reported = 0;
         let outcomes = topics.iter().filter_map(outcome).filter(|outcome| {
             if !self.stood(&outcome.topic) || !self.says_something_new(outcome) {
                 return true;
             }
             // Thousands of topics may be affected, and may all be well again soon: each pass
             // reports only some.
-            told += 1;
-            told <= TOLD_MAX
+            reported += 1;
+            reported <= REPORTED_MAX
         });
         let outcomes = outcomes.collect();
         self.settle(outcomes).await

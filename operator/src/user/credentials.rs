@@ -1,4 +1,4 @@
-//! Computes what Kafka is told of new passwords.
+//! Computes the SCRAM credentials that Kafka gets for new passwords.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

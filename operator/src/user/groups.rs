@@ -81,7 +81,7 @@ pub fn held<'a>(
     held.map(|(id, _)| id)
 }
 
-/// What to tell of a group that has configs from others.
+/// What to report of a group that has configs from others.
 #[must_use]
 pub fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<Step> {
     groups.iter().find_map(|(id, group)| {

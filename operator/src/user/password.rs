@@ -19,7 +19,7 @@ const LENGTH_MAX: usize = 256;
 pub struct Password {
     /// The password.
     pub text: Secret,
-    /// Makes the iterations tell nothing of the password.
+    /// Keeps the iterations from revealing anything about the password.
     pub nonce: Secret,
     /// Whether the resource's owner chose it.
     pub is_chosen: bool,
@@ -37,9 +37,9 @@ impl Password {
     /// The same password with other iterations than `others`, which Kafka may have: otherwise it
     /// would be taken for one of them, and Kafka would never learn it.
     #[must_use]
-    pub fn told_from(self, others: &[i32]) -> Self {
-        let is_told = |it: &Self| !others.contains(&it.expected().iterations);
-        if is_told(&self) {
+    pub fn distinct_from(self, others: &[i32]) -> Self {
+        let is_distinct = |it: &Self| !others.contains(&it.expected().iterations);
+        if is_distinct(&self) {
             return self;
         }
         // Nonces that differ in one digit give different iterations.
@@ -47,11 +47,11 @@ impl Password {
             let nonce = Secret::new(format!("{}{digit}", self.nonce.reveal()));
             Self { nonce, ..self.clone() }
         };
-        let found = (0..10).map(marked).find(is_told);
+        let found = (0..10).map(marked).find(is_distinct);
         found.unwrap_or(self)
     }
 
-    /// The iterations of its credential, which Kafka tells. They follow from the password and the
+    /// The iterations of its credential, which Kafka returns. They follow from the password and the
     /// nonce: so they show whether Kafka has this password, and to others they are any number.
     #[must_use]
     pub fn iterations(&self) -> u32 {
@@ -102,19 +102,19 @@ mod tests {
     }
 
     #[test]
-    fn a_new_password_is_told_from_those_that_kafka_has() {
+    fn a_new_password_is_distinct_from_those_that_kafka_has() {
         let iterations = |password: &Password| password.expected().iterations;
         let first = Password::new(None, &RANDOM);
-        let second = first.clone().told_from(&[iterations(&first)]);
+        let second = first.clone().distinct_from(&[iterations(&first)]);
         let both = [iterations(&first), iterations(&second)];
-        let third = first.clone().told_from(&both);
+        let third = first.clone().distinct_from(&both);
         assert!(third.text.is(first.text.reveal()));
         assert!(both[0] != both[1] && !both.contains(&iterations(&third)), "{both:?}");
-        assert_eq!(iterations(&first.clone().told_from(&[])), both[0]);
+        assert_eq!(iterations(&first.clone().distinct_from(&[])), both[0]);
     }
 
     #[test]
-    fn iterations_tell_passwords_apart_and_are_never_those_of_others() {
+    fn iterations_distinguish_passwords_and_are_never_those_of_others() {
         let nonce = Secret::new("nonce");
         let iterations = |text: &str| {
             let text = Secret::new(text);

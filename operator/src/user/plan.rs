@@ -28,7 +28,7 @@ pub struct Observed {
 /// What the operator knows of the password that a user is to have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected {
-    /// Its iterations. They are drawn anew with each password, and Kafka tells them: so they show
+    /// Its iterations. They are drawn anew with each password, and Kafka returns them: so they show
     /// whether Kafka has this password.
     pub iterations: i32,
     /// Whether the resource's owner chose the password. Then a user that exists already loses
@@ -156,7 +156,7 @@ fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Chang
     }
 }
 
-/// A step that Kafka refused: what to tell. What may succeed when it is tried again is waited for.
+/// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
 #[must_use]
 pub fn refused(refusal: &Refusal) -> Step {
     let passes = match refusal.code {
@@ -178,7 +178,7 @@ pub struct Requests {
     pub given: UserAcls,
     /// ACLs to delete.
     pub taken: UserAcls,
-    /// Users whose password Kafka has to be told, and for which mechanism.
+    /// Users whose password has to be set in Kafka, and for which mechanism.
     pub passwords: Vec<(String, ScramMechanism)>,
     /// Credentials to remove, by mechanism.
     pub dropped: BTreeMap<ScramMechanism, Vec<String>>,

@@ -120,7 +120,7 @@ pub fn rotate(
         return (new, Turn::first(rotation, now));
     }
     // Kafka may still have the password before the last one for this mechanism.
-    let new = new.told_from(turn.last.as_slice());
+    let new = new.distinct_from(turn.last.as_slice());
     let turn = Turn {
         is_swapped: !turn.is_swapped,
         last: Some(password.expected().iterations),

@@ -269,7 +269,7 @@ async fn prepare(
         Ok(proved) => proved,
         Err(step) => return Ok(Err(step)),
     };
-    let proof = told_apart(proof, found.as_ref(), &held);
+    let proof = make_distinct(proof, found.as_ref(), &held);
     let access = access(site.cluster, listener, site.trust.at(&listener.name));
     let mut wanted = secret(resource, &access, &proof);
     let turn = turn.map(|turn| {
@@ -322,7 +322,7 @@ async fn prove(
 }
 
 /// Has Kafka learn a password that the Secret did not have, whatever Kafka has.
-fn told_apart(proof: Proof, found: Option<&Secret>, held: &[i32]) -> Proof {
+fn make_distinct(proof: Proof, found: Option<&Secret>, held: &[i32]) -> Proof {
     let kept = found.and_then(secret::kept_password);
     let is_kept = |it: &Password| {
         let is_same = |(text, nonce): &(sasl::Secret, sasl::Secret)| {
@@ -332,7 +332,7 @@ fn told_apart(proof: Proof, found: Option<&Secret>, held: &[i32]) -> Proof {
     };
     match proof {
         Proof::Password(mechanism, password) if !is_kept(&password) => {
-            Proof::Password(mechanism, password.told_from(held))
+            Proof::Password(mechanism, password.distinct_from(held))
         }
         proof => proof,
     }
@@ -416,7 +416,7 @@ pub async fn store(
     }
 }
 
-/// What to tell of a Secret that Kubernetes does not let the operator read or write.
+/// What to report of a Secret that Kubernetes does not let the operator read or write.
 fn refused(name: &str, error: Error) -> kube::Result<Step> {
     // Whoever makes Secrets in time must not hold up the users of other namespaces.
     if matches!(&error, Error::Api(status) if status.code == CONFLICT) {
@@ -464,12 +464,12 @@ mod tests {
         // One of a thousand new passwords has the iterations of the old one.
         let Password { text, nonce, .. } = password(proof());
         let held = password(proof()).expected().iterations;
-        let new = password(told_apart(proof(), None, &[held]));
+        let new = password(make_distinct(proof(), None, &[held]));
         assert_ne!(new.expected().iterations, held);
         let texts = [("password", text), ("nonce", nonce)];
         let data = texts.map(|(key, text)| (key.to_owned(), ByteString(text.reveal().into())));
         let found = Secret { data: Some(data.into()), ..Secret::default() };
-        let kept = password(told_apart(proof(), Some(&found), &[held]));
+        let kept = password(make_distinct(proof(), Some(&found), &[held]));
         assert_eq!(kept.expected().iterations, held, "Kafka has it");
     }
 
@@ -489,7 +489,7 @@ mod tests {
             let new = (Some(&found), Password::new(None, &rand::random()));
             let (proof, turn) = kept_or_new(rotation, ScramMechanism::Sha512, new, NOW);
             let iterations: Vec<i32> = held.values().copied().collect();
-            let proof = told_apart(proof, Some(&found), &iterations);
+            let proof = make_distinct(proof, Some(&found), &iterations);
             assert!(is_added(&proof, Some(&found)), "Kafka may learn it first");
             let Proof::Password(mechanism, password) = proof else { panic!("no password") };
             let turn = turn.unwrap();

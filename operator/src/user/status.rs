@@ -58,7 +58,7 @@ pub fn with_health(user: &User, health: &Health, now: Timestamp) -> KafkaUserSta
     }
 }
 
-/// What to tell of the user's certificate if it is another one than `before`.
+/// What to report of the user's certificate if it is another one than `before`.
 #[must_use]
 pub fn new_certificate(before: Option<&KafkaUserStatus>, now: &KafkaUserStatus) -> Option<String> {
     let (old, new) = (before?.certificate_expires.as_ref()?, now.certificate_expires.as_ref()?);
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn no_protection_is_promised_where_an_open_listener_passes_it_by() {
-        let told = |acls: &[&str], open: Option<&str>| {
+        let reported = |acls: &[&str], open: Option<&str>| {
             let acls: Vec<_> = acls
                 .iter()
                 .map(|topic| json!({"topics": [topic], "operations": ["Read"]}))
@@ -88,12 +88,12 @@ mod tests {
             assert_eq!(status.secret_name.as_deref(), Some("app"));
             (ready.reason.clone(), ready.message.clone())
         };
-        let (reason, warned) = told(&["orders"], Some("clients"));
+        let (reason, warned) = reported(&["orders"], Some("clients"));
         assert_eq!(reason, "OpenListener");
         assert!(warned.ends_with("as long as listener clients is open to everybody"), "{warned}");
         let safe = ("InSync".to_owned(), "the user is as the spec says".to_owned());
-        assert_eq!(told(&["orders"], None), safe);
-        assert_eq!(told(&[], Some("clients")), safe);
+        assert_eq!(reported(&["orders"], None), safe);
+        assert_eq!(reported(&[], Some("clients")), safe);
     }
 
     #[test]

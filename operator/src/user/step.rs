@@ -41,7 +41,7 @@ pub struct Change {
     pub given: BTreeSet<AclEntry>,
     /// ACLs that it is not to have.
     pub taken: BTreeSet<AclEntry>,
-    /// The mechanism for which Kafka has to be told its password.
+    /// The mechanism for which its password has to be set in Kafka.
     pub password: Option<ScramMechanism>,
     /// Mechanisms for which it is to have no password.
     pub dropped: BTreeSet<ScramMechanism>,

@@ -164,7 +164,7 @@ fn not_granted(user: &User, observed: &Observed, rulings: &Rulings) -> BTreeSet<
     found.into_iter().flatten().filter(|acl| !is_granted(acl)).cloned().collect()
 }
 
-/// What to tell of a user that breaks a rule. One that goes is let go.
+/// Stalls a user that breaks a rule. A user that is leaving is not stalled.
 #[must_use]
 pub fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
     let broken = rulings.refused.get(&user.resource.uid()?)?;
@@ -305,14 +305,14 @@ mod tests {
         };
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let mut resource = (*resource(&metadata, &json!({}))).clone();
-        let told = |resource: &KafkaUser| {
+        let stall_reason = |resource: &KafkaUser| {
             let user = validate(&Arc::new(resource.clone()));
             stranger(&user, &rulings).and_then(|health| health.stalled)
         };
-        assert_eq!(told(&resource).as_deref(), Some("NotGranted"));
+        assert_eq!(stall_reason(&resource).as_deref(), Some("NotGranted"));
         let secret_name = Some("app".to_owned());
         resource.status = Some(KafkaUserStatus { secret_name, ..Default::default() });
-        assert_eq!(told(&resource), None, "its rights are taken back");
+        assert_eq!(stall_reason(&resource), None, "its rights are taken back");
     }
 
     #[test]
@@ -325,7 +325,7 @@ mod tests {
         };
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
         let rulings = Rulings { grants, ..Rulings::default() };
-        let told = |user: &User, topic: &str| {
+        let step_for = |user: &User, topic: &str| {
             let acls = json!({"acls": [{"topics": [topic], "operations": ["Read"]}]});
             let found = validate(&resource(&json!({}), &acls)).acls;
             let acls = Some(BTreeMap::from([("shop.app".to_owned(), found)]));
@@ -333,14 +333,14 @@ mod tests {
         };
         // Anybody can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
-        assert!(matches!(told(&new, "salaries"), Some(Step::Stall { .. })));
-        assert_eq!(told(&new, "shop.orders"), None, "an operator may have died half-way");
+        assert!(matches!(step_for(&new, "salaries"), Some(Step::Stall { .. })));
+        assert_eq!(step_for(&new, "shop.orders"), None, "an operator may have died half-way");
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });
-        assert_eq!(told(&user(&leaving), "salaries"), Some(Step::Release));
+        assert_eq!(step_for(&user(&leaving), "salaries"), Some(Step::Release));
         let home = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
-        assert_eq!(told(&home, "salaries"), None);
+        assert_eq!(step_for(&home, "salaries"), None);
     }
 
     #[test]

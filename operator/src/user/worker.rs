@@ -46,7 +46,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// Most users of a pass over changes, so that the first are ready early.
 const PASS_MAX: usize = 500;
 /// Most users that a pass says are no longer well because of their cluster.
-const TOLD_MAX: usize = 100;
+const REPORTED_MAX: usize = 100;
 /// Resources that are written at the same time.
 const WRITES: usize = 16;
 
@@ -77,7 +77,7 @@ impl Worker {
     pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
-        // Told once: a cluster that starts or stops is no news every second.
+        // A failure is logged once, not every second while a cluster starts or stops.
         let mut failing = false;
         while !changed.is_closed() {
             if dirty.is_empty() {
@@ -308,7 +308,7 @@ impl Worker {
         self.adopt(&granted, &mut steps).await?;
         self.note(&granted, &observed, &mut steps).await?;
         hand_over((&self.context.client, &self.admin), &prepared, &mut steps).await?;
-        self.tell(&granted, &steps).await;
+        self.report_drift(&granted, &steps).await;
         let revoke = |user: &&User| (user.name.clone(), tenancy::revoke(user, &observed, rulings));
         steps.extend(refused.iter().map(revoke));
         let known: BTreeMap<String, Known> = prepared
@@ -480,8 +480,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Tells of users that somebody else has changed, and that are set back.
-    async fn tell(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
+    /// Reports users that somebody else has changed, and that are set back.
+    async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
         let drifted = users.iter().filter(|user| {
             let Some(Step::Change(change)) = steps.get(&user.name) else { return false };
             // A new password comes from its Secret, and ends the old one, at once or by a rotation.
@@ -527,7 +527,7 @@ impl Worker {
             // only some.
             let news = stood.into_iter().filter_map(|user| report(user, &unseen));
             let news = news.filter(|report| self.says_something_new(report));
-            reports.extend(news.take(TOLD_MAX));
+            reports.extend(news.take(REPORTED_MAX));
         }
         self.settle(reports).await
     }

@@ -45,7 +45,7 @@ impl Played {
     }
 }
 
-/// Takes what it is told, and does nothing.
+/// Receives the names of changed resources, and does nothing.
 fn idle(
     _: Key,
     _: Arc<Context<KafkaTopic>>,

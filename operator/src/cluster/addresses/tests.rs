@@ -45,8 +45,8 @@ fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
     observed
 }
 
-/// What the broker is told of the listener for clients outside, if it is told anything.
-fn told(cluster: &Cluster, observed: &Observed) -> Option<String> {
+/// The address that the broker gets for the external listener, if it gets one.
+fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let actions = missing(cluster, observed);
     let [Action::SetAddresses { addresses, .. }] = actions.as_slice() else {
         assert_eq!(actions, []);
@@ -57,23 +57,23 @@ fn told(cluster: &Cluster, observed: &Observed) -> Option<String> {
 }
 
 #[test]
-fn a_broker_is_told_the_port_of_its_kubernetes_node() {
+fn a_broker_gets_the_port_of_its_kubernetes_node() {
     let cluster = open_to_outside(&json!({"type": "nodePort"}));
     let mut observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
-    assert_eq!(told(&cluster, &observed).as_deref(), Some("172.18.0.3:31234"));
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("172.18.0.3:31234"));
     observed.hosts.insert("node-1".to_owned(), "203.0.113.3".to_owned());
-    assert_eq!(told(&cluster, &observed).as_deref(), Some("203.0.113.3:31234"));
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("203.0.113.3:31234"));
     assert_eq!(Vec::from_iter(hosts(&cluster, &observed)), ["203.0.113.3"]);
     let bootstrap = bootstrap(&cluster, &cluster.listeners[1], &observed);
     assert_eq!(bootstrap.as_deref(), Some("203.0.113.3:31234"));
     observed.pods.get_mut(POD).unwrap().spec.as_mut().unwrap().node_name = None;
-    assert_eq!(told(&cluster, &observed), None, "it has no Kubernetes node yet");
+    assert_eq!(new_address(&cluster, &observed), None, "it has no Kubernetes node yet");
 }
 
 #[test]
-fn clients_are_told_the_same_while_a_pod_is_made_again() {
+fn bootstrap_servers_stay_the_same_while_a_pod_is_made_again() {
     let listener = open_to_outside(&json!({"type": "nodePort"})).listeners[1].clone();
-    let told = |before: &str, is_there: bool| {
+    let servers = |before: &str, is_there: bool| {
         let cluster = cluster(|raw| {
             raw.spec.listeners.push(listener.clone());
             let listeners = json!([{"name": "office", "bootstrapServers": before}]);
@@ -84,8 +84,8 @@ fn clients_are_told_the_same_while_a_pod_is_made_again() {
         observed.pods.retain(|_, _| is_there);
         bootstrap(&cluster, &listener, &observed).unwrap()
     };
-    assert_eq!(told("172.18.0.3:31234", false), "172.18.0.3:31234");
-    assert_eq!(told("172.18.0.2:31234", true), "172.18.0.3:31234", "it has moved");
+    assert_eq!(servers("172.18.0.3:31234", false), "172.18.0.3:31234");
+    assert_eq!(servers("172.18.0.2:31234", true), "172.18.0.3:31234", "it has moved");
 }
 
 #[test]
@@ -96,37 +96,41 @@ fn whoever_forwards_ports_chooses_them_and_says_where() {
     let port = service.spec.unwrap().ports.unwrap()[0].node_port;
     assert_eq!(port, Some(30_050));
     let observed = waiting(&cluster, 0, &json!({"nodePort": port}));
-    assert_eq!(told(&cluster, &observed).as_deref(), Some("localhost:30050"));
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("localhost:30050"));
 }
 
 #[test]
 fn a_load_balancer_is_waited_for_and_not_for_ever() {
     let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
     let balancer = json!({"status": {"loadBalancer": {"ingress": [{"ip": "fd00::9"}]}}});
-    assert_eq!(told(&cluster, &waiting(&cluster, 0, &balancer)).unwrap(), "[fd00::9]:9095");
-    assert_eq!(told(&cluster, &waiting(&cluster, 29, &json!({}))), None);
+    assert_eq!(new_address(&cluster, &waiting(&cluster, 0, &balancer)).unwrap(), "[fd00::9]:9095");
+    assert_eq!(new_address(&cluster, &waiting(&cluster, 29, &json!({}))), None);
     let late = waiting(&cluster, 30, &json!({}));
     let inside = "events-brokers-0.events-brokers.kafka.svc:9095";
-    assert_eq!(told(&cluster, &late).as_deref(), Some(inside));
+    assert_eq!(new_address(&cluster, &late).as_deref(), Some(inside));
     assert!(absent(&cluster, &late).unwrap().contains("Service events-0-office"));
-    assert_eq!(told(&cluster, &waiting(&cluster, 55, &balancer)), None, "it may not read it");
+    assert_eq!(
+        new_address(&cluster, &waiting(&cluster, 55, &balancer)),
+        None,
+        "it may not read it"
+    );
 }
 
-/// Why a broker is restarted that serves, and has `told` clients these addresses.
-fn restart(cluster: &Cluster, service: &Value, told: &str) -> Option<&'static str> {
+/// Why a serving broker is restarted that advertises these `addresses`.
+fn restart(cluster: &Cluster, service: &Value, addresses: &str) -> Option<&'static str> {
     let mut observed = waiting(cluster, 100, service);
     let pod = observed.pods.get_mut(POD).unwrap();
     let serves = json!({"hostIP": "172.18.0.3",
                         "conditions": [{"type": "Ready", "status": "True"}]});
     pod.status = Some(serde_json::from_value(serves).unwrap());
-    pod.annotations_mut().insert(ADVERTISED.to_owned(), told.to_owned());
+    pod.annotations_mut().insert(ADVERTISED.to_owned(), addresses.to_owned());
     let mut nodes = nodes(cluster, &observed);
     learn(&mut nodes, cluster, &observed);
     nodes[0].pod.as_ref().unwrap().outdated
 }
 
 #[test]
-fn a_broker_with_other_addresses_than_it_tells_is_restarted() {
+fn a_broker_that_advertises_outdated_addresses_is_restarted() {
     let cluster = open_to_outside(&json!({"type": "nodePort"}));
     let observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
     let (right, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
@@ -136,24 +140,24 @@ fn a_broker_with_other_addresses_than_it_tells_is_restarted() {
 }
 
 #[test]
-fn a_broker_is_not_restarted_while_its_load_balancer_has_the_address_that_it_tells() {
+fn a_broker_is_not_restarted_while_its_load_balancer_has_the_advertised_address() {
     let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
     let balancer = |addresses: &[&str]| {
         let ingress: Vec<Value> = addresses.iter().map(|ip| json!({"ip": ip})).collect();
         json!({"status": {"loadBalancer": {"ingress": ingress}}})
     };
     let observed = waiting(&cluster, 0, &balancer(&["10.0.0.2"]));
-    let (told, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
+    let (addresses, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
     let more = balancer(&["10.0.0.1", "10.0.0.2"]);
-    assert_eq!(restart(&cluster, &more, &told), None);
-    assert_eq!(restart(&cluster, &balancer(&["10.0.0.1"]), &told), Some(MOVED));
+    assert_eq!(restart(&cluster, &more, &addresses), None);
+    assert_eq!(restart(&cluster, &balancer(&["10.0.0.1"]), &addresses), Some(MOVED));
 }
 
 #[test]
 fn the_names_of_a_domain_need_no_waiting() {
     let cluster = open_to_outside(&json!({"type": "sni", "host": "kafka.example.com"}));
     let observed = waiting(&cluster, 0, &json!({}));
-    assert_eq!(told(&cluster, &observed), None);
+    assert_eq!(new_address(&cluster, &observed), None);
     assert_eq!(Vec::from_iter(hosts(&cluster, &observed)), ["*.kafka.example.com"]);
     let bootstrap = bootstrap(&cluster, &cluster.listeners[1], &observed);
     assert_eq!(bootstrap.as_deref(), Some("broker-0.kafka.example.com:443"));
@@ -164,11 +168,11 @@ fn the_names_of_a_domain_need_no_waiting() {
 }
 
 #[test]
-fn a_pod_with_other_listeners_is_not_told_of_these() {
+fn a_pod_with_other_listeners_gets_no_addresses() {
     let old = open_to_outside(&json!({"type": "nodePort", "name": "home"}));
     let new = open_to_outside(&json!({"type": "nodePort"}));
     let mut observed = waiting(&new, 0, &json!({"nodePort": 31_234}));
-    assert!(told(&new, &observed).is_some());
+    assert!(new_address(&new, &observed).is_some());
     observed.pods = waiting(&old, 0, &json!({})).pods;
-    assert_eq!(told(&new, &observed), None);
+    assert_eq!(new_address(&new, &observed), None);
 }

@@ -1,4 +1,4 @@
-//! What a pool's nodes are told about the quorum whenever they start. It changes without a restart.
+//! The quorum settings that a pool's nodes read at each start. They change without a restart.
 
 use std::collections::BTreeMap;
 

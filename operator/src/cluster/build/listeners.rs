@@ -56,7 +56,7 @@ pub fn name_in(domain: &str, id: &str) -> String {
     format!("broker-{id}.{domain}")
 }
 
-/// The domain of a listener whose brokers are told apart by their names.
+/// The domain of a listener whose brokers are distinguished by their names.
 pub fn domain(listener: &Listener) -> Option<&str> {
     listener.host.as_deref().filter(|_| listener.reach() == ListenerType::Sni)
 }

@@ -86,7 +86,7 @@ fn protocol(listener: &Listener) -> &'static str {
     }
 }
 
-/// Everything else that a pool's nodes are told about security.
+/// The other security properties of a pool's nodes.
 pub fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
     if cluster.stage == Stage::Open {
@@ -152,7 +152,7 @@ pub fn given_file(listener: &str) -> String {
     format!("{GIVEN}{listener}.pem")
 }
 
-/// What brokers are told of such a certificate. Whoever makes it decides whom it names.
+/// The broker properties for such a certificate. Its issuer decides which names it has.
 fn given(listener: &Listener) -> Vec<(&'static str, String)> {
     if listener.certificate.is_none() {
         return Vec::new();

@@ -79,7 +79,7 @@ fn nothing_is_done_where_everything_is() {
 }
 
 #[test]
-fn a_pod_is_told_its_rack_once_its_node_is_known() {
+fn a_pod_gets_its_rack_once_its_node_is_known() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let name = "events-brokers-0".to_owned();
@@ -87,17 +87,17 @@ fn a_pod_is_told_its_rack_once_its_node_is_known() {
     pod.spec.as_mut().unwrap().node_name = Some("node-1".to_owned());
     assert_eq!(steps(&cluster, &observed), []);
     observed.racks.insert("node-1".to_owned(), Some("zone-a".to_owned()));
-    let told = |rack: &str| {
+    let set_rack = |rack: &str| {
         let rack = rack.to_owned();
         Action::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
     };
-    assert_eq!(steps(&cluster, &observed), [told("zone-a")]);
+    assert_eq!(steps(&cluster, &observed), [set_rack("zone-a")]);
     // Without a right to see nodes, what Kubernetes wrote on the pod has to do.
     observed.racks.insert("node-1".to_owned(), None);
-    assert_eq!(steps(&cluster, &observed), [told("")]);
+    assert_eq!(steps(&cluster, &observed), [set_rack("")]);
     let labels = observed.pods.get_mut(&name).unwrap().metadata.labels.as_mut().unwrap();
     labels.insert("topology.kubernetes.io/zone".to_owned(), "zone-b".to_owned());
-    assert_eq!(steps(&cluster, &observed), [told("zone-b")]);
+    assert_eq!(steps(&cluster, &observed), [set_rack("zone-b")]);
     let pod = observed.pods.get_mut(&name).unwrap();
     pod.annotations_mut().insert(RACK.to_owned(), "zone-b".to_owned());
     assert_eq!(steps(&cluster, &observed), []);

@@ -146,7 +146,7 @@ fn written(path: &str, body: &Value) -> (u16, Value) {
 }
 
 #[tokio::test]
-async fn what_admission_denies_is_told_whatever_its_code() {
+async fn what_admission_denies_is_reported_whatever_its_code() {
     let (context, asked) = serve(|path, body| {
         if !path.ends_with("/status") {
             return failure(400, "admission webhook denied the request: no team label");
@@ -157,17 +157,17 @@ async fn what_admission_denies_is_told_whatever_its_code() {
     let next = reconcile(read(), context).await.unwrap();
     assert_eq!(next, Action::requeue(Duration::from_secs(2)));
     let asked = asked.lock().unwrap();
-    let told = asked.iter().filter(|(_, path, _)| path.ends_with("/status"));
-    let told: Vec<&Value> = told.map(|(_, _, body)| body).collect();
-    let [first, last] = told.as_slice() else { panic!("{told:?}") };
+    let statuses = asked.iter().filter(|(_, path, _)| path.ends_with("/status"));
+    let statuses: Vec<&Value> = statuses.map(|(_, _, body)| body).collect();
+    let [first, last] = statuses.as_slice() else { panic!("{statuses:?}") };
     assert_eq!(first["status"]["clusterId"], last["status"]["clusterId"]);
     assert_eq!(last["metadata"]["resourceVersion"], "8");
     let stalled = &last["status"]["conditions"][1];
     assert_eq!((&stalled["type"], &stalled["reason"]), (&json!("Stalled"), &json!("Refused")));
     assert!(stalled["message"].as_str().unwrap().ends_with("no team label"), "{stalled}");
     let mut events = asked.iter().filter(|(_, path, _)| path.starts_with("/apis/events"));
-    let is_told = |event: &Value| event["type"] == "Warning" && event["reason"] == "Refused";
-    assert!(events.any(|(_, _, event)| is_told(event)), "{asked:?}");
+    let is_warning = |event: &Value| event["type"] == "Warning" && event["reason"] == "Refused";
+    assert!(events.any(|(_, _, event)| is_warning(event)), "{asked:?}");
 }
 
 /// What an API server has of a cluster that runs, each object by the end of its path.
@@ -206,8 +206,8 @@ async fn a_cluster_at_rest_is_read_once_until_something_changes() {
         let asked = asked.lock().unwrap();
         let (reads, writes): (Vec<_>, Vec<_>) =
             asked.iter().partition(|(method, ..)| method == Method::GET);
-        let tells = |path: &str| path.ends_with("/status") || path.starts_with("/apis/events");
-        assert!(writes.iter().all(|(_, path, _)| tells(path)), "{writes:?}");
+        let is_report = |path: &str| path.ends_with("/status") || path.starts_with("/apis/events");
+        assert!(writes.iter().all(|(_, path, _)| is_report(path)), "{writes:?}");
         reads.len()
     };
     assert_eq!((reads().await, reads().await), (11, 0));
@@ -240,13 +240,13 @@ async fn a_status_names_brokers_without_the_rack_that_the_spec_promises() {
     let (context, asked) = serve_objects(objects, written).await;
     reconcile(begun(with_rack), context).await.unwrap();
     let asked = asked.lock().unwrap();
-    let (_, _, told) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let (_, _, body) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     let message = "brokers 0 are in no rack: their Kubernetes nodes show no label example.com/rakc";
-    assert!(told["status"].to_string().contains(message), "{told}");
+    assert!(body["status"].to_string().contains(message), "{body}");
 }
 
-/// What is applied, of an API server that has nothing, when it refuses objects of one kind, and the
-/// last condition that is told.
+/// The kinds that are applied to an empty API server that refuses objects of one kind, and the last
+/// condition of the status.
 async fn applied_without(refused: &'static str) -> (Vec<String>, Value) {
     let (context, asked) = serve(move |path, body| {
         if path.contains(refused) {
@@ -267,15 +267,15 @@ async fn applied_without(refused: &'static str) -> (Vec<String>, Value) {
 #[tokio::test]
 async fn a_refused_object_holds_up_only_what_uses_it() {
     let set = "StatefulSet".to_owned();
-    let (applied, told) = applied_without("poddisruptionbudgets").await;
+    let (applied, condition) = applied_without("poddisruptionbudgets").await;
     assert!(applied.contains(&set), "{applied:?}");
-    let message = told["message"].as_str().unwrap();
+    let message = condition["message"].as_str().unwrap();
     assert!(message.ends_with("applied PodDisruptionBudget events: refused: denied by a policy"));
-    assert_eq!(told["type"], "Reconciling", "the cluster has not failed: {told}");
-    let (applied, told) = applied_without("networkpolicies").await;
+    assert_eq!(condition["type"], "Reconciling", "the cluster has not failed: {condition}");
+    let (applied, condition) = applied_without("networkpolicies").await;
     assert!(!applied.contains(&set), "{applied:?}");
     assert!(applied.contains(&"PodDisruptionBudget".to_owned()), "{applied:?}");
-    assert_eq!((&told["type"], &told["reason"]), (&json!("Stalled"), &json!("Refused")));
+    assert_eq!((&condition["type"], &condition["reason"]), (&json!("Stalled"), &json!("Refused")));
 }
 
 #[tokio::test]
@@ -297,7 +297,7 @@ async fn whoever_finds_a_name_taken_writes_nothing_else() {
 }
 
 #[tokio::test]
-async fn certificates_are_there_before_the_pods_that_need_them_and_are_not_told() {
+async fn certificates_are_there_before_the_pods_that_need_them_and_keys_stay_in_secrets() {
     let (context, asked) = serve(written).await;
     let raw = begun(|raw| {
         raw.spec.listeners[0].tls = Some(true);
@@ -310,8 +310,8 @@ async fn certificates_are_there_before_the_pods_that_need_them_and_are_not_told(
     let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
     let first = |kind: &str| patches.iter().position(|(_, _, body)| body["kind"] == kind);
     assert!(first("Secret").unwrap() < first("StatefulSet").unwrap());
-    let (_, _, told) = patches.last().unwrap();
-    let expires = told["status"]["certificateExpires"].as_str().unwrap();
+    let (_, _, patch) = patches.last().unwrap();
+    let expires = patch["status"]["certificateExpires"].as_str().unwrap();
     assert!(expires.ends_with("T00:00:00Z"), "{expires}");
     let mut reasons = asked.iter().map(|(_, _, body)| &body["reason"]);
     assert!(reasons.any(|reason| reason == "CertificateReplaced"), "{asked:?}");
@@ -324,12 +324,12 @@ async fn certificates_are_there_before_the_pods_that_need_them_and_are_not_told(
 }
 
 /// The last status, and the pods' template, of what was written.
-fn told_and_template(asked: &Asked) -> (String, String) {
+fn status_and_template(asked: &Asked) -> (String, String) {
     let asked = asked.lock().unwrap();
     let patches = || asked.iter().filter(|(method, ..)| method == Method::PATCH);
     let (_, _, set) = patches().rfind(|(_, path, _)| path.contains("/statefulsets/")).unwrap();
-    let (_, _, told) = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
-    (told["status"].to_string(), set["spec"]["template"].to_string())
+    let (_, _, patch) = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    (patch["status"].to_string(), set["spec"]["template"].to_string())
 }
 
 #[tokio::test]
@@ -337,10 +337,10 @@ async fn nodes_of_a_new_cluster_use_tls_whatever_its_clients_do() {
     let (context, asked) = serve(written).await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
     reconcile(begun(ours), context).await.unwrap();
-    let (told, template) = told_and_template(&asked);
+    let (status, template) = status_and_template(&asked);
     assert!(template.contains("CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT"), "{template}");
     assert!(!template.contains("authorizer") && !template.contains("migration"), "{template}");
-    assert!(told.contains("certificateExpires"), "{told}");
+    assert!(status.contains("certificateExpires"), "{status}");
 }
 
 #[tokio::test]
@@ -371,10 +371,10 @@ async fn nodes_that_cannot_get_certificates_go_on_as_they_are() {
     let (context, asked) = serve_objects(objects, written).await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
     reconcile(begun(ours), Arc::clone(&context)).await.unwrap();
-    let (told, template) = told_and_template(&asked);
+    let (status, template) = status_and_template(&asked);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
-    assert!(told.contains("Secret events-tls exists and belongs to nobody"), "{told}");
+    assert!(status.contains("Secret events-tls exists and belongs to nobody"), "{status}");
     assert!(context.admins.reach().trust(&key_of(&resource())).is_some(), "topics go on, too");
 }
 
@@ -389,10 +389,10 @@ async fn a_refused_secret_stops_no_cluster_that_runs_without() {
     .await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
     reconcile(begun(ours), context).await.unwrap();
-    let (told, template) = told_and_template(&asked);
+    let (status, template) = status_and_template(&asked);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
-    assert!(told.contains("exceeded quota: secrets"), "{told}");
+    assert!(status.contains("exceeded quota: secrets"), "{status}");
 }
 
 #[tokio::test]
@@ -430,8 +430,11 @@ async fn damaged_certificates_of_nodes_that_run_hold_up_nothing_else() {
     let asked = asked.lock().unwrap();
     let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
     assert!(patches.iter().any(|(_, _, body)| body["kind"] == "Service"), "{patches:?}");
-    let (_, _, told) = patches.last().unwrap();
-    assert!(told["status"].to_string().contains("Secret events-authorities is damaged"), "{told}");
+    let (_, _, patch) = patches.last().unwrap();
+    assert!(
+        patch["status"].to_string().contains("Secret events-authorities is damaged"),
+        "{patch}"
+    );
 }
 
 #[tokio::test]
@@ -485,9 +488,9 @@ async fn a_listener_does_not_wait_for_the_certificate_that_somebody_else_makes()
     assert!(secret["data"]["node.pem"].is_string());
     assert_eq!(secret["data"]["listener-clients.pem"], secret["data"]["node.pem"]);
     assert!(patches.iter().any(|(_, _, body)| body["kind"] == "StatefulSet"));
-    let told = patches.last().unwrap().2["status"].to_string();
+    let status = patches.last().unwrap().2["status"].to_string();
     let why = "Secret web, with the certificate of listener clients, does not exist";
-    assert!(told.contains(why), "{told}");
+    assert!(status.contains(why), "{status}");
 }
 
 #[tokio::test]
@@ -496,13 +499,13 @@ async fn a_status_says_when_the_certificate_that_somebody_else_makes_ends() {
     let (context, asked) = serve_objects(objects, written).await;
     reconcile(with_certificate(), context).await.unwrap();
     let asked = asked.lock().unwrap();
-    let (_, _, told) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let (_, _, patch) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     let expires = own.expires().unwrap().to_string();
-    assert_eq!(told["status"]["listeners"][0]["certificateExpires"], expires, "{told}");
+    assert_eq!(patch["status"]["listeners"][0]["certificateExpires"], expires, "{patch}");
 }
 
 #[tokio::test]
-async fn people_are_told_once_that_a_certificate_ends_soon() {
+async fn a_certificate_that_ends_soon_is_reported_once() {
     let (now, year) = (Timestamp::now().as_second(), 365 * 24 * 60 * 60);
     // It has five days left.
     let (_, objects) = made_by_others(now - year + 5 * 24 * 60 * 60);
@@ -512,12 +515,12 @@ async fn people_are_told_once_that_a_certificate_ends_soon() {
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
     }
     let asked = asked.lock().unwrap();
-    let told: Vec<&Value> = asked
+    let events: Vec<&Value> = asked
         .iter()
         .map(|(_, _, body)| body)
         .filter(|body| body["reason"] == "CertificateExpires")
         .collect();
-    let [event] = told.as_slice() else { panic!("{told:?}") };
+    let [event] = events.as_slice() else { panic!("{events:?}") };
     assert!(event["note"].as_str().unwrap().contains("by listener: clients "), "{event}");
 }
 
@@ -540,7 +543,7 @@ fn authorities_to_replace(wanted: &Cluster) -> (String, Value) {
 }
 
 #[tokio::test]
-async fn people_are_told_by_when_clients_need_a_new_authority() {
+async fn the_date_by_which_clients_need_a_new_authority_is_reported() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
     let mut objects = objects(&wanted);
@@ -557,8 +560,8 @@ async fn people_are_told_by_when_clients_need_a_new_authority() {
     let (_, since) = said.unwrap().split_once(" since ").unwrap();
     let signs = since.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(14 * 24);
     let expected = format!("need the new ca.crt before {}, when", &signs.to_string()[..10]);
-    let told = asked.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
-    let (_, _, event) = told.unwrap();
+    let renewal = asked.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
+    let (_, _, event) = renewal.unwrap();
     assert_eq!(event["type"], "Warning");
     assert!(event["note"].as_str().unwrap().contains(&expected), "{event}");
     // An Event is gone after an hour.
@@ -647,8 +650,8 @@ async fn a_definition_that_is_older_than_the_operator_gets_the_status_that_it_kn
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     reconcile(begun(with_tls), context).await.unwrap();
     let asked = asked.lock().unwrap();
-    let told = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
-    let status = &told.2["status"];
+    let request = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let status = &request.2["status"];
     assert_eq!(status["listeners"][0]["name"], "clients", "{status}");
     assert_eq!(status["listeners"][0].get("openTo"), None);
     assert_eq!(status.get("certificateExpires"), None);

@@ -68,7 +68,7 @@ fn voters_are_not_started_where_they_would_look_for_others_elsewhere() {
 }
 
 #[test]
-fn a_marked_disk_tells_of_an_earlier_quorum() {
+fn a_marked_disk_shows_that_a_quorum_was_formed_before() {
     assert!(formed_before(&formed(&[2]).1));
     assert!(!formed_before(&formed(&[]).1));
 }

@@ -144,7 +144,7 @@ fn a_starting_broker_is_waited_for() {
 }
 
 #[test]
-fn a_restart_is_told_while_the_broker_still_serves() {
+fn a_restart_is_reported_while_the_broker_still_serves() {
     let cluster = cluster(|_| {});
     let restart = Next::Restart {
         pod: "events-brokers-0".to_owned(),
@@ -187,7 +187,7 @@ fn a_cluster_that_spares_a_broker_stays_ready_without_it() {
     assert_eq!(health.message, "clients are served, but broker 1 is being created");
     let nodes = nodes(&cluster, &observed);
     let seen = Seen { observed: &observed, nodes: &nodes, live: Some(&live) };
-    // Drains are kept from taking another one, which is nothing to tell instead.
+    // The budget now blocks drains. Applying it does not change the reported health.
     let budget = build(&cluster).into_iter().find(|it| it.api.kind == "PodDisruptionBudget");
     let steps = [Step::Kubernetes(Action::Apply(budget.unwrap()))];
     assert_eq!(super::health(&cluster, &seen, &steps, &Next::Done), health);
@@ -209,14 +209,14 @@ fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
     let mut observed = running(&cluster);
     let mut live = well();
     live.brokers.get_mut(&1).unwrap().fenced = true;
-    let told = |observed: &Observed| {
+    let reported = |observed: &Observed| {
         let nodes = nodes(&cluster, observed);
         let seen = Seen { observed, nodes: &nodes, live: Some(&live) };
         let status = status(&cluster, &seen);
         let health = health(&cluster, &seen, &[], &Next::Done);
         (status.nodes[1].state, status.brokers.unwrap(), health)
     };
-    let (state, brokers, health) = told(&observed);
+    let (state, brokers, health) = reported(&observed);
     assert_eq!((state, brokers.as_str()), (NodeState::Fenced, "2/3"));
     assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("BrokerFenced")));
     assert!(health.message.starts_with("clients are served, but broker 1 is fenced: it still"));
@@ -228,7 +228,7 @@ fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
             "started": started, "state": {"running": {}},
         }]});
         observed.pods.insert("events-brokers-1".to_owned(), serde_json::from_value(pod).unwrap());
-        told(&observed).0
+        reported(&observed).0
     };
     assert_eq!((probed(true), probed(false)), (NodeState::Fenced, NodeState::Starting));
 }
@@ -314,14 +314,14 @@ fn a_pod_that_kubernetes_refuses_is_explained() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     observed.pods.clear();
-    let mut told = |events: Vec<k8s_openapi::api::core::v1::Event>| {
+    let mut reported = |events: Vec<k8s_openapi::api::core::v1::Event>| {
         observed.refused_pods = refused(events);
         health_of(&cluster, &observed, None, &Next::Done)
     };
-    let health = told(vec![event(made, 1), event(failed, 2)]);
+    let health = reported(vec![event(made, 1), event(failed, 2)]);
     assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
     assert!(health.message.ends_with("is forbidden: exceeded quota"), "{}", health.message);
-    assert_eq!(told(vec![event(failed, 1), event(made, 2)]).stalled, None, "made since");
+    assert_eq!(reported(vec![event(failed, 1), event(made, 2)]).stalled, None, "made since");
 }
 
 #[test]
@@ -352,7 +352,7 @@ fn a_roll_says_why_the_node_that_it_waits_for_does_not_come() {
         assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
         assert!(health.message.contains("no PriorityClass with name hihg"), "{}", health.message);
     }
-    // What often passes is told, too.
+    // A problem that is often temporary is reported, too.
     let unschedulable = json!({"metadata": {}, "status": {"conditions": [{
         "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "0/3 nodes are available", "lastTransitionTime": NOON,
@@ -424,13 +424,13 @@ fn a_roll_goes_on_beside_a_new_node_that_cannot_start() {
     let mut live = well();
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
-    let told = |next: &Next| {
+    let reported = |next: &Next| {
         let health = health_of(&cluster, &observed, Some(&live), next);
         (health.reconciling, health.stalled)
     };
     let waits = Next::Wait("1 of 3 nodes updated, waiting for broker 0 to serve".to_owned());
-    assert_eq!(told(&waits), (Some("RollingUpdate"), None));
-    assert_eq!(told(&Next::Done), (None, Some("Unschedulable".to_owned())));
+    assert_eq!(reported(&waits), (Some("RollingUpdate"), None));
+    assert_eq!(reported(&Next::Done), (None, Some("Unschedulable".to_owned())));
 }
 
 #[test]
@@ -458,7 +458,7 @@ fn a_claim_without_a_disk_is_named_with_what_it_lacks() {
     }]}});
     observed.pods.insert("events-brokers-0".to_owned(), serde_json::from_value(pod).unwrap());
     let name = "data-events-brokers-0";
-    let mut told = |class: Option<&str>, phase: &str| {
+    let mut reported = |class: Option<&str>, phase: &str| {
         let claim = json!({
             "metadata": {"name": name}, "spec": {"storageClassName": class},
             "status": {"phase": phase},
@@ -468,7 +468,9 @@ fn a_claim_without_a_disk_is_named_with_what_it_lacks() {
         observed.refused_claims.insert(name.to_owned(), why);
         health_of(&cluster, &observed, None, &Next::Done).message
     };
-    assert!(told(None, "Pending").contains("claim data-events-brokers-0 has no StorageClass"));
-    assert!(told(Some("standart"), "Pending").contains("\"standart\" not found; correct storage"));
-    assert_eq!(told(Some("standart"), "Bound"), "no node takes broker 0: no disk");
+    assert!(reported(None, "Pending").contains("claim data-events-brokers-0 has no StorageClass"));
+    assert!(
+        reported(Some("standart"), "Pending").contains("\"standart\" not found; correct storage")
+    );
+    assert_eq!(reported(Some("standart"), "Bound"), "no node takes broker 0: no disk");
 }

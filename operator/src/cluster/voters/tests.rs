@@ -152,13 +152,16 @@ fn a_cluster_made_again_with_fewer_controllers_begins_with_all_that_vote() {
 }
 
 #[test]
-fn who_waits_for_a_controller_that_the_spec_does_not_ask_for_is_told_why() {
+fn a_wait_for_controllers_that_are_not_in_the_spec_is_explained() {
     let refused = || Health::stalled("PodRefused", "exceeded quota");
     let mut held = with_controllers(1);
     assert_eq!(explain(refused(), &held, None), refused());
     hold(&mut held, &deleted(0..3, &[QUORUM_FORMED, VOTES_IN]), None);
-    let told = explain(refused(), &held, None).message;
-    assert!(told.starts_with("exceeded quota; controllers 1, 2 are not in the spec"), "{told}");
+    let message = explain(refused(), &held, None).message;
+    assert!(
+        message.starts_with("exceeded quota; controllers 1, 2 are not in the spec"),
+        "{message}"
+    );
     assert_eq!(explain(refused(), &held, Some(&quorum(0, &[0, 1, 2], &[]))), refused());
 }
 
@@ -176,16 +179,16 @@ fn a_voter_without_a_node_leaves() {
 }
 
 #[test]
-fn the_first_voters_stay_as_they_were_told_to_be_until_they_are_a_quorum() {
+fn the_first_voters_stay_as_configured_until_they_are_a_quorum() {
     let first = |controllers: i32| {
         let mut cluster = with_controllers(controllers);
         cluster.quorum_formed = false;
         cluster
     };
-    for (told, wanted) in [(1, 3), (3, 1), (3, 5)] {
+    for (configured, wanted) in [(1, 3), (3, 1), (3, 5)] {
         let mut held = first(wanted);
-        hold(&mut held, &running(&first(told)), None);
-        assert_eq!(held.pools[0].replicas, told);
+        hold(&mut held, &running(&first(configured)), None);
+        assert_eq!(held.pools[0].replicas, configured);
         assert_eq!(next(&held, &[], Some(&quorum(0, &[0, 1, 2, 3, 4], &[]))), Change::Nothing);
     }
     // An operator that was killed between two pools makes the second.

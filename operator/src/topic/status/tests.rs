@@ -114,17 +114,17 @@ fn a_topic_that_a_broker_says_nothing_about_stays_as_it_was() {
     let refusal = Refusal { code: ErrorCode::NOT_CONTROLLER, message: String::new() };
     let mut silent = observed(3, &[]);
     silent.topics.insert("orders".to_owned(), Err(refusal));
-    let told = |topic: &Topic| {
+    let reported = |topic: &Topic| {
         let status = status(topic, &silent, &plan(topic, &silent), at);
         status.conditions.iter().map(|c| format!("{}={}", c.type_, c.status)).collect::<Vec<_>>()
     };
-    assert_eq!(told(&topic), ["Ready=False", "Reconciling=True"]);
+    assert_eq!(reported(&topic), ["Ready=False", "Reconciling=True"]);
     topic.adopted.clone_from(&ready.topic_id);
     Arc::make_mut(&mut topic.resource).status = Some(ready);
-    assert_eq!(told(&topic), ["Ready=True", "Reconciling=True"]);
+    assert_eq!(reported(&topic), ["Ready=True", "Reconciling=True"]);
     // What the spec says anew was not done.
     Arc::make_mut(&mut topic.resource).metadata.generation = Some(2);
-    assert_eq!(told(&topic), ["Ready=False", "Reconciling=True"]);
+    assert_eq!(reported(&topic), ["Ready=False", "Reconciling=True"]);
 }
 
 #[test]

@@ -89,7 +89,7 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (Worker, Written) {
 }
 
 /// What passes over everything write of `Ready`.
-async fn told(worker: &mut Worker, written: &Written) -> Vec<Value> {
+async fn reported(worker: &mut Worker, written: &Written) -> Vec<Value> {
     let topics = worker.take(&mut BTreeSet::new(), true);
     assert!(matches!(worker.pass(&topics, true).await, Err(Failure::Kafka(_))));
     let written = std::mem::take(&mut *written.lock().unwrap());
@@ -99,22 +99,22 @@ async fn told(worker: &mut Worker, written: &Written) -> Vec<Value> {
 #[tokio::test(start_paused = true)]
 async fn topics_stay_ready_while_only_the_operator_reaches_nobody() {
     let (mut worker, written) = worker(vec![topic("a", &well()), topic("new", &json!({}))]).await;
-    assert_eq!(told(&mut worker, &written).await, ["False"], "the new one only");
+    assert_eq!(reported(&mut worker, &written).await, ["False"], "the new one only");
     tokio::time::advance(UNSEEN_MAX / 2).await;
-    assert!(told(&mut worker, &written).await.is_empty());
+    assert!(reported(&mut worker, &written).await.is_empty());
     tokio::time::advance(UNSEEN_MAX / 2).await;
-    assert_eq!(told(&mut worker, &written).await, ["Unknown"]);
-    assert!(told(&mut worker, &written).await.is_empty(), "it is said once");
+    assert_eq!(reported(&mut worker, &written).await, ["Unknown"]);
+    assert!(reported(&mut worker, &written).await.is_empty(), "it is said once");
 }
 
 #[tokio::test(start_paused = true)]
 async fn thousands_of_topics_are_not_written_at_once() {
-    let many = (0..TOLD_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &well()));
+    let many = (0..REPORTED_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &well()));
     let (mut worker, written) = worker(many.collect()).await;
-    assert!(told(&mut worker, &written).await.is_empty());
+    assert!(reported(&mut worker, &written).await.is_empty());
     tokio::time::advance(UNSEEN_MAX).await;
-    for expected in [TOLD_MAX, TOLD_MAX, 1, 0] {
-        assert_eq!(told(&mut worker, &written).await.len(), expected);
+    for expected in [REPORTED_MAX, REPORTED_MAX, 1, 0] {
+        assert_eq!(reported(&mut worker, &written).await.len(), expected);
     }
 }
 

@@ -94,8 +94,9 @@ impl Report {
         let given_back = reports.iter().flat_map(|report| report.given_back.clone()).collect();
         let secret_name = reports.iter().find_map(|report| report.status.secret_name.clone());
         // A resource that stays has no more to say of a user that it has given back.
-        let told = reports.into_iter().filter(|it| !it.release || is_leaving(&it.user.resource));
-        let worst = told.max_by_key(|report| (!report.release, report.severity()))?;
+        let relevant =
+            reports.into_iter().filter(|it| !it.release || is_leaving(&it.user.resource));
+        let worst = relevant.max_by_key(|report| (!report.release, report.severity()))?;
         let status = KafkaUserStatus { secret_name, ..worst.status };
         Some(Self { given_back, status, ..worst })
     }

@@ -316,6 +316,6 @@ async fn users_stay_ready_while_only_the_operator_reaches_nobody() {
     let users = worker.take(&mut BTreeSet::new(), true);
     assert!(matches!(worker.pass(&users, true).await, Err(Failure::Kafka(_))));
     let log = log.lock().unwrap();
-    let told: Vec<&str> = log.iter().map(|(written, _)| written.as_str()).collect();
-    assert_eq!(told, ["kafkausers/new/status"]);
+    let paths: Vec<&str> = log.iter().map(|(written, _)| written.as_str()).collect();
+    assert_eq!(paths, ["kafkausers/new/status"]);
 }
