@@ -80,9 +80,9 @@ pub enum Bug {
     ForgetProducers,
     /// A share coordinator that loads its log takes over nothing but snapshots.
     ForgetShareUpdates,
-    /// A leader does not tell a follower that their logs diverge.
+    /// A leader does not report to a follower that their logs diverge.
     HideDivergence,
-    /// A member of a consumer group is not told what it has to give up.
+    /// A member of a consumer group is not asked to give up its revoked partitions.
     HideRevocations,
     /// The high watermark is the end of the leader's log.
     HighWatermarkAlone,

@@ -22,7 +22,7 @@ pub enum PeerError {
     /// The peer does not know the API, or no version of it that this node knows too.
     #[error("the peer does not serve {} in a usable version", .0.name())]
     Unsupported(ApiKey),
-    /// The peer does not tell which versions it serves.
+    /// The peer refuses to list the versions that it serves.
     #[error("the peer answered ApiVersions with {0:?}")]
     Refused(ErrorCode),
     /// The version that the peer knows cannot carry the request.

@@ -87,7 +87,7 @@ impl Link {
         Ok(link)
     }
 
-    /// What the peer has told of itself.
+    /// The versions that the peer has advertised.
     pub(super) fn versions(&self) -> &Versions {
         &self.versions
     }
@@ -97,7 +97,7 @@ impl Link {
         self.writer.write_all(&question).await.map_err(|_| PeerError::Disconnected)?;
         loop {
             if let Some(frame) = self.input.next_frame()? {
-                return versions::told(frame, version);
+                return versions::decode_answer(frame, version);
             }
             self.fill().await?;
         }

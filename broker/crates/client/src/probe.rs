@@ -70,8 +70,8 @@ impl Probe {
     pub async fn ask(&mut self, limit: Duration) -> Result<(), PeerError> {
         within(limit, self.link.keep_session()).await?;
         let version = ApiKey::ApiVersions.latest_stable_version();
-        let told = within(limit, self.link.ask_versions(version)).await?;
-        match told {
+        let advertised = within(limit, self.link.ask_versions(version)).await?;
+        match advertised {
             Advertised::Versions(_) | Advertised::AskAgain(_) => Ok(()),
         }
     }
@@ -143,13 +143,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn silence_does_not_count_while_this_process_stands_still() {
-        let (tell, told) = oneshot::channel();
-        let answer = async { told.await.map_err(|_| PeerError::Disconnected) };
+        let (sender, receiver) = oneshot::channel();
+        let answer = async { receiver.await.map_err(|_| PeerError::Disconnected) };
         let waiting = tokio::spawn(within(LIMIT, answer));
         tokio::task::yield_now().await;
         tokio::time::advance(LIMIT * 5).await;
         tokio::task::yield_now().await;
-        tell.send(()).unwrap();
+        sender.send(()).unwrap();
         assert_eq!(waiting.await.unwrap(), Ok(()));
     }
 }

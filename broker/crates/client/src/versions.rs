@@ -13,7 +13,7 @@ use crate::PeerError;
 /// What this node calls itself.
 const SOFTWARE: &str = "barnabas";
 
-/// The versions that a peer told.
+/// The versions that a peer advertised.
 #[derive(Debug, Default)]
 pub(super) struct Versions {
     served: BTreeMap<i16, VersionRange>,
@@ -52,7 +52,7 @@ pub(super) fn question(version: i16) -> Result<Bytes, PeerError> {
 }
 
 /// Reads the answer to a question in a version.
-pub(super) fn told(frame: Bytes, version: i16) -> Result<Advertised, PeerError> {
+pub(super) fn decode_answer(frame: Bytes, version: i16) -> Result<Advertised, PeerError> {
     let mut body = Decoder::new(frame);
     ResponseHeader::decode(&mut body, ApiKey::ApiVersions, version)?;
     // A peer that does not know the version says so in version 0 (KIP-511).

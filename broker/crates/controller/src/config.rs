@@ -1,4 +1,4 @@
-//! What the controller is told at its start.
+//! The configuration that the controller starts with.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ pub struct ControllerConfig {
     pub file: BTreeMap<String, String>,
     /// The records of `bootstrap.checkpoint`.
     pub bootstrap: Vec<MetadataRecord>,
-    /// What the quorum tells of itself.
+    /// What the quorum reports about itself.
     pub quorum: Quorum,
     /// The node that this controller is.
     pub node_id: i32,

@@ -22,11 +22,11 @@ pub struct Controller {
     pub(crate) schedule: Schedule,
     pub(crate) token_index: TokenIndex,
     pub(crate) random: StdRng,
-    /// Milliseconds since the epoch; 0 before it is told.
+    /// Milliseconds since the epoch; 0 until it is set.
     pub(crate) wall_ms: i64,
     /// The offset of the next record.
     pub(crate) next_offset: i64,
-    /// Leaders that were elected though they were not in sync, and not told of yet.
+    /// Leaders that were elected though they were not in sync, and are not reported yet.
     eligible_elections: u64,
 }
 
@@ -63,18 +63,18 @@ impl Controller {
         }
     }
 
-    /// Tells where the next record goes, which others than the controller may have moved: voters
-    /// are records of the same log.
+    /// Sets the offset of the next record. The controller is not the only writer: voters are
+    /// records of the same log.
     pub fn set_next_offset(&mut self, offset: i64) {
         self.next_offset = offset;
     }
 
-    /// Tells what time it is outside: delegation tokens say when they expire.
+    /// Sets the wall-clock time, by which delegation tokens expire.
     pub fn set_wall_ms(&mut self, wall_ms: i64) {
         self.wall_ms = wall_ms;
     }
 
-    /// Tells how the quorum is now.
+    /// Sets the current state of the quorum.
     pub fn set_quorum(&mut self, quorum: Quorum) {
         self.config.quorum = quorum;
     }

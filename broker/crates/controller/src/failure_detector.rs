@@ -52,7 +52,7 @@ pub enum ProbeAction {
         /// How long each answer may take.
         limit: Duration,
     },
-    /// Tell the controller that the broker is gone.
+    /// Report to the controller that the broker is gone.
     Report {
         /// Whether connections were refused.
         refused: bool,

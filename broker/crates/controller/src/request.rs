@@ -47,7 +47,7 @@ pub enum Request {
     AlterPartitionReassignments(AlterPartitionReassignmentsRequest),
     /// Sets and removes credentials of users.
     AlterUserScramCredentials(AlterUserScramCredentialsRequest),
-    /// A broker tells where it keeps its replicas.
+    /// A broker reports where it keeps its replicas.
     AssignReplicasToDirs(AssignReplicasToDirsRequest),
     /// A broker is alive, or wants to stop.
     BrokerHeartbeat(BrokerHeartbeatRequest),
@@ -81,7 +81,7 @@ pub enum Request {
     ExpireDelegationToken(ByUser<ExpireDelegationTokenRequest>),
     /// Changes configs one by one.
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
-    /// Tells which replicas move.
+    /// Lists the replicas that move.
     ListPartitionReassignments(ListPartitionReassignmentsRequest),
     /// Lets a delegation token expire later.
     RenewDelegationToken(ByUser<RenewDelegationTokenRequest>),

@@ -2,8 +2,8 @@
 //!
 //! The first attempt may have done its work: a controller that fails after the records are
 //! replicated answers nobody, and its successor commits them. Apache Kafka's brokers send the
-//! request again, and the client is told that the topic exists that it created. Here a refusal
-//! that the first attempt explains counts as its success.
+//! request again, and the client gets "already exists" for the topic that it created. Here a
+//! refusal that the first attempt explains counts as its success.
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{PartitionImage, TopicImage};
@@ -151,7 +151,7 @@ fn created(
                 topic_id: topic.id,
                 error_message: None,
                 configs: Some(Vec::new()),
-                // Defaults that were taken are not told: they may have changed since.
+                // Defaults that were taken are not returned: they may have changed since.
                 topic_config_error_code: ErrorCode::UNKNOWN_SERVER_ERROR,
                 ..CreatableTopicResult::default()
             };

@@ -27,7 +27,7 @@ impl Schedule {
         }
     }
 
-    /// Any record tells followers that the controller is there; a NoOp is for idle times only.
+    /// Any record shows followers that the controller is there; a NoOp is for idle times only.
     pub(crate) fn wrote(&mut self, now_ms: u64, any: bool) {
         if any && self.no_op_ms.is_some() {
             self.no_op_ms = Some(now_ms + self.idle_interval_ms);

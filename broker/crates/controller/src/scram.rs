@@ -194,7 +194,7 @@ mod tests {
     fn each_user_is_judged_alone_and_changes_once() {
         let mut cluster = Cluster::new(1);
         let long = "x".repeat(LEN_MAX + 1);
-        let told = alter(
+        let results = alter(
             &mut cluster,
             &[("twice", 1)],
             &[
@@ -207,7 +207,7 @@ mod tests {
                 ("good", 2, 16_384),
             ],
         );
-        let codes: Vec<_> = told.iter().map(|(_, code)| *code).collect();
+        let codes: Vec<_> = results.iter().map(|(_, code)| *code).collect();
         let unacceptable = ErrorCode::UNACCEPTABLE_CREDENTIAL;
         assert_eq!(
             codes,

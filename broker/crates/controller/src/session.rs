@@ -82,7 +82,7 @@ impl Sessions {
         self.brokers.get(&broker)?.registration_offset
     }
 
-    /// The first offset told counts.
+    /// Only the offset of the first call counts.
     pub(crate) fn begin_shutdown(&mut self, broker: i32, offset: i64) {
         if let Some(session) = self.brokers.get_mut(&broker) {
             session.shutdown_offset.get_or_insert(offset);

@@ -67,7 +67,7 @@ impl Controller {
         &mut self,
         asked: &ByUser<RenewDelegationTokenRequest>,
     ) -> Outcome<RenewDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = told(self.renewed(asked));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.renewed(asked));
         let throttle_time_ms = 0;
         let response =
             RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
@@ -78,7 +78,7 @@ impl Controller {
         &mut self,
         asked: &ByUser<ExpireDelegationTokenRequest>,
     ) -> Outcome<ExpireDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = told(self.expired(asked));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.expired(asked));
         let throttle_time_ms = 0;
         let response =
             ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
@@ -209,8 +209,8 @@ fn removal(token: &DelegationTokenRecord) -> MetadataRecord {
     RemoveDelegationTokenRecord { token_id: token.token_id.clone() }.into()
 }
 
-/// The records of a change, and what the client is told.
-fn told(changed: Result<Changed, ErrorCode>) -> (Vec<MetadataRecord>, ErrorCode, i64) {
+/// The records of a change, with the error code and the expiry time for the response.
+fn unpack(changed: Result<Changed, ErrorCode>) -> (Vec<MetadataRecord>, ErrorCode, i64) {
     match changed {
         Ok((record, expires_ms)) => (vec![record], ErrorCode::NONE, expires_ms),
         Err(error_code) => (Vec::new(), error_code, 0),

@@ -35,7 +35,7 @@ pub struct CurrentAssignment {
     pub state: MemberState,
     /// What it may consume.
     pub assigned: OwnedPartitions,
-    /// What it was told to give up.
+    /// What it was asked to give up.
     pub revoking: OwnedPartitions,
 }
 

@@ -248,8 +248,8 @@ impl Group {
         self.members.insert(member.id.clone(), member);
     }
 
-    /// Takes a member, or one that was about to join, out of the group. If it waits it is told that
-    /// it is unknown.
+    /// Takes a member, or one that was about to join, out of the group. If it waits, the answer is
+    /// that it is unknown.
     fn remove(&mut self, member_id: &str, context: &mut Context<'_>) {
         context.timers.cancel(&self.session_timer(member_id));
         self.pending_joins.remove(member_id);

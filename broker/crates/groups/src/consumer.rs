@@ -195,7 +195,7 @@ impl Group {
     }
 
     /// Gives a member that has to give up partitions so much time. Those with the classic protocol
-    /// are watched when they are told to join again.
+    /// are watched when they are asked to join again.
     pub(crate) fn watch_revocation(
         &self,
         member: &Member,

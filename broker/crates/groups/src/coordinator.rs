@@ -94,7 +94,7 @@ impl Coordinator {
         self.offsets.appended(end_offset, high_watermark);
     }
 
-    /// This broker is the coordinator no longer: whoever waits is told.
+    /// This broker is the coordinator no longer: waiting requests are answered.
     #[must_use]
     pub fn unload(mut self) -> Step {
         let mut step = Step::default();

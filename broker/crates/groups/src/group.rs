@@ -149,7 +149,7 @@ impl Group {
         }
     }
 
-    /// Whether a TxnOffsetCommit is accepted; `id_of` tells the ids of topics.
+    /// Whether a TxnOffsetCommit is accepted; `id_of` returns the ids of topics.
     pub(crate) fn check_transactional_commit(
         &self,
         request: &TxnOffsetCommitRequest,

@@ -4,8 +4,8 @@
 //! A [`Coordinator`] is the state of one `__consumer_offsets` partition. Requests and timers change
 //! it at once and yield a [`Step`]: records for the log, and replies. The shell appends the records
 //! and gives out every reply only when all that was appended so far is below the high watermark, so
-//! that nobody is told what could still be lost. A failed append is undone by rebuilding the state
-//! from the log. Each kind of groups has a module: `classic`, `consumer` (KIP-848), `share`
+//! that no reply contains what could still be lost. A failed append is undone by rebuilding the
+//! state from the log. Each kind of groups has a module: `classic`, `consumer` (KIP-848), `share`
 //! (KIP-932) and `streams` (KIP-1071).
 
 mod assignment;

@@ -2,7 +2,7 @@
 
 /// How the partition of a group follows from the Java hash of its name.
 ///
-/// The two ways differ for groups with a negative hash, about half of all. Brokers tell each other
+/// The two ways differ for groups with a negative hash, about half of all. Brokers report
 /// in their registration which one their logs show, as the level of the feature
 /// [`Placement::FEATURE`]: 0 while they have seen no such group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -90,7 +90,7 @@ impl Evidence {
         }
     }
 
-    /// Whether there was no group that tells.
+    /// Whether no group has shown which placement is in use.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
@@ -160,7 +160,7 @@ mod tests {
         let cases: &[(&[Option<i16>], Placement)] = &[
             (&[], Placement::Absolute),
             (&[none, none, none], Placement::Absolute),
-            // An upgrade from such a release, before and after the first group that tells.
+            // An upgrade from such a release, before and after the first group that shows it.
             (&[none, None, None], Placement::Masked),
             (&[none, masked, None], Placement::Masked),
             (&[none, masked, none], Placement::Masked),

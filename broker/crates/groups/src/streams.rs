@@ -79,7 +79,7 @@ pub(crate) struct Group {
     topics: Option<Arc<Topics>>,
     /// The member that has asked all others to stop. Only this process knows it.
     shutdown_requested_by: Option<String>,
-    /// Counts changes of what members tell each other about their state.
+    /// Counts changes of the members' endpoints and of the partitions that each serves.
     endpoints_epoch: i32,
 }
 
@@ -252,7 +252,7 @@ impl Group {
     }
 }
 
-/// Topologies are the same in whatever order their parts are told.
+/// Sorts the subtopologies: their order in a request makes no difference.
 fn in_order(mut topology: StreamsTopology) -> StreamsTopology {
     topology.subtopologies.sort_unstable_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
     topology

@@ -36,7 +36,7 @@ pub struct CurrentTasks {
     pub state: MemberState,
     /// What it may work on. Only active tasks have an epoch, the others have 0.
     pub assigned: Roles<OwnedTasks>,
-    /// What it was told to give up.
+    /// What it was asked to give up.
     pub revoking: Roles<OwnedTasks>,
 }
 

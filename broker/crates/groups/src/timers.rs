@@ -12,7 +12,7 @@ pub(crate) enum Timer {
     /// A member of a consumer or streams group that has not done its part of a rebalance by then is
     /// removed.
     Rebalance { group: String, member: String },
-    /// The session of a member, or of one that was told to join with a member id.
+    /// The session of a member, or of one that was asked to join with a member id.
     Session { group: String, member: String },
     /// Members that have not synced by then are removed.
     Sync { group: String },

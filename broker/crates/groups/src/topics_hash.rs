@@ -1,4 +1,4 @@
-//! A number that tells whether topics have changed, also after another broker has taken over.
+//! A number that shows whether topics have changed, also after another broker has taken over.
 
 use twox_hash::XxHash64;
 

@@ -47,7 +47,7 @@ async fn whoever_never_asks_is_hung_up_on() {
     stream.write_all(b"GET /livez HTTP/1.1\r\nHost").await.unwrap();
     let begun = tokio::time::Instant::now();
     let mut rest = Vec::new();
-    // It may be told why first.
+    // The server may send the reason first.
     stream.read_to_end(&mut rest).await.unwrap();
     assert!(begun.elapsed() >= HEAD_MAX && begun.elapsed() < 2 * HEAD_MAX);
 }

@@ -14,17 +14,17 @@ use crate::series::{describe, gauges};
 /// Name and help of the number of brokers.
 const COUNT: (&str, &str) = ("kafka_brokers", "Unfenced brokers of the cluster.");
 
-/// Name and help of what is told about each broker.
+/// Name and help of the gauge for each broker.
 const INFO: (&str, &str) =
     ("kafka_broker_info", "1 for each unfenced broker, with its first advertised address.");
 
 const LABELS: [&str; 2] = ["address", "id"];
 
-/// The brokers of the cluster. Only one node tells of them, or sums would count them several times.
+/// The brokers of the cluster. Only one node reports them, or sums would count them several times.
 #[derive(Clone, Debug)]
 pub(super) struct BrokerGauges {
     families: Vec<Desc>,
-    /// Addresses and ids, if this node tells of them.
+    /// Addresses and ids, if this node reports them.
     brokers: Arc<Mutex<Option<Vec<[String; 2]>>>>,
 }
 
@@ -35,7 +35,7 @@ impl BrokerGauges {
         register(registry, families.map(|families| Self { families, brokers: Arc::default() }))
     }
 
-    /// Tells of the brokers from now on, or no longer.
+    /// Reports the brokers from now on, or no longer.
     pub(super) fn set(&self, image: Option<&Image>) {
         let brokers = image.map(|image| {
             let brokers = image.cluster.brokers().filter(|broker| !broker.fenced);

@@ -197,7 +197,7 @@ impl CoordinatorMetrics {
         self.timed_out.update(totals.timed_out);
     }
 
-    /// A coordinator has told whether partitions are part of a transaction, after so long.
+    /// A coordinator has answered whether partitions are part of a transaction, after so long.
     pub fn verified(&self, ms: i64, refused: usize) {
         self.verification_times.observe(ms as f64);
         self.verification_failures.inc_by(refused as u64);

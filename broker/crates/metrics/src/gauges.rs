@@ -13,7 +13,7 @@ use crate::brokers::BrokerGauges;
 use crate::partitions::{LedPartition, LogState, PartitionGauges, PartitionState};
 use crate::register::register;
 
-/// Counts of `kafka.server:type=ReplicaManager` with what they tell, in the order of
+/// Counts of `kafka.server:type=ReplicaManager` with their help texts, in the order of
 /// [`Counts::of_replicas`].
 const REPLICA_COUNTS: [(&str, &str); 3] = [
     ("offlinereplicacount", "Partitions held whose log cannot be used."),
@@ -124,12 +124,12 @@ impl Gauges {
         }
     }
 
-    /// Tells of the brokers of the cluster, if this node is the active controller.
+    /// Reports the brokers of the cluster, if this node is the active controller.
     pub fn set_brokers(&self, image: &Image, is_active_controller: bool) {
         self.brokers.set(is_active_controller.then_some(image));
     }
 
-    /// Works out what an image tells. `min_isr` is a topic's `min.insync.replicas`, `log` a
+    /// Sets the gauges from an image. `min_isr` is a topic's `min.insync.replicas`, `log` a
     /// partition's log on this node by topic id and number, if there is one.
     pub fn set_image(
         &self,

@@ -46,7 +46,7 @@ pub struct PartitionLag {
     pub partition: i32,
     /// The next offset to read.
     pub offset: i64,
-    /// Records up to the high watermark; absent if the leader did not tell it.
+    /// Records up to the high watermark; absent if the leader did not return it.
     pub lag: Option<i64>,
 }
 

@@ -33,7 +33,7 @@ pub struct LogState {
     pub is_offline: bool,
 }
 
-/// What is told about a partition that this broker holds.
+/// What is reported about a partition that this broker holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PartitionState {
     /// Topic name.
@@ -47,7 +47,7 @@ pub(super) struct PartitionState {
     pub(super) at_min_isr: i64,
     /// 1 where it is led, with fewer.
     pub(super) under_min_isr: i64,
-    /// What only its leader tells, so that sums over all brokers are right.
+    /// What only its leader reports, so that sums over all brokers are right.
     pub(super) led: Option<LedPartition>,
 }
 
@@ -65,20 +65,20 @@ impl PartitionState {
     }
 }
 
-/// What a leader tells about a partition, with the words of kafka_exporter.
+/// What a leader reports about a partition, with the words of kafka_exporter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct LedPartition {
     pub(super) leader: i64,
     pub(super) in_sync: i64,
     pub(super) is_preferred: bool,
     pub(super) is_under_replicated: bool,
-    /// Partitions of the topic: told by the leader of the first.
+    /// Partitions of the topic: reported by the leader of the first.
     pub(super) of_topic: Option<i64>,
 }
 
 const LABELS: [&str; 2] = ["partition", "topic"];
 
-/// Name and help of what is told about a whole topic.
+/// Name and help of the gauge for a whole topic.
 const OF_TOPIC: (&str, &str) = ("kafka_topic_partitions", "Partitions of a topic.");
 
 struct Family {

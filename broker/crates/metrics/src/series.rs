@@ -1,6 +1,6 @@
 //! Gauges whose series are made anew whenever they are read.
 //!
-//! The library's own families tell series apart by a hash of their label values, one after the
+//! The library's own families distinguish series by a hash of their label values, one after the
 //! other without a border: `t`, `11` and `t1`, `1` would be one series.
 
 use std::collections::HashMap;

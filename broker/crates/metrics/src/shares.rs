@@ -51,7 +51,7 @@ impl ShareMetrics {
         self.timed_out.inc_by(records);
     }
 
-    /// The coordinator has kept what the leader of a share partition told it.
+    /// The coordinator has kept what the leader of a share partition sent.
     pub fn written(&self) {
         self.written.inc();
     }

@@ -48,7 +48,7 @@ impl TelemetryMetrics {
         self.dropped.inc_by(pushes as u64);
     }
 
-    /// A client was told this.
+    /// A client was answered with this error.
     pub fn told(&self, error: ErrorCode) {
         match error {
             ErrorCode::THROTTLING_QUOTA_EXCEEDED => self.throttled.inc(),

@@ -56,7 +56,7 @@ fn counters_have_the_names_that_dashboards_look_for() {
 }
 
 #[test]
-fn each_coordinator_tells_of_its_own_partitions() {
+fn each_coordinator_reports_its_own_partitions() {
     let metrics = Metrics::new();
     metrics.coordinators.group_shards.set(3, 1, 20);
     metrics.coordinators.transaction_shards.set(4, 0, 30);
@@ -157,7 +157,7 @@ fn brokers_with_similar_addresses_have_series_of_their_own() {
         assert_eq!(line(&metrics, expected).as_deref(), Some(expected));
     }
     metrics.gauges.set_brokers(&image, false);
-    assert_eq!(line(&metrics, "kafka_broker"), None, "another node tells of them");
+    assert_eq!(line(&metrics, "kafka_broker"), None, "another node reports them");
 }
 
 #[test]
@@ -189,7 +189,7 @@ const LOG: LogState = LogState {
 };
 
 #[test]
-fn gauges_tell_what_the_image_tells() {
+fn gauges_report_what_the_image_contains() {
     let topic_id = Uuid([7; 16]);
     let partition = |partition_id, leader, replicas: &[i32], isr: &[i32]| {
         MetadataRecord::from(PartitionRecord {
@@ -254,7 +254,7 @@ fn gauges_tell_what_the_image_tells() {
         "not led here"
     );
     metrics.gauges.set_brokers(&image, false);
-    assert_eq!(line(&metrics, "kafka_brokers "), None, "another node tells of them");
+    assert_eq!(line(&metrics, "kafka_brokers "), None, "another node reports them");
 }
 
 #[test]

@@ -29,7 +29,7 @@ pub struct ConnectionContext {
     pub is_encrypted: bool,
     /// Who the other side is by its certificate; anonymous without one.
     pub principal: Principal,
-    /// The library that it uses, once it has told.
+    /// The library that it uses, once it has named it.
     pub software: OnceLock<Software>,
 }
 

@@ -31,7 +31,7 @@ pub(super) type Ready = (Box<dyn Stream>, ConnectionContext);
 
 impl Encryption {
     /// Encrypts a connection, if its client has to or wants to; none if that comes to nothing. The
-    /// service is told of clients that are refused.
+    /// service is notified of clients that are refused.
     pub(super) async fn apply(
         &self,
         (stream, context): Ready,

@@ -17,7 +17,7 @@ const STRANGER_FREE_MAX: usize = 16 << 10;
 /// What larger requests of such clients may hold together, bytes. They take nothing from clients
 /// who are known.
 const STRANGERS_MAX: usize = 16 << 20;
-/// Largest ordinary request, bytes; producers send 1 MiB at most unless told otherwise. Larger ones
+/// Largest ordinary request, bytes; producers send 1 MiB at most by default. Larger ones
 /// have a share of their own: one that stalls stops no producer.
 const ORDINARY_MAX: usize = 2 << 20;
 /// What a permit stands for, bytes.

@@ -31,7 +31,7 @@ pub struct Source {
 pub struct Produced {
     /// Where it is.
     pub info: AppendInfo,
-    /// The append time that the client is told; -1 with `CreateTime`.
+    /// The append time for the response; -1 with `CreateTime`.
     pub log_append_time_ms: i64,
     /// The epoch in which it was appended.
     pub leader_epoch: LeaderEpoch,
@@ -39,11 +39,11 @@ pub struct Produced {
     pub required_offset: i64,
     /// Whether the high watermark has reached that already.
     pub acknowledged: bool,
-    /// Whoever waits for the partition has to be told, see [`Replica::announce`].
+    /// Waiters on the partition have to be notified, see [`Replica::announce`].
     advance: Option<Advance>,
 }
 
-/// An append that nobody was told of yet.
+/// An append of which no waiter has been notified yet.
 struct SilentAppend {
     info: AppendInfo,
     leader_epoch: LeaderEpoch,

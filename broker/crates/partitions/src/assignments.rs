@@ -10,10 +10,10 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::PartitionKey;
 
-/// Replicas that one request tells of at most (Kafka: `MAX_ASSIGNMENTS_PER_REQUEST`).
+/// Replicas that one request contains at most (Kafka: `MAX_ASSIGNMENTS_PER_REQUEST`).
 const REQUEST_MAX: usize = 2250;
 
-/// What the controller has to be told: the latest of each replica.
+/// What has to be reported to the controller: the latest assignment of each replica.
 #[derive(Debug, Default)]
 pub struct Assignments {
     waiting: Mutex<BTreeMap<PartitionKey, Assignment>>,
@@ -25,26 +25,26 @@ pub struct Assignments {
 pub struct Assignment {
     /// Id of the directory.
     pub directory: Uuid,
-    told: Option<oneshot::Sender<()>>,
+    waiter: Option<oneshot::Sender<()>>,
 }
 
 impl Assignments {
-    /// Has the controller told.
+    /// Queues a report to the controller.
     pub fn note(&self, key: PartitionKey, directory: Uuid) {
-        self.waiting().insert(key, Assignment { directory, told: None });
+        self.waiting().insert(key, Assignment { directory, waiter: None });
         self.wake.notify_one();
     }
 
-    /// Has the controller told, and waits until it knows. `false` if something else has to be told
-    /// of the replica by then, or it is not one any more.
+    /// Queues a report to the controller, and waits until it is accepted. `false` if a newer
+    /// assignment replaces it first, or the replica is gone.
     pub async fn assign(&self, key: PartitionKey, directory: Uuid) -> bool {
-        let (told, known) = oneshot::channel();
-        self.waiting().insert(key, Assignment { directory, told: Some(told) });
+        let (waiter, known) = oneshot::channel();
+        self.waiting().insert(key, Assignment { directory, waiter: Some(waiter) });
         self.wake.notify_one();
         known.await.is_ok()
     }
 
-    /// Waits until there is something to tell, and takes as much as one request holds.
+    /// Waits until there is something to report, and takes as much as one request holds.
     pub async fn take(&self) -> BTreeMap<PartitionKey, Assignment> {
         loop {
             {
@@ -60,7 +60,7 @@ impl Assignments {
         }
     }
 
-    /// To be told again, unless there is something newer.
+    /// Queues a batch again, except for replicas that have a newer assignment.
     pub fn put_back(&self, batch: BTreeMap<PartitionKey, Assignment>) {
         let mut waiting = self.waiting();
         for (key, assignment) in batch {
@@ -77,9 +77,9 @@ impl Assignments {
 impl Assignment {
     /// The controller knows.
     pub fn known(self) {
-        if let Some(told) = self.told {
+        if let Some(waiter) = self.waiter {
             // Whoever waited may have given up.
-            let _ = told.send(());
+            let _ = waiter.send(());
         }
     }
 }
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_waits_is_told_once_the_controller_knows() {
+    async fn a_waiter_is_notified_once_the_controller_knows() {
         let assignments = Assignments::default();
         let (first, ()) = tokio::join!(assignments.assign(key(0), Uuid([5; 16])), async {
             let batch = assignments.take().await;

@@ -41,7 +41,7 @@ struct Content {
     stale: BTreeSet<TopicPartition>,
     /// The last attempt to write the file failed.
     unwritten: bool,
-    /// Tells what was last stored, and in which revision.
+    /// The revision and the digest of what was last stored.
     digest: Option<(u64, u64)>,
 }
 

@@ -38,7 +38,7 @@ pub(super) struct Logs {
     pub(super) put_off: BTreeSet<PartitionKey>,
     /// They cannot be cleaned (Kafka: uncleanable partitions); until the next start.
     pub(super) set_aside: BTreeSet<PartitionKey>,
-    /// The last cleaning ended for want of space, and somebody was told.
+    /// The last cleaning ended for want of space, and that was logged.
     pub(super) is_starved: bool,
     pub(super) last_run_ms: i64,
 }

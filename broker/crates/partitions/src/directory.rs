@@ -261,7 +261,7 @@ impl LogDir {
 
     /// Asks for a sync of a partition's log within the time, `flush.ms`.
     pub(super) fn flush_within(&self, key: PartitionKey, delay: Duration) {
-        // A time too far to be told is never.
+        // A deadline that overflows `Instant` means never.
         let at = Instant::now().checked_add(delay);
         if at.is_some_and(|at| self.flushes().within(key, at)) {
             self.wake.notify_one();
@@ -379,7 +379,7 @@ impl LogDir {
         if self.space.take(bytes) {
             return Ok(());
         }
-        // The write itself will tell.
+        // If the disk has a fault, the write itself will fail.
         let Ok(volume) = self.disk.capacity(&self.path) else { return Ok(()) };
         let (fits, change) = self.space.look(volume, bytes, purpose);
         match change {
@@ -395,7 +395,7 @@ impl LogDir {
     /// Whether the broker itself may write so many bytes more. Unlike [`LogDir::admit`], this says
     /// nothing about records.
     pub(super) fn has_room(&self, bytes: u64) -> bool {
-        // The write itself will tell.
+        // If the disk has a fault, the write itself will fail.
         let volume = self.disk.capacity(&self.path);
         volume.map_or(true, |volume| leaves_half_of_reserve(volume, bytes))
     }

@@ -52,8 +52,8 @@ impl Partitions {
                         return DirectoryFailure::Metadata(dir.path.clone());
                     }
                     reporting.push(async move {
-                        let told = tokio::time::timeout(timeout, dir.reported()).await;
-                        told.is_err().then(|| dir.path.clone())
+                        let in_time = tokio::time::timeout(timeout, dir.reported()).await;
+                        in_time.is_err().then(|| dir.path.clone())
                     });
                 }
                 Some(unreported) = reporting.next(), if !reporting.is_empty() => {

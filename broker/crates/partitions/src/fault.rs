@@ -1,4 +1,4 @@
-//! Why a partition refuses something, and the error code that tells a client so.
+//! Why a partition refuses something, and the error code that a client gets for it.
 
 use barnabas_records::ValidationError;
 use barnabas_records::validation::RecordFault;
@@ -46,7 +46,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// What a client is told.
+    /// The error code for the client.
     #[must_use]
     pub fn code(&self) -> ErrorCode {
         match self {
@@ -149,7 +149,7 @@ mod tests {
     fn clients_retry_what_a_disk_refuses_and_operators_hear_of_it_once() {
         for known in [Fault::NoSpace, Fault::Offline, Fault::Log(LogError::Offline)] {
             assert_eq!(known.code(), ErrorCode::KAFKA_STORAGE_ERROR);
-            assert!(!known.is_internal(), "the log directory tells");
+            assert!(!known.is_internal(), "the log directory logs it");
         }
         assert!(Fault::NoSpace.is_for_space() && !Fault::Offline.is_for_space());
     }

@@ -19,7 +19,7 @@ pub(super) struct Flushes {
 #[derive(Debug, Default)]
 pub(super) struct Flush {
     pub(super) upto: i64,
-    /// Told whether it succeeded.
+    /// Each is notified whether the flush succeeded.
     pub(super) waiting: Vec<oneshot::Sender<bool>>,
 }
 
@@ -29,9 +29,9 @@ impl Flushes {
         flush.upto = flush.upto.max(upto);
     }
 
-    pub(super) fn wait(&mut self, key: PartitionKey, upto: i64, told: oneshot::Sender<bool>) {
+    pub(super) fn wait(&mut self, key: PartitionKey, upto: i64, waiter: oneshot::Sender<bool>) {
         self.soon(key, upto);
-        self.waiting.entry(key).or_default().waiting.push(told);
+        self.waiting.entry(key).or_default().waiting.push(waiter);
     }
 
     /// Sets a time, unless an earlier one is set; returns whether it is the next of all.
@@ -73,13 +73,13 @@ mod tests {
     #[test]
     fn requests_for_one_partition_are_one_sync() {
         let mut flushes = Flushes::default();
-        let (told, mut answer) = oneshot::channel();
+        let (waiter, mut answer) = oneshot::channel();
         flushes.soon(key(0), 7);
-        flushes.wait(key(0), 5, told);
+        flushes.wait(key(0), 5, waiter);
         let mut taken = flushes.take(Instant::now());
         let flush = taken.remove(&key(0)).unwrap();
         assert_eq!((flush.upto, flush.waiting.len(), taken.len()), (7, 1, 0));
-        flush.waiting.into_iter().for_each(|told| told.send(true).unwrap());
+        flush.waiting.into_iter().for_each(|waiter| waiter.send(true).unwrap());
         assert_eq!(answer.try_recv(), Ok(true));
         assert!(flushes.take(Instant::now()).is_empty());
     }

@@ -1,5 +1,5 @@
 //! The log's side of following: to store, to cut, to start anew. The caller holds `appending`, has
-//! checked that the replica follows, and tells the replication state.
+//! checked that the replica follows, and updates the replication state.
 
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendInfo;

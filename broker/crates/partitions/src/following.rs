@@ -1,4 +1,4 @@
-//! Following a leader: checks the role, has the log changed as the leader's is, and tells the
+//! Following a leader: checks the role, has the log changed as the leader's is, and updates the
 //! replication state.
 
 use std::sync::MutexGuard;
@@ -58,7 +58,7 @@ impl Replica {
             self.appended(&mut self.core(), info, clock.monotonic_ms())?;
         }
         if self.settings().syncs_every_append() {
-            // The next fetch tells the leader that this replica has it for good.
+            // The next fetch shows the leader that the records are durable here.
             let flushed = machine::wait_for_disk(|| self.log.flush_all());
             flushed.map_err(Fault::from).inspect_err(|fault| self.judge(fault))?;
         }

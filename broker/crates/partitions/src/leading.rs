@@ -11,7 +11,7 @@ use barnabas_replication::{
 use crate::{Fault, Partitions, Replica};
 
 impl Partitions {
-    /// A follower fetched. Returns the high watermark to tell it.
+    /// A follower fetched. Returns the high watermark for the response.
     ///
     /// # Errors
     /// When the fetch is not from a current replica of a partition led here.
@@ -119,7 +119,7 @@ impl Partitions {
         }
     }
 
-    /// Tells the log and whoever waits.
+    /// Passes the high watermark to the log and notifies the waiters.
     pub(super) fn high_watermark_moved(&self, replica: &Arc<Replica>) {
         let core = replica.core();
         let (high_watermark, progress) = (core.high_watermark(), core.progress());

@@ -63,7 +63,7 @@ pub struct Partitions {
     pub(super) opening: tokio::sync::Mutex<()>,
     /// The broker stops: no more logs are opened.
     pub(super) closing: AtomicBool,
-    /// The metadata can tell log directories.
+    /// The metadata names the directory of each replica (KIP-858).
     assigns_directories: AtomicBool,
     /// The log of a follower starts elsewhere, or somebody stopped to lead.
     pub(super) starts_moved: Notify,
@@ -129,8 +129,8 @@ impl Partitions {
         all
     }
 
-    /// Tells, without a list of them, whether something has changed in the partitions of a log
-    /// directory.
+    /// A hash that shows whether the partitions of a log directory have changed, without a list of
+    /// them.
     pub(super) fn digest(&self, dir: &Arc<LogDir>, look: impl Fn(&Replica) -> Option<i64>) -> u64 {
         let replicas = self.replicas.read().unpoisoned();
         let here = replicas.values().filter(|replica| replica.is_in(dir));

@@ -31,7 +31,7 @@ const PACE_MAX: Duration = Duration::from_secs(5);
 /// Longest name of a directory.
 const NAME_MAX: usize = 255;
 
-/// What DescribeLogDirs tells of a move.
+/// What DescribeLogDirs returns for a move.
 #[derive(Clone, Debug)]
 pub struct Moving {
     /// The replica.
@@ -66,7 +66,7 @@ pub enum MoveError {
 }
 
 impl MoveError {
-    /// What the client is told.
+    /// The error code for the client.
     #[must_use]
     pub fn code(self) -> ErrorCode {
         match self {
@@ -123,7 +123,7 @@ impl Partitions {
     #[must_use]
     pub fn moving(&self) -> Vec<Moving> {
         let moves: Vec<_> = self.moves.held().values().cloned().collect();
-        let tell = |moving: Arc<Move>| {
+        let describe = |moving: Arc<Move>| {
             let (size, end) = moving.copy.get().map_or((0, 0), |copy| {
                 let stats = copy.stats();
                 (stats.size, stats.end_offset)
@@ -135,7 +135,7 @@ impl Partitions {
                 offset_lag: (moving.replica.log.end_offset() - end).max(0),
             }
         };
-        moves.into_iter().map(tell).collect()
+        moves.into_iter().map(describe).collect()
     }
 
     /// Bounds the bytes per second of all moves together.
@@ -250,7 +250,7 @@ impl Move {
         self.event_of(copied.map(|Copied { bytes, caught_up }| Event::Copied { bytes, caught_up }))
     }
 
-    /// What the copying is told of the result of a step.
+    /// The event that the result of a step means for the copying.
     fn event_of(&self, result: Result<Event, CopyError>) -> Event {
         match result {
             Ok(event) => event,

@@ -117,7 +117,7 @@ impl Replica {
         let dir = self.dir.load();
         dir.judge(error);
         if self.log.has_failed() {
-            // Its end is unknown, and only a start can tell.
+            // The end of the log is unknown until a restart recovers it.
             dir.take_offline(error);
         }
     }
@@ -175,7 +175,7 @@ impl Replica {
         self.core.lock().unpoisoned()
     }
 
-    /// Tells the replication state of an append. Returns whether the high watermark moved.
+    /// Records an append in the replication state. Returns whether the high watermark moved.
     ///
     /// # Errors
     /// `Offline` if the log has lost records that the replication state knows.

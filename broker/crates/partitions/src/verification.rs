@@ -21,7 +21,7 @@ const VERIFIED_MAX: usize = 10_000;
 pub struct VerificationGuard(u64);
 
 impl VerificationGuard {
-    /// Permits every append: for brokers that are told not to verify.
+    /// Permits every append: for brokers that are configured not to verify.
     pub const OFF: Self = Self(0);
 }
 
@@ -105,7 +105,7 @@ impl Verifications {
         batch: ProducerFields,
         guard: Option<VerificationGuard>,
     ) -> Result<(), ProducerError> {
-        // An old epoch is told first: the client can recover from that.
+        // An old epoch is reported first: the client can recover from that.
         check_epoch(known, batch)?;
         if is_open(known, batch) || guard == Some(VerificationGuard::OFF) {
             return Ok(());

@@ -48,8 +48,8 @@ impl Default for Waiters {
 }
 
 impl Waiters {
-    /// Waits until a fetch has enough bytes, one of its partitions has something else to tell, or
-    /// its deadline passed. `current` tells a partition's progress at this moment.
+    /// Waits until a fetch has enough bytes, one of its partitions has something else to report, or
+    /// its deadline passed. `current` returns a partition's progress at this moment.
     ///
     /// A dropped future gives up the wait.
     pub async fn fetch(

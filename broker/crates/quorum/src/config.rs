@@ -1,4 +1,4 @@
-//! What a node is told at its start.
+//! The configuration that a node starts with.
 
 use barnabas_wire::Uuid;
 

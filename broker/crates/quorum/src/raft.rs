@@ -194,7 +194,7 @@ impl Raft {
         &self.history
     }
 
-    /// Leader and epoch as told to peers.
+    /// Leader and epoch as sent to peers.
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         let endpoint = match &self.role {

@@ -92,7 +92,7 @@ pub(crate) struct Leader {
     pub(crate) voters_appended: bool,
     /// A voter is being added or removed.
     pub(crate) change: Option<VoterChange>,
-    /// What static voters told of themselves (kraft.version 0).
+    /// What static voters reported about themselves (kraft.version 0).
     pub(crate) reported: BTreeMap<NodeId, Voter>,
 }
 
@@ -137,7 +137,7 @@ pub(crate) struct Follower {
     /// Whether this leader answered a Fetch: from then on others' pre-votes are refused.
     pub(crate) has_fetched: bool,
     pub(crate) snapshot: Option<SnapshotFetch>,
-    /// When to look whether the leader has to be told about this voter.
+    /// When to check whether this voter has to report itself to the leader.
     pub(crate) membership_at_ms: u64,
     /// Whether the leader knows what this static voter is.
     pub(crate) reported: bool,

@@ -91,7 +91,7 @@ pub struct VoteResponse {
 pub struct BeginQuorumEpochRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// Whom the sender believes to tell; no key in version 0.
+    /// The voter that the request is meant for; no key in version 0.
     pub voter: Option<ReplicaKey>,
     /// The new leader.
     pub leader: NodeId,

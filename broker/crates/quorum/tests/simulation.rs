@@ -31,7 +31,7 @@ fn static_voters_move_into_the_log_under_faults() {
     let mut early = 0;
     for seed in 0..SEEDS {
         let mut cluster = Cluster::new(3, seed, Faults::none());
-        // The moment that it takes to tell the leader.
+        // The voters need a moment to report to the leader.
         cluster.run_ms(6_000);
         cluster.disturb(Faults::with_upgrades());
         cluster.run_ms(40_000);

@@ -1,7 +1,7 @@
 //! Quotas: who shares a limit, how fast it is used, and how long who exceeds it has to wait.
 //!
 //! [`Limits`] finds the limit of a client. A [`Rate`] is the average of the last seconds: bytes and
-//! request time are measured so, and a [`NamedRate`] also tells whose it is. A [`TokenBucket`]
+//! request time are measured so, and a [`NamedRate`] also names its owner. A [`TokenBucket`]
 //! fills steadily and may be overdrawn once: changes of topics are measured so. [`Meters`] keeps
 //! one of them for each share of a limit. [`Arrivals`] are the connections that come.
 

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn no_wait_is_longer_than_a_response_can_tell() {
+    fn no_wait_is_longer_than_a_response_can_express() {
         let mut rate = Rate::default();
         rate.record(WINDOW, f64::MAX, 0);
         assert_eq!(rate.excess(WINDOW, 1e-300, 0).as_millis(), i32::MAX as u128);

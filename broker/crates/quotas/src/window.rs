@@ -28,7 +28,7 @@ impl Window {
     }
 }
 
-/// A wait, as long as a response can tell.
+/// A wait, limited to what a response can express.
 pub(crate) fn wait(ms: f64) -> Duration {
     Duration::from_millis(ms.round().clamp(0.0, f64::from(i32::MAX)) as u64)
 }

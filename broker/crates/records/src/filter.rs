@@ -82,8 +82,8 @@ where
     Ok(Filtered::Rewritten(EncodedBatch::seal(stored, Bytes::from(out))))
 }
 
-/// The batch without records: it still tells offsets, its leader's epoch and the last sequence of
-/// its producer.
+/// The batch without records: it still contains offsets, its leader's epoch and the last sequence
+/// of its producer.
 #[must_use]
 pub fn emptied(header: &BatchHeader) -> EncodedBatch {
     let stored = BatchHeader {

@@ -21,7 +21,7 @@ pub const MAX_COMPACTED_BYTES: usize = 100 << 20;
 /// Bytes of decompressed records held at a time.
 const WINDOW: usize = 16 << 10;
 
-/// What a scan tells about a record.
+/// What a scan returns for a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordMeta {
     /// Offset minus the batch's base offset.

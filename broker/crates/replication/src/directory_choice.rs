@@ -44,8 +44,8 @@ pub struct UnplacedPartition {
 pub enum DirectoryChoice {
     /// It is there.
     Found(usize),
-    /// The copy is there, and the log itself is nowhere. The copy had all records: else the
-    /// controller would not have been told of it.
+    /// The copy is there, and the log itself is nowhere. The copy had all records: only then is it
+    /// reported to the controller.
     Copy(usize),
     /// It is made there.
     New(usize),

@@ -3,7 +3,7 @@
 //!
 //! One [`Fetcher`] keeps the partitions that this broker follows at another one. The shell sends
 //! its [requests](Fetcher::request) one at a time, does for each partition what
-//! [`Fetcher::answered`] tells it, and reports where the partition then is. Partitions may come, go
+//! [`Fetcher::answered`] returns, and reports where the partition then is. Partitions may come, go
 //! and change their leader epoch while a request is under way: its answer then changes nothing of
 //! theirs.
 

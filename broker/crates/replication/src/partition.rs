@@ -103,7 +103,7 @@ pub struct FollowerFetch {
 /// What changed, as the shell has to know it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Effects {
-    /// The high watermark moved: tell both purgatories.
+    /// The high watermark moved: notify both purgatories.
     pub high_watermark_advanced: bool,
     /// Send this to the controller and report the answer with [`Partition::alter_answered`].
     pub alter_partition: Option<AlterPartition>,
@@ -281,7 +281,7 @@ impl Partition {
         self.raise_high_watermark(now_ms)
     }
 
-    /// The leader told the high watermark to this follower. Returns whether it moved.
+    /// The leader sent the high watermark to this follower. Returns whether it moved.
     pub fn leader_high_watermark(&mut self, offset: i64) -> bool {
         self.leading.is_none() && self.tail.raise(offset)
     }
@@ -411,7 +411,7 @@ impl Partition {
         self.leading.is_some()
     }
 
-    /// The partition's leader as last told by metadata.
+    /// The partition's leader in the latest metadata.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.leader

@@ -1,6 +1,6 @@
 //! Incremental fetch sessions (KIP-227, `kafka.server.FetchManager`).
 //!
-//! A session remembers which partitions a client fetches and what it was told last, so that
+//! A session remembers which partitions a client fetches and what was last sent to it, so that
 //! requests carry only changes and responses only news.
 
 mod shard;
@@ -59,7 +59,7 @@ enum Kind {
 }
 
 impl<K> FetchPlan<K> {
-    /// The session that goes on when the answer tells nothing.
+    /// The session that goes on when the answer is empty.
     #[must_use]
     pub fn session_id(&self) -> SessionId {
         match self.kind {
@@ -163,7 +163,7 @@ impl<K: Clone + Ord> SessionCache<K> {
                     .partitions
                     .iter()
                     .zip(answers)
-                    .map(|((key, _), answered)| session.tell(key, answered))
+                    .map(|((key, _), answered)| session.note_answer(key, answered))
                     .collect();
                 Ok(SessionAnswer { session_id: id, included })
             }

@@ -163,7 +163,7 @@ struct Tasks {
 }
 
 impl Sandbox {
-    /// A node that has started nothing. `latency` tells how long each operation takes that has to
+    /// A node that has started nothing. `latency` returns how long each operation takes that has to
     /// wait for the disk.
     #[must_use]
     pub fn new(seed: u64, latency: Box<dyn Fn() -> Duration + Send + Sync>) -> Self {

@@ -82,7 +82,7 @@ impl SharePartition {
             {
                 return Err(DamagedState(first_offset));
             }
-            // Members had the records in between, and nobody has told what became of them.
+            // Members had the records in between, and nobody has reported what became of them.
             let held =
                 if is_seeded(Bug::SkipHeldRecords) { Fate::Archived } else { Fate::Available };
             partition.extend(first_offset - 1, 0, held);
@@ -138,7 +138,7 @@ impl SharePartition {
             let (last, count) = (run.last, run.count);
             let fate = released(count, limits);
             self.runs.change(first, last, |run| run.delivery = Delivery::Settled(fate));
-            self.unwritten.tell(state(first, last, count, fate));
+            self.unwritten.add_fact(state(first, last, count, fate));
             expired += last.abs_diff(first) + 1;
         }
         self.advance();

@@ -12,9 +12,9 @@ pub struct Client<'a> {
     pub instance_id: Uuid,
     /// `client.id`.
     pub client_id: Option<&'a str>,
-    /// The name of its library, if it told.
+    /// The name of its library, if it sent one.
     pub software_name: Option<&'a str>,
-    /// The version of its library, if it told.
+    /// The version of its library, if it sent one.
     pub software_version: Option<&'a str>,
     /// Where it connects from.
     pub peer: SocketAddr,

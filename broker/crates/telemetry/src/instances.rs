@@ -46,8 +46,8 @@ struct Instance {
     /// Whether it has sent nothing since it asked.
     has_asked: bool,
     is_terminating: bool,
-    /// What it was told last.
-    told: ErrorCode,
+    /// The error code of its last push; none after it has received a subscription.
+    last_error: ErrorCode,
 }
 
 impl Instances {
@@ -79,7 +79,8 @@ impl Instances {
     /// What a client is asked for.
     ///
     /// # Errors
-    /// `THROTTLING_QUOTA_EXCEEDED` if it asks too early, and was not told to ask again.
+    /// `THROTTLING_QUOTA_EXCEEDED` if it asks too early, unless its last error requires a new
+    /// subscription.
     pub fn ask(&mut self, client: &Client<'_>, now_ms: i64) -> Result<Subscription, ErrorCode> {
         let instance = self.instance(client, now_ms);
         if !instance.is_due(now_ms) && !instance.has_to_ask() {
@@ -87,14 +88,14 @@ impl Instances {
         }
         // Apache Kafka forgets who had to ask, and refuses the next metrics if they come early.
         (instance.last_ms, instance.has_asked) = (Some(now_ms), true);
-        instance.told = ErrorCode::NONE;
+        instance.last_error = ErrorCode::NONE;
         Ok(self.subscriptions.of(client))
     }
 
     /// Whether the metrics of a push are taken.
     ///
     /// # Errors
-    /// What the client is told.
+    /// The error code for the client.
     pub fn push(&mut self, client: &Client<'_>, push: Push, now_ms: i64) -> Result<(), ErrorCode> {
         if [Uuid::ZERO, Uuid::ONE].contains(&client.instance_id) {
             return Err(ErrorCode::INVALID_REQUEST);
@@ -103,7 +104,7 @@ impl Instances {
         let instance = self.instance(client, now_ms);
         let checked = instance.check(push, max_bytes, now_ms);
         instance.is_terminating = push.is_terminating;
-        instance.told = checked.err().unwrap_or(ErrorCode::NONE);
+        instance.last_error = checked.err().unwrap_or(ErrorCode::NONE);
         checked
     }
 
@@ -126,7 +127,7 @@ impl Instance {
             last_ms: None,
             has_asked: false,
             is_terminating: false,
-            told: ErrorCode::NONE,
+            last_error: ErrorCode::NONE,
         }
     }
 
@@ -134,10 +135,10 @@ impl Instance {
         self.last_ms.is_none_or(|last_ms| now_ms - last_ms >= self.interval_ms)
     }
 
-    /// Whether it was told something that only another subscription helps against.
+    /// Whether its last error requires a new subscription.
     fn has_to_ask(&self) -> bool {
         [ErrorCode::UNKNOWN_SUBSCRIPTION_ID, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE]
-            .contains(&self.told)
+            .contains(&self.last_error)
     }
 
     fn check(&mut self, push: Push, max_bytes: usize, now_ms: i64) -> Result<(), ErrorCode> {

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_every_type_are_told_apart() {
+    fn fields_of_every_type_are_distinguished() {
         let message = [0x08, 0x96, 1, 0x11, 1, 2, 3, 4, 5, 6, 7, 8, 0x1a, 1, 9, 0x25, 1, 2, 3, 4];
         let expected: [&[u8]; 4] = [&[0x96, 1], &[1, 2, 3, 4, 5, 6, 7, 8], &[9], &[1, 2, 3, 4]];
         assert_eq!(contents(&message), Ok(expected.to_vec()));

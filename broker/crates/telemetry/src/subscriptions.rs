@@ -104,7 +104,7 @@ mod tests {
         let silent = client("app");
         let asked = subscriptions.of(&silent);
         assert_eq!((asked.interval_ms, asked.metrics.len()), (IDLE_INTERVAL_MS, 0));
-        let told = Client { software_name: Some("librdkafka"), ..silent };
-        assert_eq!(subscriptions.of(&told).metrics, ["*"]);
+        let named = Client { software_name: Some("librdkafka"), ..silent };
+        assert_eq!(subscriptions.of(&named).metrics, ["*"]);
     }
 }

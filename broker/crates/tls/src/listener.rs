@@ -88,9 +88,9 @@ impl TlsListener {
     }
 }
 
-/// Ends the connection of a client that was told why it is refused. With TLS 1.3 the client has
-/// sent its first request by then. If the socket were closed at once, the system would answer that
-/// with a reset, and many clients would report the reset in place of the reason.
+/// Ends the connection of a client that was sent the reason why it is refused. With TLS 1.3 the
+/// client has sent its first request by then. If the socket were closed at once, the system would
+/// answer that with a reset, and many clients would report the reset in place of the reason.
 async fn dismiss(mut stream: Box<dyn Stream>) {
     let hung_up = async {
         stream.shutdown().await?;

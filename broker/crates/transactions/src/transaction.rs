@@ -293,7 +293,7 @@ impl Transaction {
     fn set_client_version(&mut self, version: TransactionVersion) {
         self.value.client_transaction_version = version.level();
         if version == TransactionVersion::V2 {
-            // The first version of the value cannot tell the client's.
+            // Version 0 of the value has no field for the client's transaction version.
             self.version = self.version.max(1);
         }
     }

@@ -1,4 +1,4 @@
-//! Which errors a response tells (`AbstractResponse.errorCounts` in Kafka).
+//! Which errors a response contains (`AbstractResponse.errorCounts` in Kafka).
 
 use crate::ErrorCode;
 

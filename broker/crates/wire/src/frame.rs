@@ -84,7 +84,7 @@ pub fn encode_response<M: Message>(
     encode_counted_response(key, version, correlation_id, response).map(|(frame, _)| frame)
 }
 
-/// The same, with the errors that the response tells.
+/// The same, with the errors that the response contains.
 ///
 /// # Errors
 /// Those of [`encode_response`].

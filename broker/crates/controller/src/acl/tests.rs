@@ -85,7 +85,7 @@ fn an_invalid_acl_is_refused_with_what_is_wrong_and_others_are_created() {
 }
 
 #[test]
-fn filters_delete_what_they_match_and_tell_it() {
+fn filters_delete_what_they_match_and_return_it() {
     let mut cluster = Cluster::new(1);
     create(&mut cluster, vec![grant("a"), grant("b"), grant("c")]);
     let of_a = DeleteAclsFilter { principal_filter: Some("User:a".to_owned()), ..everything() };
@@ -97,11 +97,11 @@ fn filters_delete_what_they_match_and_tell_it() {
     };
     let unknown = DeleteAclsFilter { operation: 0, ..everything() };
     let results = delete(&mut cluster, vec![of_a.clone(), of_topic, of_a, unknown]);
-    let told = |result: &DeleteAclsFilterResult| -> Vec<_> {
+    let principals = |result: &DeleteAclsFilterResult| -> Vec<_> {
         result.matching_acls.iter().map(|acl| acl.principal.clone()).collect()
     };
-    let told: Vec<_> = results.iter().map(told).collect();
-    assert_eq!(told, [vec!["User:a"], vec!["User:b"], vec!["User:a"], vec![]]);
+    let deleted: Vec<_> = results.iter().map(principals).collect();
+    assert_eq!(deleted, [vec!["User:a"], vec!["User:b"], vec!["User:a"], vec![]]);
     assert_eq!(results[3].error_code, ErrorCode::INVALID_REQUEST);
     assert_eq!(cluster.records.len(), 2);
     let is_removal = |it: &_| matches!(it, MetadataRecord::RemoveAccessControlEntry(_));

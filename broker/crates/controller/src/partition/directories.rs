@@ -1,4 +1,4 @@
-//! AssignReplicasToDirs: a broker tells where it keeps its replicas (KIP-858).
+//! AssignReplicasToDirs: a broker reports where it keeps its replicas (KIP-858).
 
 #[cfg(test)]
 mod tests;
@@ -100,8 +100,8 @@ impl Controller {
     }
 }
 
-/// Where a new replica will be. A broker with one directory has no choice; one with several tells
-/// later.
+/// Where a new replica will be. A broker with one directory has no choice; one with several reports
+/// its choice later.
 pub(crate) fn default_directory(image: &Image, broker: i32) -> Uuid {
     match image.cluster.broker(broker).map(|registration| registration.log_dirs.as_slice()) {
         Some([only]) => *only,

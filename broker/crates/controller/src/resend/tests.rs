@@ -32,7 +32,7 @@ fn image(partitions: i32) -> Image {
     delta.finish(Provenance::default()).0
 }
 
-/// What a client that asked for a topic is told in the end.
+/// The final result for a client that asked for a topic.
 fn creation(num_partitions: i32, before: &Image, now: &Image) -> CreatableTopicResult {
     let asked = CreatableTopic {
         name: "t".into(),
@@ -83,16 +83,16 @@ fn a_topic_is_deleted_once_whoever_has_its_name_by_then() {
     };
     let response = DeleteTopicsResponse { responses: vec![gone], ..Default::default() };
     let response = Response::DeleteTopics(response);
-    let Response::DeleteTopics(told) = settle(&first, response, &image(1), &image(0)) else {
+    let Response::DeleteTopics(settled) = settle(&first, response, &image(1), &image(0)) else {
         unreachable!()
     };
-    assert_eq!(told.responses[0].error_code, ErrorCode::NONE);
-    assert_eq!(told.responses[0].name.as_deref(), Some("t"));
+    assert_eq!(settled.responses[0].error_code, ErrorCode::NONE);
+    assert_eq!(settled.responses[0].name.as_deref(), Some("t"));
 }
 
 #[test]
 fn partitions_that_the_first_attempt_added_are_added() {
-    let told = |count, before: &Image, now: &Image| {
+    let error_code = |count, before: &Image, now: &Image| {
         let topic = CreatePartitionsTopic { name: "t".into(), count, assignments: None };
         let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
         let refused = CreatePartitionsTopicResult {
@@ -107,9 +107,9 @@ fn partitions_that_the_first_attempt_added_are_added() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(told(3, &image(1), &image(3)), ErrorCode::NONE);
-    assert_eq!(told(3, &image(3), &image(3)), ErrorCode::INVALID_PARTITIONS);
-    assert_eq!(told(2, &image(1), &image(3)), ErrorCode::INVALID_PARTITIONS);
+    assert_eq!(error_code(3, &image(1), &image(3)), ErrorCode::NONE);
+    assert_eq!(error_code(3, &image(3), &image(3)), ErrorCode::INVALID_PARTITIONS);
+    assert_eq!(error_code(2, &image(1), &image(3)), ErrorCode::INVALID_PARTITIONS);
 }
 
 #[test]

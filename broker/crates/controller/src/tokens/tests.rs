@@ -57,7 +57,7 @@ fn renew(
 ) -> (ErrorCode, i64) {
     let request = RenewDelegationTokenRequest { hmac: hmac.clone(), renew_period_ms };
     match cluster.ask(&Request::RenewDelegationToken(by(user, request))) {
-        Response::RenewDelegationToken(told) => (told.error_code, told.expiry_timestamp_ms),
+        Response::RenewDelegationToken(answer) => (answer.error_code, answer.expiry_timestamp_ms),
         other => panic!("{other:?}"),
     }
 }
@@ -70,7 +70,7 @@ fn expire(
 ) -> (ErrorCode, i64) {
     let request = ExpireDelegationTokenRequest { hmac: hmac.clone(), expiry_time_period_ms };
     match cluster.ask(&Request::ExpireDelegationToken(by(user, request))) {
-        Response::ExpireDelegationToken(told) => (told.error_code, told.expiry_timestamp_ms),
+        Response::ExpireDelegationToken(answer) => (answer.error_code, answer.expiry_timestamp_ms),
         other => panic!("{other:?}"),
     }
 }
@@ -80,9 +80,9 @@ fn a_token_has_the_times_of_the_configs_or_shorter_ones() {
     let mut cluster = cluster();
     let mut times = |max_lifetime_ms| {
         let request = CreateDelegationTokenRequest { max_lifetime_ms, ..renewable_by(&[]) };
-        let told = create(&mut cluster, "ann", request);
-        assert_eq!((told.error_code, told.issue_timestamp_ms), (ErrorCode::NONE, START_MS));
-        (told.expiry_timestamp_ms - START_MS, told.max_timestamp_ms - START_MS)
+        let response = create(&mut cluster, "ann", request);
+        assert_eq!((response.error_code, response.issue_timestamp_ms), (ErrorCode::NONE, START_MS));
+        (response.expiry_timestamp_ms - START_MS, response.max_timestamp_ms - START_MS)
     };
     assert_eq!(times(-1), (DAY_MS, 7 * DAY_MS));
     assert_eq!(times(i64::MAX), (DAY_MS, 7 * DAY_MS));
@@ -98,11 +98,14 @@ fn a_token_is_kept_as_apache_kafka_keeps_it() {
         owner_principal_name: Some("bob".to_owned()),
         ..renewable_by(&["eve"])
     };
-    let told = create(&mut cluster, "ann", request);
-    assert_eq!((&*told.principal_name, &*told.token_requester_principal_name), ("bob", "ann"));
+    let response = create(&mut cluster, "ann", request);
+    assert_eq!(
+        (&*response.principal_name, &*response.token_requester_principal_name),
+        ("bob", "ann")
+    );
     let key = DelegationKey::new("secret of tests").unwrap();
-    assert_eq!(told.hmac.0, key.hmac(&told.token_id));
-    assert_eq!(told.token_id.len(), 22);
+    assert_eq!(response.hmac.0, key.hmac(&response.token_id));
+    assert_eq!(response.token_id.len(), 22);
     let expected = DelegationTokenRecord {
         owner: "User:bob".to_owned(),
         requester: "User:ann".to_owned(),
@@ -110,7 +113,7 @@ fn a_token_is_kept_as_apache_kafka_keeps_it() {
         issue_timestamp: START_MS,
         max_timestamp: START_MS + 7 * DAY_MS,
         expiration_timestamp: START_MS + DAY_MS,
-        token_id: told.token_id,
+        token_id: response.token_id,
     };
     assert_eq!(cluster.records, [expected.into()]);
 }
@@ -188,10 +191,10 @@ fn expired_tokens_are_removed_every_hour() {
 fn what_cannot_be_a_token_is_refused() {
     let mut cluster = cluster();
     let mut code = |request| {
-        let told = create(&mut cluster, "ann", request);
-        assert_eq!((told.hmac, &*told.token_id), (SecretBytes::default(), ""));
+        let response = create(&mut cluster, "ann", request);
+        assert_eq!((response.hmac, &*response.token_id), (SecretBytes::default(), ""));
         assert!(cluster.records.is_empty());
-        told.error_code
+        response.error_code
     };
     let mut group = renewable_by(&["bob"]);
     group.renewers[0].principal_type = "Group".to_owned();

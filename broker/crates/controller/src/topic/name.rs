@@ -35,7 +35,7 @@ pub fn validate(name: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// The names that differ from this one only by `.` and `_`: metrics could not tell them apart.
+/// The names that differ from this one only by `.` and `_`: metrics could not distinguish them.
 pub(super) fn collision(topics: &TopicsImage, name: &str) -> Option<Arc<str>> {
     if !name.contains(['.', '_']) {
         return None;

@@ -16,7 +16,7 @@ pub(crate) const NAME_MAX_BYTES: usize = 8_192;
 /// Protocols that a member may offer.
 const PROTOCOLS_MAX: usize = 1_000;
 
-/// Members that were told to join with an id and have not done so, for each group; they are
+/// Members that were asked to join with an id and have not done so, for each group; they are
 /// forgotten after their session timeout.
 const PENDING_JOINS_MAX: usize = 10_000;
 
@@ -153,7 +153,7 @@ impl Group {
             State::Empty => return Err(GroupError::UnknownMemberId),
             State::PreparingRebalance => true,
             State::CompletingRebalance => !unchanged,
-            // The leader joins again when something has changed that members do not tell.
+            // The leader joins again after a change that the members' requests do not show.
             State::Stable => !unchanged || self.is_leader(member_id),
         };
         if rebalance {

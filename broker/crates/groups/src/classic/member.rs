@@ -21,7 +21,7 @@ pub(super) struct Member {
     pub(super) joining: Option<Ticket>,
     /// A SyncGroup that waits for the leader.
     pub(super) syncing: Option<Ticket>,
-    /// It has not been told its id yet, so it cannot send heartbeats.
+    /// It has not received its id yet, so it cannot send heartbeats.
     pub(super) is_new: bool,
 }
 

@@ -4,7 +4,7 @@ use super::{Context, Group, Joining, State, join_error, sync_error};
 use crate::error::GroupError;
 use crate::step::Reply;
 
-/// Versions of JoinGroup from this on tell a returning leader not to assign (KIP-814).
+/// From this version on, JoinGroup can ask a returning leader not to assign (KIP-814).
 const SKIP_ASSIGNMENT_SINCE: i16 = 9;
 
 impl Group {
@@ -62,8 +62,8 @@ impl Group {
     }
 
     /// Persists the new id and answers with the present generation. A leader that understands it is
-    /// told to keep the assignment; an older one is told that another leads, so that it does not
-    /// assign.
+    /// asked to keep the assignment. The answer to an older one names another leader, so that it
+    /// does not assign.
     fn answer_replaced(
         &mut self,
         member_id: &str,

@@ -22,7 +22,7 @@ pub(crate) fn sync_error(error: GroupError) -> SyncGroupResponse {
 }
 
 impl Group {
-    /// The present generation as `member_id` is told of it; the leader learns the members.
+    /// The response to `member_id` for the present generation; the leader's lists the members.
     pub(super) fn joined(&self, member_id: &str) -> JoinGroupResponse {
         let members = if self.is_leader(member_id) { self.subscriptions() } else { Vec::new() };
         JoinGroupResponse { members, ..self.joined_as_follower(member_id) }

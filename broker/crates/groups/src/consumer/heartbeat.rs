@@ -201,8 +201,8 @@ impl Group {
     }
 }
 
-/// A member has to know its epoch. The answer that told it may have been lost: then it has no more
-/// than it had in the one before.
+/// A member has to know its epoch. The answer with that epoch may have been lost, so the previous
+/// epoch is accepted from a member that owns only partitions that are still assigned to it.
 fn check_epoch(
     current: &CurrentAssignment,
     epoch: i32,

@@ -101,8 +101,8 @@ impl Group {
         })
     }
 
-    /// The names of topics that match each pattern are known, as of `version` of the topics. What
-    /// has changed is for the next heartbeats to tell.
+    /// The names of topics that match each pattern are known, as of `version` of the topics.
+    /// Members learn of the changes with their next heartbeats.
     pub(crate) fn take_matches(
         &self,
         matches: BTreeMap<String, Vec<String>>,

@@ -28,7 +28,7 @@ impl Group {
             MemberState::Stable => current.epoch == target.epoch,
             MemberState::UnrevokedPartitions => has_any(owned, &current.revoking),
             MemberState::UnreleasedPartitions => false,
-            // Nobody knows what it was told: it has to begin anew.
+            // The last assignment that it received is unknown: it has to begin anew.
             MemberState::Unknown(_) if owned.is_some_and(Partitions::is_empty) => false,
             MemberState::Unknown(_) => return Err(GroupError::FencedMemberEpoch),
         };

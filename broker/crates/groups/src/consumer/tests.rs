@@ -57,7 +57,7 @@ fn check_log(bench: &Bench) {
     assert_eq!(replayed.members, known.members);
 }
 
-/// A consumer that does what the coordinator tells it.
+/// A consumer that follows the coordinator's instructions.
 struct Consumer {
     id: &'static str,
     instance_id: Option<String>,

@@ -186,7 +186,7 @@ impl World {
         self.members[index] = Member { instance, ..Member::default() };
     }
 
-    /// The coordinator moves: whoever waited is told, the next one starts from the log.
+    /// The coordinator moves: waiting requests are answered, the next one starts from the log.
     fn restart(&mut self) {
         let next = self.bench.replayed();
         let before = std::mem::replace(&mut self.bench.coordinator, next);

@@ -26,7 +26,7 @@ pub struct StreamsHeartbeat {
 }
 
 impl StreamsHeartbeat {
-    /// Tells the member why internal topics are still missing.
+    /// Adds to the response why internal topics are still missing.
     pub fn explain_missing(&mut self, reason: &str) {
         streams::explain_missing(&mut self.response, reason);
     }
@@ -214,7 +214,7 @@ impl Coordinator {
     /// Writes and takes over what removes members or assigns tasks.
     fn write_streams(&mut self, name: &str, plan: Plan, now_ms: i64, step: &mut Step) {
         // A member may get more tasks than a record takes: then the group keeps what it has.
-        // The next heartbeats try again, and are told.
+        // The next heartbeats try again, and return the error.
         let Ok(records) = self.encode_streams(name, &plan.records) else { return };
         step.records.extend(records);
         self.execute_streams(name, plan, None, now_ms);

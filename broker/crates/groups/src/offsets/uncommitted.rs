@@ -6,8 +6,8 @@ use crate::committed_offset::CommittedOffset;
 
 /// Changes remembered at most: what one partition takes in while a replica is waited for.
 const CHANGES_MAX: usize = 10_000;
-/// Stands for the end of a log that has not been told.
-const NOT_TOLD: i64 = i64::MAX;
+/// Stands for a log end offset that is not known yet.
+const UNKNOWN_END: i64 = i64::MAX;
 
 /// The latest changes, the oldest first.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ struct Change {
 
 impl Default for Uncommitted {
     fn default() -> Self {
-        Self { changes: VecDeque::new(), forgotten_until: NOT_TOLD, is_loaded: false }
+        Self { changes: VecDeque::new(), forgotten_until: UNKNOWN_END, is_loaded: false }
     }
 }
 
@@ -50,19 +50,19 @@ impl Uncommitted {
         }
         if self.changes.len() >= CHANGES_MAX {
             self.changes.clear();
-            self.forgotten_until = NOT_TOLD;
+            self.forgotten_until = UNKNOWN_END;
         }
         let (group, topic) = (group.to_owned(), topic.to_owned());
-        self.changes.push_back(Change { group, topic, partition, before, end_offset: NOT_TOLD });
+        self.changes.push_back(Change { group, topic, partition, before, end_offset: UNKNOWN_END });
     }
 
     /// All changes so far are in the log, which ends at `end_offset`.
     pub(super) fn appended(&mut self, end_offset: i64, high_watermark: i64) {
-        if self.forgotten_until == NOT_TOLD {
+        if self.forgotten_until == UNKNOWN_END {
             self.forgotten_until = end_offset;
         }
         let new = self.changes.iter_mut().rev();
-        for change in new.take_while(|change| change.end_offset == NOT_TOLD) {
+        for change in new.take_while(|change| change.end_offset == UNKNOWN_END) {
             change.end_offset = end_offset;
         }
         while self.changes.front().is_some_and(|change| change.end_offset <= high_watermark) {

@@ -105,7 +105,7 @@ fn offsets_of_kafka_0_8_are_read() {
 }
 
 #[test]
-fn unknown_types_and_versions_are_told_apart_from_garbage() {
+fn unknown_types_and_versions_are_distinguished_from_garbage() {
     let newer_group = Bytes::from_static(&[0, 24, 0, 1, b'g']);
     let read = decode(newer_group, Some(Bytes::from_static(&[0, 0, 1, 2]))).unwrap();
     assert_eq!(read, Decoded::Unknown { record_type: 24, version: Some(0) });

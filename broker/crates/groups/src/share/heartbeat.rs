@@ -124,7 +124,7 @@ impl Group {
     }
 
     /// The member that a heartbeat is from: a new one if it joins. It has to know its epoch, or the
-    /// one before, because the answer that told it may have been lost.
+    /// one before, because the answer with the new epoch may have been lost.
     fn member_of(
         &self,
         request: &ShareGroupHeartbeatRequest,

@@ -7,7 +7,7 @@ use barnabas_wire::api::streams_group_describe::{
     Assignment, DescribedGroup, Endpoint, KeyValue, Member as DescribedMember, Subtopology,
     TaskIds, TopicInfo, Topology,
 };
-use barnabas_wire::api::streams_group_heartbeat as told;
+use barnabas_wire::api::streams_group_heartbeat as heartbeat;
 
 use super::topics::Topics;
 use super::{Group, Member};
@@ -98,7 +98,7 @@ fn describe_topology(topology: &StreamsTopology, topics: Option<&Topics>) -> Top
         names.sort_unstable();
         names
     };
-    let internal = |infos: &[told::TopicInfo]| {
+    let internal = |infos: &[heartbeat::TopicInfo]| {
         let mut infos: Vec<TopicInfo> = infos
             .iter()
             .map(|topic| TopicInfo {
@@ -132,7 +132,7 @@ fn assignment(tasks: &Roles<Tasks>) -> Assignment {
     Assignment { active_tasks: active, standby_tasks: standby, warmup_tasks: warmup }
 }
 
-fn key_values(told: &[told::KeyValue]) -> Vec<KeyValue> {
-    let pairs = told.iter().map(|it| KeyValue { key: it.key.clone(), value: it.value.clone() });
+fn key_values(pairs: &[heartbeat::KeyValue]) -> Vec<KeyValue> {
+    let pairs = pairs.iter().map(|it| KeyValue { key: it.key.clone(), value: it.value.clone() });
     pairs.collect()
 }

@@ -1,5 +1,5 @@
-//! Interactive queries: members tell each other where users can ask for the state of a partition
-//! (`EndpointToPartitionsManager`).
+//! Interactive queries: members learn from each other where users can ask for the state of a
+//! partition (`EndpointToPartitionsManager`).
 
 use std::collections::BTreeMap;
 
@@ -15,8 +15,8 @@ use crate::surroundings::Surroundings;
 use crate::tasks::{OwnedTasks, Roles, Tasks};
 
 impl Group {
-    /// Tells a member where the partitions are, if that has changed since it was told.
-    pub(super) fn tell_endpoints(
+    /// Adds to the response where the partitions are, unless the member knows that already.
+    pub(super) fn add_endpoints(
         &self,
         member: &Member,
         (request, topology): (&StreamsGroupHeartbeatRequest, &StreamsTopology),

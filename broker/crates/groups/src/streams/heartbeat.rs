@@ -72,9 +72,9 @@ impl Group {
             plan.shutdown_requested_by = Some(member.id.clone());
         }
         let mut response = self.response(&member, surroundings);
-        let told = (request, owned.as_ref());
-        plan.moves_endpoints = tell_tasks(&before, &member, told, &mut response);
-        self.tell_endpoints(&member, (request, &topology), surroundings, &mut response, plan);
+        let reported = (request, owned.as_ref());
+        plan.moves_endpoints = add_tasks(&before, &member, reported, &mut response);
+        self.add_endpoints(&member, (request, &topology), surroundings, &mut response, plan);
         response.status = Some(self.status(&member, (&topology, &topics), delay, plan));
         Ok((member, response))
     }
@@ -103,23 +103,23 @@ impl Group {
     /// The topology of the group. It is that of its first member, and stays.
     fn settle_topology(
         &self,
-        told: Option<&Topology>,
+        sent: Option<&Topology>,
         plan: &mut Plan,
     ) -> Result<Arc<StreamsTopology>, GroupError> {
-        let told = told.map(|topology| {
+        let sent = sent.map(|topology| {
             let Topology { epoch, subtopologies } = topology.clone();
             in_order(StreamsTopology { epoch, subtopologies })
         });
-        match (&self.topology, told) {
-            (Some(known), Some(told)) if known.epoch <= told.epoch && **known != told => {
+        match (&self.topology, sent) {
+            (Some(known), Some(sent)) if known.epoch <= sent.epoch && **known != sent => {
                 let reason = "the group has another topology, which cannot change: use another \
                               application.id, or delete the group when it is empty";
                 Err(GroupError::InvalidStreamsHeartbeat(reason))
             }
             (Some(known), _) => Ok(Arc::clone(known)),
-            (None, Some(told)) => {
-                plan.records.push(StreamsRecord::Topology(Some(told.clone())));
-                Ok(Arc::new(told))
+            (None, Some(sent)) => {
+                plan.records.push(StreamsRecord::Topology(Some(sent.clone())));
+                Ok(Arc::new(sent))
             }
             // The log has lost it: a member that joins again brings it back.
             (None, None) => Err(GroupError::FencedMemberEpoch),
@@ -218,8 +218,8 @@ impl Group {
     }
 }
 
-/// A member has to know its epoch. The answer that told it may have been lost: then it has no more
-/// than it had in the one before.
+/// A member has to know its epoch. The answer with that epoch may have been lost, so the previous
+/// epoch is accepted from a member that owns only tasks that are still assigned to it.
 fn check_epoch(
     current: &CurrentTasks,
     epoch: i32,
@@ -267,10 +267,10 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Roles<Tasks>> {
     })
 }
 
-/// Tells a member its tasks when they have changed, when it has forgotten them, and when it says
-/// that it has others: an answer may have been lost. Returns whether the others have to know where
-/// they are.
-fn tell_tasks(
+/// Adds a member's tasks to the response when they have changed, when it has forgotten them, and
+/// when it says that it has others: an answer may have been lost. Returns whether the other members
+/// have to know where the tasks are.
+fn add_tasks(
     before: &Member,
     member: &Member,
     (request, owned): (&StreamsGroupHeartbeatRequest, Option<&Roles<Tasks>>),
@@ -281,10 +281,10 @@ fn tell_tasks(
     if !has_changed && owned.is_none_or(|owned| *owned == assigned.map(without_epochs)) {
         return false;
     }
-    let told = |owned: &OwnedTasks| to_wire(&without_epochs(owned));
-    response.active_tasks = Some(told(&assigned.active));
-    response.standby_tasks = Some(told(&assigned.standby));
-    response.warmup_tasks = Some(told(&assigned.warmup));
+    let task_ids = |owned: &OwnedTasks| to_wire(&without_epochs(owned));
+    response.active_tasks = Some(task_ids(&assigned.active));
+    response.standby_tasks = Some(task_ids(&assigned.standby));
+    response.warmup_tasks = Some(task_ids(&assigned.warmup));
     has_changed && member.description.user_endpoint.is_some()
 }
 

@@ -40,7 +40,7 @@ impl Group {
             MemberState::UnrevokedPartitions => {
                 Ok(self.follow(member, current.epoch + 1, target, owned))
             }
-            // Nobody knows what it was told: it has to begin anew.
+            // The last assignment that it received is unknown: it has to begin anew.
             MemberState::Unknown(_) if !owned.is_some_and(Roles::is_empty) => {
                 Err(GroupError::FencedMemberEpoch)
             }

@@ -25,8 +25,8 @@ pub(crate) fn check_request(request: &StreamsGroupHeartbeatRequest) -> Result<()
         return refuse("the member epoch cannot be less than -1");
     }
     let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
-    let told = tasks.iter().filter(|tasks| tasks.is_some()).count();
-    if told != 0 && told != tasks.len() {
+    let present = tasks.iter().filter(|tasks| tasks.is_some()).count();
+    if present != 0 && present != tasks.len() {
         return refuse("active, standby and warm-up tasks have to be told together");
     }
     if request.member_epoch != JOINS {

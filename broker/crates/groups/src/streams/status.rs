@@ -1,4 +1,4 @@
-//! What a member is told about its group besides its tasks
+//! What a heartbeat response says about the group besides the member's tasks
 //! (`StreamsGroupHeartbeatResponse.Status`).
 
 use barnabas_wire::api::streams_group_heartbeat::{Status, StreamsGroupHeartbeatResponse};

@@ -85,7 +85,7 @@ fn error(bench: &mut Bench, request: &StreamsGroupHeartbeatRequest) -> ErrorCode
     send(bench, request).response.error_code
 }
 
-/// What the member is told besides its tasks.
+/// The status codes in the response.
 fn status(answer: &StreamsHeartbeat) -> Vec<i8> {
     answer.response.status.iter().flatten().map(|status| status.status_code).collect()
 }
@@ -103,7 +103,7 @@ fn fail_over(bench: &mut Bench) {
     bench.take(step);
 }
 
-/// A thread of the application that does what the coordinator tells it.
+/// A thread of the application that follows the coordinator's instructions.
 struct Thread {
     id: &'static str,
     epoch: i32,
@@ -136,7 +136,7 @@ impl Thread {
         self.epoch = response.member_epoch;
         if let Some(active) = &response.active_tasks {
             self.active.clone_from(active);
-            self.standby = response.standby_tasks.clone().expect("told together");
+            self.standby = response.standby_tasks.clone().expect("sent together");
         }
     }
 

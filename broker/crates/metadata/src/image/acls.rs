@@ -170,10 +170,10 @@ mod tests {
             apply(&mut earlier, &before);
             let mut later = earlier.clone();
             apply(&mut later, &after);
-            let told = later.changes_since(&earlier);
+            let changes = later.changes_since(&earlier);
             let mut ids: BTreeSet<_> = earlier.iter().map(|entry| entry.id.0).collect();
-            told.removed.iter().for_each(|entry| assert!(ids.remove(&entry.id.0)));
-            told.added.iter().for_each(|entry| assert!(ids.insert(entry.id.0)));
+            changes.removed.iter().for_each(|entry| assert!(ids.remove(&entry.id.0)));
+            changes.added.iter().for_each(|entry| assert!(ids.insert(entry.id.0)));
             prop_assert_eq!(&ids, &later.iter().map(|entry| entry.id.0).collect());
             for name in ["t0", "t1", "t2", "t3", "t"] {
                 let filter = AclFilter {

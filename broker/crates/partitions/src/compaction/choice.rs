@@ -9,9 +9,9 @@ use crate::{Partitions, Replica};
 /// A log to clean.
 pub(super) struct Chosen {
     pub(super) replica: Arc<Replica>,
-    /// What `Log::cuts` told before it was looked up how far it was cleaned.
+    /// The value of `Log::cuts` before `cleaned` was looked up.
     pub(super) cuts: u64,
-    /// Up to where.
+    /// The offset up to which it was cleaned.
     pub(super) cleaned: i64,
 }
 

@@ -143,7 +143,7 @@ impl Fetchers {
         state.sources.values().map(|source| source.core().counts().1).sum()
     }
 
-    /// All sources, to be run; [`Fetchers::new_sources`] tells of further ones.
+    /// All sources, to be run; [`Fetchers::new_sources`] returns further ones.
     #[must_use]
     pub fn sources(&self) -> Vec<Arc<Source>> {
         let mut state = self.state();

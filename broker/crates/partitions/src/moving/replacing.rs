@@ -100,7 +100,7 @@ mod tests {
             }
         }
 
-        /// Does as told; `None` if that was the end.
+        /// Executes the action; `None` if that was the end.
         fn carry_out(&mut self, action: Action) -> Option<Event> {
             match action {
                 Action::Sync => self.copy_synced = self.copy_end,

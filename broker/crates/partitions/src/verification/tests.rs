@@ -105,7 +105,7 @@ fn with_an_epoch_per_transaction_the_first_sequence_comes_first() {
 }
 
 #[test]
-fn a_broker_that_is_told_not_to_verify_takes_everything_but_old_epochs() {
+fn a_broker_that_is_configured_not_to_verify_takes_everything_but_old_epochs() {
     let verifications = Verifications::default();
     let off = Some(VerificationGuard::OFF);
     verifications.check(None, batch(3, 8), off).unwrap();

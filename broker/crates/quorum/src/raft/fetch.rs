@@ -28,7 +28,7 @@ impl Raft {
         let max_bytes = request.max_bytes.max(0).cast_unsigned();
         let max_bytes = max_bytes.min(self.config.limits.fetch_max_bytes);
         let behind =
-            request.high_watermark.is_some_and(|theirs| self.told_high_watermark() > theirs);
+            request.high_watermark.is_some_and(|theirs| self.high_watermark_to_send() > theirs);
         let has_records = log.end().offset > request.fetch_offset;
         let Role::Leader(leader) = &mut self.role else { return };
         let full = leader.parked.len() >= self.config.limits.parked_fetches_max;
@@ -69,7 +69,7 @@ impl Raft {
         let response = FetchResponse {
             error,
             leadership: self.leadership(),
-            high_watermark: self.told_high_watermark(),
+            high_watermark: self.high_watermark_to_send(),
             log_start_offset: log.start_offset(),
             body,
         };
@@ -77,7 +77,7 @@ impl Raft {
     }
 
     /// -1 while it is not known what the leaders before this one had committed.
-    fn told_high_watermark(&self) -> i64 {
+    fn high_watermark_to_send(&self) -> i64 {
         let established = matches!(&self.role, Role::Leader(leader) if leader.established);
         self.high_watermark.filter(|_| established).unwrap_or(-1)
     }
@@ -87,7 +87,7 @@ impl Raft {
             leadership: self.leadership(),
             offset,
             max_bytes,
-            high_watermark: self.told_high_watermark(),
+            high_watermark: self.high_watermark_to_send(),
             log_start_offset: log.start_offset(),
         };
         self.out.push(Action::RespondFetch { token, read });

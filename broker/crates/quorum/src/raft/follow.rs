@@ -156,7 +156,7 @@ impl Raft {
         })
     }
 
-    /// Fetches from a random node, whose answer tells who leads.
+    /// Fetches from a random node, whose answer names the leader.
     fn ask_around(&mut self, now_ms: u64, log: &impl LogView, besides: Option<NodeId>) {
         let candidates = self.others_to_ask(besides);
         let asked =

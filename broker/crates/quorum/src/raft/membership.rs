@@ -219,8 +219,9 @@ impl Raft {
         let cluster_id = Some(self.config.cluster_id.clone());
         let own = self.own_voter();
         if self.history.kraft_version() == 0 {
-            let told = !matches!(&self.role, Role::Follower(role) if !role.reported);
-            let silent = told || !self.is_voter() || own.endpoint(&self.config.listener).is_none();
+            let reported = !matches!(&self.role, Role::Follower(role) if !role.reported);
+            let silent =
+                reported || !self.is_voter() || own.endpoint(&self.config.listener).is_none();
             let epoch = self.epoch;
             let report = UpdateVoterRequest { cluster_id, epoch, voter: own };
             return (!silent).then_some(Request::UpdateVoter(report));

@@ -34,7 +34,7 @@ impl Raft {
     ) {
         let Some(peer) = self.connections.finish(id) else { return };
         if let Response::AddVoter(response) | Response::RemoveVoter(response) = &response {
-            // Tried again when it is time; the answer does not tell who leads.
+            // Tried again when it is time; the answer does not name the leader.
             if response.error != ErrorCode::NONE {
                 self.connections.back_off(peer, now_ms, &self.config.timeouts);
             }
@@ -44,7 +44,7 @@ impl Raft {
             && response.error == ErrorCode::INVALID_REQUEST
             && self.history.kraft_version() == 0
         {
-            // The leader cannot use what it was told, and does not need it before an upgrade.
+            // The leader cannot use the update, and does not need it before an upgrade.
             return self.connections.back_off(peer, now_ms, &self.config.timeouts);
         }
         match self.judge(now_ms, peer, &response) {
@@ -200,7 +200,7 @@ impl Raft {
         }
     }
 
-    /// A voter that knows this leader is told again only if it stops fetching.
+    /// A voter that knows this leader gets BeginQuorumEpoch again only if it stops fetching.
     fn on_acknowledged(&mut self, now_ms: u64, peer: Peer, epoch: Epoch) {
         let resend_ms = self.config.timeouts.fetch_ms / 2;
         if let (Peer::Node(NodeId(id)), Role::Leader(leader)) = (peer, &mut self.role)

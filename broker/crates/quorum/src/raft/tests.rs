@@ -211,7 +211,7 @@ fn a_vote_needs_an_up_to_date_log() {
 }
 
 #[test]
-fn a_vote_is_stored_before_it_is_told() {
+fn a_vote_is_stored_before_it_is_sent() {
     let mut fixture = Fixture::unattached();
     let request = Request::Vote(VoteRequest {
         cluster_id: None,

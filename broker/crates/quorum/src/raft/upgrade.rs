@@ -1,7 +1,7 @@
 //! From static voters to voters in the log: kraft.version 0 to 1 (KIP-853).
 //!
-//! Static voters have ids only. Each tells its leader once which directory, endpoints and versions
-//! it has; the leader keeps that in memory until somebody asks for the upgrade.
+//! Static voters have ids only. Each reports to its leader once which directory, endpoints and
+//! versions it has; the leader keeps that in memory until somebody asks for the upgrade.
 
 use barnabas_wire::ErrorCode;
 
@@ -31,7 +31,7 @@ pub enum UpgradeError {
     /// An earlier change is not in the log yet.
     #[error("the voters are changing: try again")]
     Changing,
-    /// Voters that did not tell this leader their directories and endpoints, or had another
+    /// Voters that did not report their directories and endpoints to this leader, or had another
     /// directory when they last fetched.
     #[error("the directory ids of voters {} are not known", list(.0))]
     Missing(Vec<NodeId>),

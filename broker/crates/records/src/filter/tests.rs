@@ -33,12 +33,12 @@ fn rewritten(filtered: Filtered) -> RecordBatch {
 /// Offset, timestamp, key and whether there is a value.
 fn records(batch: &RecordBatch) -> Vec<(i64, i64, String, bool)> {
     let plain = batch.decompress(1 << 20).unwrap();
-    let tell = |record: Record<'_>| {
+    let describe = |record: Record<'_>| {
         assert_eq!(record.headers().count(), 1);
         let key = String::from_utf8(record.key.unwrap().to_vec()).unwrap();
         (record.offset, record.timestamp, key, record.value.is_some())
     };
-    batch.records(&plain).map(|record| tell(record.unwrap())).collect()
+    batch.records(&plain).map(|record| describe(record.unwrap())).collect()
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn a_batch_without_tombstones_is_not_touched_unless_asked() {
 }
 
 #[test]
-fn an_emptied_batch_tells_offsets_and_sequences_only() {
+fn an_emptied_batch_keeps_offsets_and_sequences_only() {
     let before = batch(Codec::Zstd);
     let after = RecordBatch::parse(&emptied(&before.header).to_bytes()).unwrap();
     after.verify().unwrap();

@@ -39,7 +39,7 @@ pub enum AlterPartitionAnswer {
     /// INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED: back to the last committed ISR.
     Refused,
     /// UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION,
-    /// INVALID_REQUEST, NEW_LEADER_ELECTED: the metadata log will tell.
+    /// INVALID_REQUEST, NEW_LEADER_ELECTED: the metadata log will show the outcome.
     AwaitMetadata,
     /// Anything else: the same again.
     Retry,

@@ -25,7 +25,7 @@ pub(super) struct Leader {
     recovery_state: RecoveryState,
 }
 
-/// An AlterPartition that is not answered yet, or whose outcome the metadata log will tell.
+/// An AlterPartition that is not answered yet, or whose outcome the metadata log will show.
 #[derive(Debug)]
 enum Pending {
     Expand(NodeId),
@@ -229,7 +229,7 @@ impl Leader {
                 self.pending = None;
                 (altered.partition_epoch, None)
             }
-            // Another leader epoch or an older partition epoch: metadata has told more since.
+            // Another leader epoch or an older partition epoch: newer metadata has arrived since.
             AlterPartitionAnswer::Committed(_) | AlterPartitionAnswer::AwaitMetadata => {
                 (partition_epoch, None)
             }
@@ -248,8 +248,8 @@ impl Leader {
         lags.max().unwrap_or(0).max(0)
     }
 
-    /// The first offset that every follower which `counts` still has, as far as it told; `None`
-    /// when one did not tell yet.
+    /// The first offset that every follower which `counts` still has, by its last report; `None`
+    /// when one has not reported yet.
     pub(super) fn low_watermark(
         &self,
         log_start: i64,

@@ -10,7 +10,7 @@ impl Partition {
     /// one of the same rack that has `offset`, the most caught-up of several. `None` when that is
     /// the leader itself or nobody.
     ///
-    /// `rack_of` tells the rack of a broker that the consumer can reach, `None` of any other.
+    /// `rack_of` returns the rack of a broker that the consumer can reach, `None` for any other.
     pub fn preferred_read_replica<'a>(
         &self,
         offset: i64,

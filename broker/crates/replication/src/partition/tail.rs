@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use super::LogBounds;
 
-/// Appends above the high watermark that are told apart. While replicas are missing there may be
-/// millions: the last one then stands for all that follow.
+/// Appends above the high watermark that are tracked separately. While replicas are missing there
+/// may be millions: the last one then stands for all that follow.
 const APART_MAX: usize = 1_024;
 
 /// Bytes that became readable since the log was opened. Counters only grow while the epoch lasts,
-/// so that a waiting fetch can tell how much was added since it looked.
+/// so that a waiting fetch can compute how much was added since it looked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// Bytes appended: what a follower may read.
@@ -77,17 +77,18 @@ impl Tail {
         if offset <= self.high_watermark {
             return false;
         }
-        let mut told = std::mem::replace(&mut self.high_watermark, offset);
+        let mut counted = std::mem::replace(&mut self.high_watermark, offset);
         let bytes = &mut self.progress.high_watermark_bytes;
         while let Some(append) = self.unreplicated.front().filter(|it| it.end_offset <= offset) {
             *bytes = append.log_end_bytes;
-            told = append.end_offset;
+            counted = append.end_offset;
             self.unreplicated.pop_front();
         }
-        if let Some(append) = self.unreplicated.front().filter(|it| it.is_several && told < offset)
+        if let Some(append) =
+            self.unreplicated.front().filter(|it| it.is_several && counted < offset)
         {
             // Whoever waits is woken for its part.
-            let (part, whole) = (offset.abs_diff(told), append.end_offset.abs_diff(told));
+            let (part, whole) = (offset.abs_diff(counted), append.end_offset.abs_diff(counted));
             let left = append.log_end_bytes.saturating_sub(*bytes);
             let share = u128::from(left) * u128::from(part) / u128::from(whole);
             *bytes += u64::try_from(share).unwrap_or(left).max(1).min(left);
@@ -100,8 +101,8 @@ impl Tail {
         self.high_watermark = self.high_watermark.min(self.end_offset);
         let kept = self.unreplicated.partition_point(|append| append.end_offset <= end_offset);
         self.unreplicated.truncate(kept);
-        let told = self.unreplicated.back().map_or(self.high_watermark, |last| last.end_offset);
-        if told < self.end_offset {
+        let tracked = self.unreplicated.back().map_or(self.high_watermark, |last| last.end_offset);
+        if tracked < self.end_offset {
             let (end_offset, log_end_bytes) = (self.end_offset, self.progress.log_end_bytes);
             let is_several = true;
             self.unreplicated.push_back(Append { end_offset, log_end_bytes, is_several });
@@ -130,7 +131,7 @@ mod tests {
         }
         assert!(tail.unreplicated.len() <= APART_MAX);
         assert!(tail.raise(100));
-        assert_eq!(tail.progress().high_watermark_bytes, 1_000, "the first are told apart");
+        assert_eq!(tail.progress().high_watermark_bytes, 1_000, "the first are tracked separately");
         for end_offset in [2_000, 2_001, 500_000] {
             let before = tail.progress().high_watermark_bytes;
             assert!(tail.raise(end_offset));

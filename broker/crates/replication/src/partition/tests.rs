@@ -358,7 +358,7 @@ fn metadata_moves_the_role_forward_only() {
     assert_eq!(replica.apply_metadata(&metadata(&[1, 2], 1), 2), RoleChange::Stale);
     assert!(!replica.is_leader());
     assert_eq!(replica.apply_metadata(&moved, 3), RoleChange::Unchanged);
-    assert!(!replica.appended(5, 10, 4), "only the leader tells");
+    assert!(!replica.appended(5, 10, 4), "only the leader moves the high watermark");
     assert!(replica.leader_high_watermark(3));
     assert_eq!(replica.high_watermark(), 3);
     assert!(replica.leader_high_watermark(100));
@@ -513,7 +513,7 @@ fn records_are_deleted_where_every_live_replica_has_deleted_them() {
     leader.appended(10, 100, 1);
     let second = FollowerFetch { log_start_offset: 4, ..fetch(2, 8, 10) };
     leader.follower_fetched(&second, &brokers, 3).unwrap();
-    assert_eq!(leader.low_watermark(5, |_| true), None, "the third has not told");
+    assert_eq!(leader.low_watermark(5, |_| true), None, "the third has not reported");
     assert_eq!(leader.low_watermark(5, |node| node.0 == 2), Some(4));
     assert_eq!(leader.low_watermark(3, |node| node.0 == 2), Some(3));
 }

@@ -6,7 +6,7 @@ use crate::ids::LeaderEpoch;
 /// What a log knows of its leader epochs.
 pub trait LogEpochs {
     /// The largest known epoch that is not above `epoch`, and the offset after its last record;
-    /// `None` if the log cannot tell.
+    /// `None` if the log does not know.
     fn end_of(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, i64)>;
 
     /// The next offset to be written.

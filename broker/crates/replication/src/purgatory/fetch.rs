@@ -5,7 +5,7 @@ use super::waits::{Waiting, Waits};
 use crate::partition::Progress;
 
 /// A fetch request as it begins to wait. One that already has an error, a diverging epoch or a
-/// preferred replica to tell must be answered and not wait.
+/// preferred replica to return must be answered and not wait.
 #[derive(Debug)]
 pub struct FetchWait<K, T> {
     /// When it is answered with whatever there is.
@@ -79,8 +79,8 @@ impl<K: Clone + Ord, T> FetchPurgatory<K, T> {
         }))
     }
 
-    /// A partition has something to tell that bytes cannot: leadership or epoch changed, the log
-    /// was truncated or deleted, an error. Returns all requests that wait for it.
+    /// A partition has changed in another way than by new bytes: leadership or epoch changed, the
+    /// log was truncated or deleted, an error. Returns all requests that wait for it.
     pub fn interrupted(&mut self, partition: &K) -> Vec<T> {
         tokens(self.waits.take_if(partition, |_| true))
     }

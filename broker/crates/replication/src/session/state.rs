@@ -24,15 +24,15 @@ pub struct FetchPartition {
 /// What was found out for a partition, as far as sessions care.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answered {
-    /// The high watermark to be told.
+    /// The high watermark for the response.
     pub high_watermark: i64,
-    /// The log start offset to be told.
+    /// The log start offset for the response.
     pub log_start_offset: i64,
     /// Whether there are records.
     pub has_records: bool,
     /// Whether there is an error.
     pub has_error: bool,
-    /// Whether there is a diverging epoch or a preferred read replica to tell.
+    /// Whether there is a diverging epoch or a preferred read replica to return.
     pub redirects: bool,
 }
 
@@ -53,8 +53,8 @@ pub(super) struct Session<K> {
 struct Cached<K> {
     key: K,
     request: FetchPartition,
-    told_high_watermark: i64,
-    told_log_start_offset: i64,
+    sent_high_watermark: i64,
+    sent_log_start_offset: i64,
 }
 
 impl<K: Clone + Ord> Session<K> {
@@ -73,7 +73,7 @@ impl<K: Clone + Ord> Session<K> {
 
     pub(super) fn add(&mut self, key: &K, request: FetchPartition, answered: &Answered) {
         self.put(key.clone(), request);
-        self.tell(key, answered);
+        self.note_answer(key, answered);
     }
 
     pub(super) fn update(&mut self, request: &SessionRequest<K>) {
@@ -91,15 +91,15 @@ impl<K: Clone + Ord> Session<K> {
         self.line.values().map(|cached| (cached.key.clone(), cached.request)).collect()
     }
 
-    /// Notes what the client is told and says whether there is anything to tell.
-    pub(super) fn tell(&mut self, key: &K, answered: &Answered) -> bool {
+    /// Notes the answer for a partition. Returns whether the response has to include it.
+    pub(super) fn note_answer(&mut self, key: &K, answered: &Answered) -> bool {
         let Some(place) = self.places.get(key).copied() else { return false };
         let Some(cached) = self.line.get_mut(&place) else { return false };
-        let news = cached.told_high_watermark != answered.high_watermark
-            || cached.told_log_start_offset != answered.log_start_offset;
-        cached.told_log_start_offset = answered.log_start_offset;
-        // After an error the next good answer has to be told even if nothing else is new.
-        cached.told_high_watermark = if answered.has_error { -1 } else { answered.high_watermark };
+        let news = cached.sent_high_watermark != answered.high_watermark
+            || cached.sent_log_start_offset != answered.log_start_offset;
+        cached.sent_log_start_offset = answered.log_start_offset;
+        // After an error the next good answer has to be sent even if nothing else is new.
+        cached.sent_high_watermark = if answered.has_error { -1 } else { answered.high_watermark };
         if answered.has_records {
             self.move_to_end(place);
         }
@@ -122,7 +122,7 @@ impl<K: Clone + Ord> Session<K> {
         let place = self.next_place;
         self.next_place += 1;
         self.places.insert(key.clone(), place);
-        let cached = Cached { key, request, told_high_watermark: -1, told_log_start_offset: -1 };
+        let cached = Cached { key, request, sent_high_watermark: -1, sent_log_start_offset: -1 };
         self.line.insert(place, cached);
     }
 

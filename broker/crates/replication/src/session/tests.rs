@@ -69,7 +69,7 @@ fn an_incremental_answer_has_only_news() {
 }
 
 #[test]
-fn after_an_error_the_next_good_answer_is_told() {
+fn after_an_error_the_next_good_answer_is_sent() {
     let mut cache = SessionCache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let error = Answered { has_error: true, ..quiet() };

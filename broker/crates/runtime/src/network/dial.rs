@@ -40,7 +40,7 @@ pub trait Dialer: Debug + Send + Sync {
     /// Connects; whoever calls bounds the time.
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>>;
 
-    /// Connects without a login, to ask what a peer tells everybody.
+    /// Connects without a login, to ask what a peer answers to anybody.
     fn dial_unnamed(
         &self,
         host: &str,

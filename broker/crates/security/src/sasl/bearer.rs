@@ -2,7 +2,7 @@
 
 use super::{BearerToken, Denied, Mechanism, Secret, Users};
 
-/// What a client answers when it is told that its token is not accepted.
+/// What a client answers after the server has refused its token.
 const GIVEN_UP: &[u8] = &[1];
 
 /// Checks the one message of a client. `again` says that it was authenticated before.

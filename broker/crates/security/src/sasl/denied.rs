@@ -1,13 +1,13 @@
-//! Why somebody is not let in: for the log, and in the words that the client is told.
+//! Why somebody is not let in: for the log, and in the words that are sent to the client.
 
 use thiserror::Error;
 
 use super::InvalidToken;
 
-/// What a client is told whose token is not accepted (RFC 7628).
+/// The answer to a client whose token is not accepted (RFC 7628).
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 
-/// An authentication that failed; the client is at fault. No message tells whether a user exists.
+/// An authentication that failed; the client is at fault. No message reveals whether a user exists.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Denied {
@@ -78,7 +78,7 @@ pub enum Denied {
 }
 
 impl Denied {
-    /// What the client is told: the same as by Apache Kafka.
+    /// The answer to the client: the same as that of Apache Kafka.
     #[must_use]
     pub fn answer(&self) -> String {
         match self {

@@ -17,7 +17,7 @@ const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
 pub struct LoginModule {
     /// Java's name of its class.
     pub class: String,
-    /// What it is told.
+    /// The options of the module.
     pub options: BTreeMap<String, Secret>,
 }
 

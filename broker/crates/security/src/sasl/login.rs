@@ -1,4 +1,4 @@
-//! How a node tells another one who it is (`SaslClientAuthenticator`).
+//! How a node authenticates to another one (`SaslClientAuthenticator`).
 
 use thiserror::Error;
 

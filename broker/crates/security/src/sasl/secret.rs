@@ -21,7 +21,7 @@ impl Secret {
         &self.0
     }
 
-    /// Whether a text is the same, in a time that does not tell how much of it is.
+    /// Whether a text is the same, in a time that does not reveal how much of it is.
     #[must_use]
     pub fn is(&self, text: &str) -> bool {
         are_equal(self.0.as_bytes(), text.as_bytes())

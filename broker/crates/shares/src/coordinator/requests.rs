@@ -9,7 +9,7 @@ use crate::record::{Change, Record, Snapshot, Update};
 /// Stands for an epoch that whoever asks does not know, and for a start that the leader chooses.
 const NONE: i32 = -1;
 
-/// What the leader of a share partition has to tell.
+/// What the leader of a share partition reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateUpdate {
     /// Of the state that the leader has read.
@@ -87,28 +87,28 @@ impl Coordinator {
     pub fn write(
         &mut self,
         key: &ShareKey,
-        told: StateUpdate,
+        request: StateUpdate,
         now_ms: i64,
         records: &mut Vec<Record>,
     ) -> Result<(), StateError> {
         let state = self.states.get(key).ok_or(StateError::Uninitialized)?;
-        check_leader_epoch(state, told.leader_epoch)?;
-        check_state_epoch(Some(state), told.state_epoch)?;
+        check_leader_epoch(state, request.leader_epoch)?;
+        check_state_epoch(Some(state), request.state_epoch)?;
         let State { latest, updates, .. } = state;
-        let start_offset = latest.start_offset.max(told.start_offset);
-        let batches = latest.state_batches.iter().copied().chain(told.batches.iter().copied());
+        let start_offset = latest.start_offset.max(request.start_offset);
+        let batches = latest.state_batches.iter().copied().chain(request.batches.iter().copied());
         let merged = combine(batches.collect(), start_offset);
-        if !self.fits(key, merged.len().max(told.batches.len())) {
+        if !self.fits(key, merged.len().max(request.batches.len())) {
             return Err(StateError::TooLarge);
         }
-        let delivery_complete_count = told.delivery_complete_count;
+        let delivery_complete_count = request.delivery_complete_count;
         if *updates < self.config.updates_per_snapshot {
             let update = Update {
                 snapshot_epoch: latest.snapshot_epoch,
                 leader_epoch: latest.leader_epoch,
-                start_offset: told.start_offset,
+                start_offset: request.start_offset,
                 delivery_complete_count,
-                state_batches: combine(told.batches, told.start_offset),
+                state_batches: combine(request.batches, request.start_offset),
             };
             return self.write_down(key, Change::Update(update), records);
         }

@@ -56,8 +56,8 @@ impl Log {
         log
     }
 
-    fn write(&mut self, told: StateUpdate) -> Result<(), StateError> {
-        self.step(|core, records| core.write(&key(0), told, NOW_MS, records))
+    fn write(&mut self, request: StateUpdate) -> Result<(), StateError> {
+        self.step(|core, records| core.write(&key(0), request, NOW_MS, records))
     }
 
     fn read(&mut self, leader_epoch: i32) -> Result<Progress, StateError> {
@@ -66,7 +66,7 @@ impl Log {
 }
 
 #[test]
-fn a_new_leader_goes_on_where_the_old_one_was_told_to_have_arrived() {
+fn a_new_leader_goes_on_from_what_the_old_one_has_written() {
     let mut log = Log::started(Config::default());
     log.write(update(10, vec![batch(12, 14, 2), batch(15, 19, 2)])).unwrap();
     log.write(update(11, vec![batch(11, 11, 0)])).unwrap();

@@ -111,7 +111,7 @@ pub fn acknowledgements<'a>(
 
 impl SharePartition {
     /// Takes what a member says, all or nothing. Returns the number of the [write](super::Write)
-    /// that has to succeed before the member is told that it was taken; none if there is nothing to
+    /// that has to succeed before the member gets its confirmation; none if there is nothing to
     /// write. Locks that are over have to be [ended](Self::expire) before.
     ///
     /// # Errors
@@ -191,7 +191,7 @@ impl SharePartition {
 
     /// Ends the delivery of records that a member has, once the coordinator knows of it.
     fn settle(&mut self, first: i64, last: i64, fate: Fate, limits: &Limits) -> WriteNumber {
-        let mut told = Vec::new();
+        let mut settling = Vec::new();
         let mut from = first;
         self.runs.change(first, last, |run| {
             let fate = match fate {
@@ -200,10 +200,10 @@ impl SharePartition {
             };
             if let Delivery::Acquired(lock) = &run.delivery {
                 run.delivery = Delivery::Settling(lock.clone(), fate);
-                told.push(state(from, run.last, run.count, fate));
+                settling.push(state(from, run.last, run.count, fate));
             }
             from = run.last + 1;
         });
-        self.unwritten.settle(told)
+        self.unwritten.settle(settling)
     }
 }

@@ -124,7 +124,7 @@ impl SharePartition {
         if acquired.is_empty() && self.done() > done {
             // Nobody will acknowledge anything, with which the coordinator would hear of them.
             for batch in read.iter().filter(|batch| batch.is_hidden) {
-                self.unwritten.tell(state(batch.first, batch.last, 0, Fate::Archived));
+                self.unwritten.add_fact(state(batch.first, batch.last, 0, Fate::Archived));
             }
         }
         grouped(acquired, asked.batch_size, read)

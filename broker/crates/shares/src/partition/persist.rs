@@ -1,5 +1,5 @@
 //! What the coordinator has to know, one write after the other: the state that it has is never
-//! older than what a member was told.
+//! older than what a member has received.
 
 use super::runs::Delivery;
 use super::{Limits, SharePartition, released};
@@ -9,7 +9,7 @@ use crate::batch::{StateBatch, combine};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WriteNumber(u64);
 
-/// What to tell the coordinator.
+/// What to send to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Write {
     /// Of the state that the leader has read.
@@ -31,10 +31,10 @@ pub(super) struct Unwritten {
     under_way: Option<Changes>,
 }
 
-/// What one write tells.
+/// What one write contains.
 #[derive(Debug, Default)]
 struct Changes {
-    /// What has happened: it is told until the coordinator knows it.
+    /// What has happened: it is sent until the coordinator knows it.
     facts: Vec<StateBatch>,
     /// What happens when the coordinator knows it.
     settling: Vec<StateBatch>,
@@ -42,7 +42,7 @@ struct Changes {
 
 impl Unwritten {
     /// Something that has happened, whether the coordinator knows it or not.
-    pub(super) fn tell(&mut self, batch: StateBatch) {
+    pub(super) fn add_fact(&mut self, batch: StateBatch) {
         self.waiting.facts.push(batch);
     }
 
@@ -58,21 +58,21 @@ impl Unwritten {
 }
 
 impl SharePartition {
-    /// What to write now; none while a write is under way or there is nothing to tell. The outcome
+    /// What to write now; none while a write is under way or there is nothing to write. The outcome
     /// is to be [reported](Self::written).
     pub fn next_write(&mut self) -> Option<Write> {
         if self.unwritten.under_way.is_some() || self.unwritten.is_empty() {
             return None;
         }
         let changes = std::mem::take(&mut self.unwritten.waiting);
-        let told = [&changes.facts[..], &changes.settling[..]].concat();
+        let batches = [&changes.facts[..], &changes.settling[..]].concat();
         self.unwritten.under_way = Some(changes);
         self.unwritten.next.0 += 1;
         Some(Write {
             state_epoch: self.state_epoch,
             start_offset: self.start,
             delivery_complete_count: i32::try_from(self.runs.complete()).unwrap_or(i32::MAX),
-            batches: combine(told, self.start),
+            batches: combine(batches, self.start),
         })
     }
 

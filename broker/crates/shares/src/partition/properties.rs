@@ -20,7 +20,7 @@ enum Event {
     Say { member: usize, records: usize, id: i8 },
     /// A member goes.
     Leave { member: usize },
-    /// The coordinator is told something.
+    /// A write is sent to the coordinator.
     Write,
     /// The coordinator answers.
     Written { succeeds: bool },

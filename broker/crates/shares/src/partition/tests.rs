@@ -121,9 +121,9 @@ fn the_coordinator_hears_of_ended_locks_however_often_it_fails() {
     group.fetch("a", 10, &read(1));
     group.now_ms = 30_000;
     group.partition.expire(&group.limits, group.now_ms);
-    let told = group.write(false).unwrap().batches;
-    assert_eq!((told[0].delivery_state, told[0].delivery_count), (0, 1));
-    assert_eq!(group.write(true).unwrap().batches, told);
+    let sent = group.write(false).unwrap().batches;
+    assert_eq!((sent[0].delivery_state, sent[0].delivery_count), (0, 1));
+    assert_eq!(group.write(true).unwrap().batches, sent);
     assert_eq!(group.write(true), None);
 }
 
@@ -199,7 +199,7 @@ fn the_coordinator_hears_that_hidden_records_are_done() {
     log[1].is_hidden = true;
     group.fetch("a", 10, &log[..1]);
     group.say("a", 0, 9, 1).unwrap();
-    // They are found while the coordinator is told of the others.
+    // They are found while the write of the others is under way.
     group.partition.next_write().unwrap();
     assert_eq!(group.fetch("a", 10, &log), []);
     group.partition.written(true, &group.limits, group.now_ms);

@@ -51,7 +51,7 @@ fn records_are_kafkas() {
 }
 
 #[test]
-fn what_is_no_such_record_is_told() {
+fn what_is_no_such_record_is_refused() {
     let known = encode(&key(), &Change::Removed).unwrap().key;
     assert_eq!(decode(bytes("0007"), None), Err(RecordError::Unknown));
     assert_eq!(decode(known.clone(), Some(bytes("0001"))), Err(RecordError::Unknown));

@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_of_one_segment_are_no_further_apart_than_its_indexes_can_tell() {
+    fn offsets_of_one_segment_are_no_further_apart_than_its_indexes_can_express() {
         let far = i64::from(i32::MAX);
         let segments = [segment(0, 1, 8), segment(far - 20, 1, 8), segment(far - 5, 1, 8)];
         assert_eq!(group(&segments, 1000, 100), [0..2, 2..3]);

@@ -7,7 +7,7 @@ const SLOT: u64 = 24;
 /// Most memory of one map, as in Apache Kafka.
 const BYTES_MAX: u64 = i32::MAX as u64;
 
-/// Keys are told apart by 128 bits of a hash that nobody outside can foresee; they are not kept.
+/// Keys are distinguished by 128 bits of a hash that no outsider can foresee; they are not kept.
 #[derive(Debug)]
 pub(crate) struct OffsetMap {
     /// Both halves of the hash and the offset after the one noted; 0 in a free slot.

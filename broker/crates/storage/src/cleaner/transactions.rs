@@ -20,7 +20,7 @@ pub(crate) struct Transactions {
 /// What a control batch ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// A transaction with batches. If it was aborted, readers have to be told of it.
+    /// A transaction with batches. If it was aborted, readers have to learn of that.
     Records(Option<AbortedTxn>),
     /// A transaction without any.
     Nothing,

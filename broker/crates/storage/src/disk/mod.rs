@@ -41,7 +41,7 @@ pub trait Disk: Debug + Send + Sync {
     /// Creates a directory and its parents; an existing one is fine.
     fn create_dir(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Names in a directory, sorted, with what `stat` tells of each.
+    /// Names in a directory, sorted, with what `stat` returns for each.
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, DiskError>;
 
     /// What is at the path, `None` if nothing is.
@@ -132,7 +132,7 @@ pub struct Entry {
     pub metadata: Metadata,
 }
 
-/// What `stat` tells.
+/// What `stat` returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metadata {
     /// Directory rather than file.

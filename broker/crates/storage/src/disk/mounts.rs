@@ -19,7 +19,7 @@ const KERNEL: &str = "/proc/sys/kernel/osrelease";
 const REPORTING: [u64; 5] = [0xEF53, 0x5846_5342, 0x9123_683E, 0xF2F5_2010, 0x0102_1994];
 
 /// The volume of a path: one for each file system, for as long as the process lives. What goes
-/// wrong is told to those who have it open at the time.
+/// wrong is reported to those who have it open at the time.
 pub(super) fn volume(path: &Path) -> Arc<Volume> {
     static VOLUMES: LazyLock<Mutex<BTreeMap<u64, Arc<Volume>>>> = LazyLock::new(Mutex::default);
     let Ok(found) = fs::metadata(path) else { return Arc::default() };

@@ -10,7 +10,7 @@ use super::{
     Capacity, Disk, DiskError, DiskFile, Entry, Lock, Metadata, OpenFiles, OpenMode, Volume,
 };
 
-/// The file in a partition's directory that tells whose it is.
+/// The file in a partition's directory that names its topic id.
 pub(crate) const PARTITION_METADATA_FILE: &str = "partition.metadata";
 
 /// A directory that may be renamed while its files are in use.
@@ -24,12 +24,12 @@ pub(crate) struct PartitionDir {
     ending: &'static str,
 }
 
-/// When names last changed that may not be durable yet, as [`Volume::now`] tells; 0 is never.
+/// When names last changed that may not be durable yet, by [`Volume::now`]; 0 is never.
 #[derive(Debug)]
 struct Names {
     /// Of the directory's files.
     inside: AtomicU64,
-    /// The directory's own, and what the file says that tells whose it is.
+    /// The directory's own name, and the content of its `partition.metadata`.
     own: AtomicU64,
     /// Held while they are synced: whoever finds nothing to do must not be early.
     syncing: Mutex<()>,

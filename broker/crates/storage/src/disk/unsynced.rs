@@ -7,7 +7,7 @@ use super::{DiskError, DiskFile, Opened, PartitionDir, Volume};
 /// What was written to a file since it was last synced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Unsynced {
-    /// When the last of it was, as [`Volume::now`] tells; 0 is never.
+    /// When the last of it was, by [`Volume::now`]; 0 is never.
     at: u64,
     /// Through which handle all of it was written, if it was one.
     handle: Option<u32>,
@@ -46,7 +46,7 @@ impl Unsynced {
 pub(crate) enum DueSync {
     None,
     File(Arc<dyn DiskFile>),
-    /// The file was closed since it was written. Only a sync of all files tells whether that
+    /// The file was closed since it was written. Only a sync of all files shows whether that
     /// reached the disk.
     Volume {
         volume: Arc<Volume>,

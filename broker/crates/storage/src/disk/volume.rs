@@ -11,7 +11,7 @@ use super::DiskError;
 
 type SyncAll = dyn Fn() -> Result<(), DiskError> + Send + Sync;
 
-/// A file system that holds logs. Where it can be synced as a whole, that also tells what went
+/// A file system that holds logs. Where it can be synced as a whole, that also reports what went
 /// wrong with files that were closed since they were written: a file that is opened again may
 /// know nothing of it.
 pub struct Volume {

@@ -12,7 +12,7 @@ pub(crate) trait Entry<const N: usize>: Copy {
     /// `None` for what the form cannot hold.
     fn encode(self, base: i64) -> Option<[u8; N]>;
 
-    /// The last offset of the batch that it tells of.
+    /// The last offset of the batch that it refers to.
     fn offset(self) -> i64;
 
     /// Whether it may come after `last`.

@@ -29,10 +29,10 @@ pub struct CleanOptions<'a> {
     pub buffer_bytes: usize,
     /// Now, milliseconds since the epoch.
     pub now_ms: i64,
-    /// What [`Log::cuts`] told before it was known up to where the log was cleaned: if it has
-    /// changed since, that is not true any more. `None` if nothing else happens to the log.
+    /// The value of [`Log::cuts`] before the cleaned offset was looked up. If the value has changed
+    /// since, that offset is out of date. `None` if nothing else happens to the log.
     pub cuts: Option<u64>,
-    /// Told how many bytes were read and written since it was last asked.
+    /// Is called with the bytes that were read and written since the last call.
     pub pace: &'a dyn Fn(u64) -> Pace,
 }
 
@@ -52,7 +52,7 @@ pub enum Pace {
 pub struct Cleaned {
     /// Everything below it was cleaned: for the checkpoint.
     pub upto: i64,
-    /// What [`Log::cuts`] told when it began.
+    /// The value of [`Log::cuts`] when it began.
     pub cuts: u64,
     /// Bytes of the segments before.
     pub bytes_before: u64,
@@ -88,7 +88,7 @@ impl Log {
             max_lag_ms: config.max_compaction_lag_ms,
             now_ms,
         };
-        let tell = |index: usize, segment: &Segment| {
+        let describe = |index: usize, segment: &Segment| {
             let end = view.end_of(index);
             let (mut first_ms, mut newest_ms) = (None, None);
             if end > from && bounds.max_lag_ms < i64::MAX {
@@ -101,7 +101,7 @@ impl Log {
         };
         let mut closed = Vec::with_capacity(view.segments.len());
         for (index, segment) in view.segments[..view.segments.len() - 1].iter().enumerate() {
-            match tell(index, segment) {
+            match describe(index, segment) {
                 Ok(found) => closed.push(found),
                 // Retention was faster.
                 Err(_) if segment.is_deleted() => {}
@@ -111,7 +111,7 @@ impl Log {
         Ok(cleanable(&closed, &bounds))
     }
 
-    /// Cleans what [`Log::cleanable`] tells, as far as the memory for keys reaches. Takes as long
+    /// Cleans what [`Log::cleanable`] returns, as far as the memory for keys reaches. Takes as long
     /// as it takes to read and write the closed segments.
     ///
     /// # Errors

@@ -11,9 +11,9 @@ impl Log {
     /// Notes that an epoch starts at an offset, as a new leader does before its first append. Does
     /// not block.
     ///
-    /// The file is written with the next flush; until then the batches themselves tell it, and an
-    /// epoch without any ends where it starts. A broker that takes over a thousand partitions does
-    /// not write a thousand files before it serves.
+    /// The file is written with the next flush; until then the batches themselves show the epoch,
+    /// and an epoch without any ends where it starts. A broker that takes over a thousand
+    /// partitions does not write a thousand files before it serves.
     pub fn assign_epoch(&self, epoch: i32, start_offset: i64) {
         let mut epochs = self.epochs.lock().unpoisoned();
         if epochs.cache.assign(epoch, start_offset) {
@@ -90,8 +90,8 @@ impl Log {
         }
     }
 
-    /// Not synced: a flush does, and after an unclean stop the log tells what is missing. For the
-    /// same reason it can wait for space.
+    /// Not synced: a flush does, and after an unclean stop the log supplies what is missing. For
+    /// the same reason it can wait for space.
     fn store_epochs(&self, epochs: &mut Epochs) -> Result<(), DiskError> {
         epochs.unwritten = true;
         let content = render(&epochs.cache);

@@ -26,7 +26,7 @@ pub enum LogError {
     /// The disk fails.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// An earlier sync failed; only a restart tells what is on the medium.
+    /// An earlier sync failed; only a restart shows what is on the medium.
     #[error("the log failed before and is offline until a restart")]
     Offline,
     /// The offset asked for is not in the log.

@@ -111,7 +111,7 @@ impl Log {
     /// # Errors
     /// As [`Log::flush`]; the log directory must then not be marked as cleanly shut down.
     pub fn close(&self) -> Result<(), LogError> {
-        // Whoever cleans it was told to stop.
+        // Its cleaner was asked to stop.
         let _cleaning = self.cleaning.lock().unpoisoned();
         self.seal()?;
         self.flush_all()?;

@@ -159,13 +159,13 @@ impl Log {
         self.recovery_point.load(Ordering::Acquire)
     }
 
-    /// The high watermark last told. Does not block.
+    /// The high watermark that was last set. Does not block.
     #[must_use]
     pub fn high_watermark(&self) -> i64 {
         self.high_watermark.load(Ordering::Acquire)
     }
 
-    /// Tells the high watermark, which bounds what retention deletes and decides which ended
+    /// Sets the high watermark, which bounds what retention deletes and decides which ended
     /// transactions no longer hold the last stable offset back. Does not block.
     pub fn set_high_watermark(&self, high_watermark: i64) {
         let (start, end) = {

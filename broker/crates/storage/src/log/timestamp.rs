@@ -48,8 +48,8 @@ impl Log {
     pub fn max_timestamp(&self) -> Result<Option<TimestampOffset>, ReadError> {
         let is_compacted = self.config().compact;
         self.look(|view| {
-            let tell = |segment: &Segment| Ok(largest(segment)?.map(|entry| entry.timestamp));
-            let found = find_newest(view, tell)?;
+            let indexed = |segment: &Segment| Ok(largest(segment)?.map(|entry| entry.timestamp));
+            let found = find_newest(view, indexed)?;
             if found.is_some() || !is_compacted {
                 return Ok(found);
             }
@@ -58,14 +58,14 @@ impl Log {
     }
 }
 
-/// The first record with the largest timestamp that `tell` tells of a segment.
+/// The first record with the largest timestamp that `newest_of` returns for a segment.
 fn find_newest(
     view: &View,
-    tell: impl Fn(&Segment) -> Result<Option<i64>, ReadError>,
+    newest_of: impl Fn(&Segment) -> Result<Option<i64>, ReadError>,
 ) -> Result<Option<TimestampOffset>, ReadError> {
     let mut newest: Option<(i64, &Segment)> = None;
     for segment in view.segments.iter() {
-        let Some(timestamp) = tell(segment)? else { continue };
+        let Some(timestamp) = newest_of(segment)? else { continue };
         if newest.is_none_or(|(known, _)| timestamp > known) {
             newest = Some((timestamp, segment));
         }

@@ -27,7 +27,7 @@ pub(crate) enum SnapshotError {
 
 /// One entry for each remembered batch, oldest first. Apache Kafka writes the newest only, and of
 /// several entries of one producer it keeps the last: it reads such a file as if it were its own.
-/// Without the others a producer that sends anew what it sent before a restart is told
+/// Without the others a producer that sends anew what it sent before a restart gets
 /// `OUT_OF_ORDER_SEQUENCE_NUMBER`.
 ///
 /// Apache Kafka leaves out each entry whose timestamp has expired. Timestamps are what clients make

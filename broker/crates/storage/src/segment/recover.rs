@@ -65,7 +65,7 @@ impl Segment {
                 }
                 Err(WalkError::Disk(error)) => return Err(WalkError::Disk(error).into()),
                 Err(WalkError::Invalid { position, reason }) => {
-                    // A batch that starts too low tells that its predecessor's offsets are wrong.
+                    // A batch that starts too low shows that its predecessor's offsets are wrong.
                     let offset = if reason == OUT_OF_ORDER { before } else { next };
                     if offset < recovery_point {
                         return Err(RecoverError::Damaged { offset, position, reason });

@@ -26,7 +26,7 @@ impl Segment {
     }
 
     /// Largest timestamp of the batches that have records and end at or above `start`. Reads every
-    /// header: the index also tells of batches that compaction has emptied.
+    /// header: the index also covers batches that compaction has emptied.
     pub(crate) fn newest_record_ms(&self, start: i64) -> Result<Option<i64>, WalkError> {
         let file = self.file()?;
         let mut walk = Walk::new(file.as_ref(), self.scan_from(start), self.size());

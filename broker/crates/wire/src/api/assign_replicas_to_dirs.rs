@@ -1,4 +1,4 @@
-//! AssignReplicasToDirs (key 73): a broker tells which of its log directories hold its replicas
+//! AssignReplicasToDirs (key 73): a broker reports which of its log directories hold its replicas
 //! (KIP-858).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};

@@ -1,8 +1,8 @@
 //! Requests and responses, one module per API.
 //!
-//! Structs and fields have the names of Kafka's message definitions; what they mean is told by the
-//! protocol guide and the KIPs that each module names. A struct that both the request and the
-//! response define is told apart by a prefix.
+//! Structs and fields have the names of Kafka's message definitions. The protocol guide and the
+//! KIPs that each module names explain them. Where the request and the response define structs of
+//! the same name, a prefix distinguishes them.
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;

@@ -1,4 +1,4 @@
-//! UpdateRaftVoter (key 82): a voter tells the leader its endpoints and the versions that it
+//! UpdateRaftVoter (key 82): a voter sends the leader its endpoints and the versions that it
 //! supports (KIP-853).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};

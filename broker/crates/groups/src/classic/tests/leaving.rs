@@ -72,7 +72,7 @@ fn members_of_an_unknown_group_are_unknown() {
 }
 
 #[test]
-fn who_leaves_while_it_waits_is_told() {
+fn a_member_that_leaves_while_it_waits_is_answered() {
     let mut bench = Bench::new();
     let (member, waiting) = bench.start_member();
     bench.leave(&[(&member, None)]);

@@ -79,7 +79,7 @@ fn a_restarted_leader_keeps_the_assignment() {
 }
 
 #[test]
-fn an_old_client_that_leads_again_is_told_that_another_does() {
+fn the_answer_to_an_old_client_that_leads_again_names_another_leader() {
     let mut bench = Bench::new();
     let members = stable(&mut bench);
     let ticket = bench.send_join(&join_static("", &members[0].0), 8);

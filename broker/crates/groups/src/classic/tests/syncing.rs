@@ -105,7 +105,7 @@ fn a_group_too_large_for_its_record_does_not_become_stable() {
 }
 
 #[test]
-fn whoever_waits_is_told_when_the_coordinator_moves() {
+fn waiting_members_are_answered_when_the_coordinator_moves() {
     let mut bench = Bench::new();
     let members = bench.stable(2);
     bench.send_join(&join(&members[0]), 9);

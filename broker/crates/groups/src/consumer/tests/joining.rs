@@ -103,7 +103,7 @@ fn a_member_that_missed_an_answer_may_send_its_last_epoch_again() {
 }
 
 #[test]
-fn unknown_members_and_groups_are_told_apart() {
+fn unknown_members_and_groups_are_distinguished() {
     let mut bench = start();
     let mut stranger = Consumer::new("x");
     stranger.epoch = 1;

@@ -12,7 +12,7 @@ use crate::error::GroupError;
 use crate::record;
 use crate::step::{Client, Step};
 
-/// The first version that tells a client of a newer protocol that the group is gone.
+/// The first version that returns GROUP_ID_NOT_FOUND for a group that is gone.
 const GROUP_ID_NOT_FOUND_SINCE: i16 = 9;
 
 impl Coordinator {

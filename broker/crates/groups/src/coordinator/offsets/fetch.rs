@@ -82,7 +82,7 @@ impl GroupOffsets<'_> {
         topics.iter().map(of_topic).collect()
     }
 
-    /// All of them. `id_of` tells the id of a topic, zero if there is none: offsets of an earlier
+    /// All of them. `id_of` returns the id of a topic, zero if there is none: offsets of an earlier
     /// topic of that name are left out.
     #[must_use]
     pub fn all(&self, id_of: impl Fn(&str) -> Uuid) -> Vec<OffsetFetchResponseTopics> {

@@ -16,8 +16,8 @@ use crate::record::{self, Record};
 use crate::step::Step;
 
 impl Coordinator {
-    /// The records of offsets that are committed in a transaction. Topics must exist; `id_of` tells
-    /// their ids.
+    /// The records of offsets that are committed in a transaction. Topics must exist; `id_of`
+    /// returns their ids.
     ///
     /// The offsets are unknown until the records are in the log: the transaction may have ended,
     /// and then the log refuses them. Afterwards, the caller

@@ -18,7 +18,7 @@ pub struct CurrentAssignmentValue {
     pub state: i8,
     /// What it may consume.
     pub assigned_partitions: Vec<TopicPartitions>,
-    /// What it was told to give up.
+    /// What it was asked to give up.
     pub partitions_pending_revocation: Vec<TopicPartitions>,
 }
 

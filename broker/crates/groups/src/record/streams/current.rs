@@ -23,11 +23,11 @@ pub struct CurrentTasksValue {
     pub standby_tasks: Vec<OwnedTaskIds>,
     /// What it fetches.
     pub warmup_tasks: Vec<OwnedTaskIds>,
-    /// What it was told to process no longer.
+    /// What it was asked to process no longer.
     pub active_tasks_pending_revocation: Vec<OwnedTaskIds>,
-    /// What it was told to keep no longer.
+    /// What it was asked to keep no longer.
     pub standby_tasks_pending_revocation: Vec<OwnedTaskIds>,
-    /// What it was told to fetch no longer.
+    /// What it was asked to fetch no longer.
     pub warmup_tasks_pending_revocation: Vec<OwnedTaskIds>,
 }
 

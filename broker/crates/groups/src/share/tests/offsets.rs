@@ -84,13 +84,13 @@ fn offsets_are_deleted_without_members_only() {
 }
 
 #[test]
-fn groups_are_told_with_their_partitions_as_far_as_they_fit() {
+fn groups_are_listed_with_their_partitions_as_far_as_they_fit() {
     let mut bench = start();
     with_one_member(&mut bench);
-    let told =
+    let listed =
         |groups_max, partitions_max| bench.coordinator.share_groups(groups_max, partitions_max);
-    assert_eq!(told(1, 2), [(GROUP.to_owned(), both())]);
-    assert!(told(1, 1).is_empty() && told(0, 2).is_empty());
+    assert_eq!(listed(1, 2), [(GROUP.to_owned(), both())]);
+    assert!(listed(1, 1).is_empty() && listed(0, 2).is_empty());
 }
 
 #[test]

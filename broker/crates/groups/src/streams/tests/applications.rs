@@ -126,7 +126,7 @@ fn the_topology_of_a_group_stays() {
 }
 
 #[test]
-fn a_member_with_an_older_topology_is_told_so() {
+fn a_member_with_an_older_topology_gets_a_status_that_says_so() {
     let mut bench = start();
     let newer = Some(Topology { epoch: 1, ..topology() });
     let request = StreamsGroupHeartbeatRequest { topology: newer, ..joining("a") };

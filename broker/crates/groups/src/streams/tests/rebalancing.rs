@@ -14,7 +14,7 @@ fn a_task_moves_when_its_member_has_given_it_up() {
     first.beat(&mut bench);
     assert_eq!(first.partitions().len(), 2);
     second.beat(&mut bench);
-    assert!(second.partitions().is_empty(), "it was told, and has not answered yet");
+    assert!(second.partitions().is_empty(), "the other was asked, and has not answered yet");
     let mut threads = [first, second];
     settle(&mut bench, &mut threads);
     let mut all = [threads[0].partitions(), threads[1].partitions()].concat();
@@ -30,7 +30,7 @@ fn beat_in_vain(bench: &mut Bench, thread: &mut Thread) {
 }
 
 #[test]
-fn a_member_that_missed_an_answer_is_told_its_tasks_again() {
+fn a_member_that_missed_an_answer_gets_its_tasks_again() {
     let mut bench = start();
     let mut first = Thread::join(&mut bench, "a");
     let mut second = Thread::join(&mut bench, "b");

@@ -112,7 +112,7 @@ fn an_upgrade_is_refused_while_a_voter_cannot_follow() {
 }
 
 #[test]
-fn a_voter_that_has_another_disk_by_now_has_to_tell_so() {
+fn a_voter_that_has_another_disk_by_now_has_to_report_it() {
     let mut fixture = leader();
     report(&mut fixture, voter(2));
     report(&mut fixture, voter(3));
@@ -157,7 +157,7 @@ fn reports_at(fixture: &mut Fixture, now: u64, error: ErrorCode) -> Option<Voter
 }
 
 #[test]
-fn a_static_voter_tells_each_leader_once() {
+fn a_static_voter_reports_to_each_leader_once() {
     let mut fixture = follower();
     assert_eq!(reports_at(&mut fixture, 100, ErrorCode::NONE), None);
     // Whatever it answers: there is no need to stop for it.

@@ -40,14 +40,14 @@ impl DelegationKey {
         hmac::sign(&self.0, token_id.as_bytes()).as_ref().to_vec()
     }
 
-    /// What an HMAC can be looked up by: the time that this takes tells nothing about the HMAC.
+    /// What an HMAC can be looked up by: the time that this takes reveals nothing about the HMAC.
     #[must_use]
     pub fn fingerprint(&self, hmac: &[u8]) -> Vec<u8> {
         hmac::sign(&self.0, hmac).as_ref().to_vec()
     }
 
-    /// The credential of a token. Its salt is the one that clients are told for a token that there
-    /// is not. To make it takes some milliseconds.
+    /// The credential of a token. Its salt is the one that clients would get if the token did not
+    /// exist. To make it takes some milliseconds.
     #[must_use]
     pub fn credential(
         &self,

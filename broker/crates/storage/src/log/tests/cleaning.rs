@@ -277,7 +277,7 @@ fn with_little_memory_for_keys_a_log_is_cleaned_step_by_step() {
 }
 
 #[test]
-fn what_a_cleaned_log_is_recovered_from_still_tells_producers_from_their_retries() {
+fn what_a_cleaned_log_is_recovered_from_still_distinguishes_producers_from_their_retries() {
     for seed in 0..20 {
         let mut bench = Bench::new(seed);
         bench.fill(200);
@@ -297,7 +297,7 @@ fn what_a_cleaned_log_is_recovered_from_still_tells_producers_from_their_retries
         let mut unclean = open_options();
         unclean.clean_shutdown = false;
         let disk = bench.disk.restart(CrashKind::Kill, seed);
-        // Without it the log itself has to tell the epochs.
+        // Without it the epochs have to come from the log itself.
         disk.remove_file(std::path::Path::new("/d/topic-0/leader-epoch-checkpoint")).unwrap();
         let log = open_sim(&disk, unclean);
         assert_eq!(remember(&log), known, "seed {seed}");
@@ -307,7 +307,7 @@ fn what_a_cleaned_log_is_recovered_from_still_tells_producers_from_their_retries
 }
 
 #[test]
-fn readers_of_committed_records_are_told_what_was_aborted_as_long_as_it_is_there() {
+fn readers_of_committed_records_learn_what_was_aborted_as_long_as_it_is_there() {
     let (mut written, mut left) = (0, 0);
     for seed in 0..20 {
         let mut bench = Bench::new(seed);

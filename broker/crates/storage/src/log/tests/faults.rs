@@ -136,7 +136,7 @@ fn a_flush_without_space_for_an_index_can_be_tried_again() {
 }
 
 #[test]
-fn failures_are_told_apart() {
+fn failures_are_distinguished() {
     use crate::disk::Severity;
     let error = |operation, source: std::io::Error| {
         DiskError::new(operation, std::path::Path::new("/d"), source).severity()

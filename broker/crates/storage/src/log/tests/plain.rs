@@ -59,7 +59,7 @@ fn reads_obey_bounds() {
 }
 
 #[test]
-fn a_read_tells_whether_its_segment_can_still_grow() {
+fn a_read_reports_whether_its_segment_can_still_grow() {
     let disk = SimDisk::new(1);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(2, 50));

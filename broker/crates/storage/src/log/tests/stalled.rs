@@ -122,7 +122,7 @@ fn gated(gate: impl Fn(&'static str, &str) + Send + Sync + 'static) -> Arc<Log> 
 
 type Stalled = (Arc<Log>, Receiver<String>, Sender<()>);
 
-/// Such a log, with what tells of its syncs and what lets them go on.
+/// Such a log, with a channel that reports its syncs and one that lets them go on.
 fn stalled() -> Stalled {
     let (begun, syncs) = channel();
     let (permit, go_on) = channel();
@@ -173,10 +173,10 @@ fn what_took_the_place_of_synced_records_does_not_count_as_synced() {
 
 #[test]
 fn no_cleaning_begins_in_the_middle_of_a_cut() {
-    let (told, begun) = channel();
+    let (sender, begun) = channel();
     let begun = Mutex::new(begun);
     let (log, armed) = interrupted("read", ".log", move |log| {
-        let (log, told) = (Arc::clone(log), told.clone());
+        let (log, sender) = (Arc::clone(log), sender.clone());
         std::thread::spawn(move || {
             let options = CleanOptions {
                 key_bytes: 1 << 20,
@@ -186,7 +186,7 @@ fn no_cleaning_begins_in_the_middle_of_a_cut() {
                 cuts: None,
                 pace: &|_| {
                     // The cut may be over, and nobody listens.
-                    let _ = told.send(());
+                    let _ = sender.send(());
                     Pace::Go
                 },
             };

@@ -237,7 +237,7 @@ fn an_end_that_is_repeated_changes_nothing() {
 
 /// The table of `TransactionCoordinator`: what an end means in each state.
 #[test]
-fn ends_of_the_second_version_are_told_apart_by_their_epochs() {
+fn ends_of_the_second_version_are_distinguished_by_their_epochs() {
     let v2 = TransactionVersion::V2;
     let mut bench = Bench::default();
     let first = bench.init(None).unwrap();
