@@ -28,3 +28,29 @@ impl Failure {
         asked_to_wait(answer)
     }
 }
+
+/// Passes that fail in a row. They are logged once, not every second while a cluster is down.
+#[derive(Debug, Default)]
+pub(crate) struct Outage {
+    is_logged: bool,
+}
+
+impl Outage {
+    /// Takes note of a failure; returns whether to log it.
+    pub(crate) fn note(&mut self, failure: &Failure) -> bool {
+        !matches!(failure, Failure::Early) && !std::mem::replace(&mut self.is_logged, true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outage_is_logged_once_also_if_it_began_before_the_operator() {
+        let down = || Failure::Kafka(kafka::Error::Correlation);
+        let mut outage = Outage::default();
+        let logged = [Failure::Early, down(), down()].map(|failure| outage.note(&failure));
+        assert_eq!(logged, [false, true, false]);
+    }
+}

@@ -24,7 +24,7 @@ use super::unclaimed::{TenantTopics, claimed};
 use super::validate::{Intent, Topic, superseded, validate};
 use super::{FINALIZER, guard, status, tenancy};
 use crate::condition::{self, Health, UNSEEN_MAX};
-use crate::failure::Failure;
+use crate::failure::{Failure, Outage};
 use crate::kafka::{self, Admin, Metadata};
 use crate::key::Key;
 use crate::member::{Context, Member, Name};
@@ -68,8 +68,7 @@ impl Worker {
     pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
-        // A failure is logged once, not every second while a cluster starts or stops.
-        let mut failing = None;
+        let mut outage = Outage::default();
         // Passes that see a change through, such as the election of leaders.
         let mut recheck = Recheck::default();
         while !changed.is_closed() {
@@ -93,9 +92,10 @@ impl Worker {
             let full = Instant::now() >= if dirty.is_empty() { full_pass_at } else { late };
             let topics = self.take(&mut dirty, full);
             let timer = self.context.metrics.topic_pass.start_timer();
+            let mut retry = None;
             let pause = match self.pass(&topics, full).await {
                 Ok(unsettled) => {
-                    failing = None;
+                    outage = Outage::default();
                     let pause = if unsettled.is_empty() { None } else { recheck.pause() };
                     if pause.is_some() {
                         dirty.extend(unsettled);
@@ -103,8 +103,8 @@ impl Worker {
                     pause
                 }
                 Err(error) => {
-                    self.failed(&error, failing.is_some());
-                    failing = Some(error.asked_to_wait().unwrap_or_default().max(RETRY));
+                    self.failed(&error, &mut outage);
+                    retry = Some(error.asked_to_wait().unwrap_or_default().max(RETRY));
                     dirty.extend(topics.iter().map(|topic| topic.resource.full_name()));
                     None
                 }
@@ -113,7 +113,7 @@ impl Worker {
             if full {
                 full_pass_at = Instant::now() + FULL_PASS_EVERY;
             }
-            if let Some(pause) = failing {
+            if let Some(pause) = retry {
                 let until = Instant::now() + pause;
                 while let Ok(news) = timeout_at(until, changed.recv()).await {
                     let Some(name) = news else { return };
@@ -130,9 +130,9 @@ impl Worker {
         }
     }
 
-    fn failed(&self, error: &Failure, known: bool) {
+    fn failed(&self, error: &Failure, outage: &mut Outage) {
         self.context.metrics.failures.with_label_values(&["KafkaTopic"]).inc();
-        if !known && !matches!(error, Failure::Early) {
+        if outage.note(error) {
             let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
             tracing::warn!(cluster, namespace, %error, "pass over topics failed");
         }

@@ -28,7 +28,7 @@ use super::step::{Change, Step, TRYING_AGAIN, gives};
 use super::validate::{User, users};
 use super::{FINALIZER, access, groups, status, tenancy};
 use crate::condition::{Health, UNSEEN_MAX};
-use crate::failure::Failure;
+use crate::failure::{Failure, Outage};
 use crate::kafka::Admin;
 use crate::key::Key;
 use crate::member::{Context, Member, Name};
@@ -77,8 +77,7 @@ impl Worker {
     pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
-        // A failure is logged once, not every second while a cluster starts or stops.
-        let mut failing = false;
+        let mut outage = Outage::default();
         while !changed.is_closed() {
             if dirty.is_empty() {
                 tokio::select! {
@@ -106,11 +105,10 @@ impl Worker {
                     let pause = FULL_PASS_EVERY.max(begun.elapsed() * FULL_PASS_SHARE);
                     full_pass_at = Instant::now() + pause;
                 }
-                failing = false;
+                outage = Outage::default();
                 continue;
             };
-            self.failed(&error, failing);
-            failing = true;
+            self.failed(&error, &mut outage);
             if !full {
                 dirty.extend(users.iter().map(|user| user.resource.full_name()));
             }
@@ -122,9 +120,9 @@ impl Worker {
         }
     }
 
-    fn failed(&self, error: &Failure, known: bool) {
+    fn failed(&self, error: &Failure, outage: &mut Outage) {
         self.context.metrics.failures.with_label_values(&["KafkaUser"]).inc();
-        if !known && !matches!(error, Failure::Early) {
+        if outage.note(error) {
             let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
             tracing::warn!(cluster, namespace, %error, "pass over users failed");
         }
