@@ -1,4 +1,7 @@
 //! One connection to a broker: requests and answers in turn.
+//!
+//! Nodes use `barnabas-client`, which bounds each answer alone. The operator talks to clusters that
+//! tenants run: their answers share its memory, so it reads one only when there is room.
 
 use std::collections::BTreeMap;
 use std::future::Future;
