@@ -150,11 +150,12 @@ fn value_test(kind: Kind) -> Option<(String, String)> {
             "must be the word 'true' or 'false', quoted".to_owned(),
         ),
         Kind::OneOf(words) => {
-            // A list may have spaces, which nobody has to be told.
-            let told = words.iter().copied().filter(|word| !word.is_empty() && !word.contains(' '));
+            // A list may have spaces; the message need not say so.
+            let shown =
+                words.iter().copied().filter(|word| !word.is_empty() && !word.contains(' '));
             (
                 format!("self[k] in {}", list(words.iter().copied())),
-                format!("must be one of: {}", told.collect::<Vec<_>>().join(" | ")),
+                format!("must be one of: {}", shown.collect::<Vec<_>>().join(" | ")),
             )
         }
         Kind::Only(_) | Kind::Text => return None,

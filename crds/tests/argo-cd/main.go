@@ -28,7 +28,7 @@ func main() {
 			return
 		}
 		if err == nil {
-			err = tell(asked)
+			err = printHealth(asked)
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -37,7 +37,7 @@ func main() {
 	}
 }
 
-func tell(asked question) error {
+func printHealth(asked question) error {
 	interpreter := lua.VM{}
 	health, err := interpreter.ExecuteHealthLua(
 		&unstructured.Unstructured{Object: asked.Resource}, asked.Script,

@@ -19,13 +19,13 @@ import (
 )
 
 func main() {
-	if err := tellAll(); err != nil {
+	if err := printAll(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func tellAll() error {
+func printAll() error {
 	own := runtime.NewScheme()
 	add := runtime.NewSchemeBuilder(helm.AddToScheme, kustomize.AddToScheme, source.AddToScheme)
 	if err := add.AddToScheme(own); err != nil {
@@ -42,7 +42,7 @@ func tellAll() error {
 		if err != nil {
 			return err
 		}
-		line, err := tell(strict, resource)
+		line, err := health(strict, resource)
 		if err != nil {
 			return err
 		}
@@ -50,9 +50,9 @@ func tellAll() error {
 	}
 }
 
-// tell returns the health of a resource. One of Flux's own kinds has none before Flux runs: it is
+// health returns the health of a resource. One of Flux's own kinds has none before Flux runs: it is
 // valid, or the answer is why Flux cannot read it.
-func tell(strict runtime.Decoder, text []byte) (string, error) {
+func health(strict runtime.Decoder, text []byte) (string, error) {
 	_, _, err := strict.Decode(text, nil, nil)
 	if err == nil {
 		return "valid", nil

@@ -49,7 +49,7 @@ impl TelemetryMetrics {
     }
 
     /// A client was answered with this error.
-    pub fn told(&self, error: ErrorCode) {
+    pub fn count_error(&self, error: ErrorCode) {
         match error {
             ErrorCode::THROTTLING_QUOTA_EXCEEDED => self.throttled.inc(),
             ErrorCode::UNKNOWN_SUBSCRIPTION_ID => self.unknown_subscriptions.inc(),

@@ -77,7 +77,7 @@ impl ClientTelemetry {
         now_ms: i64,
     ) -> Result<Subscription, ErrorCode> {
         let asked = self.ask(|instances| instances.ask(client, now_ms));
-        asked.inspect_err(|error| self.metrics.told(*error))
+        asked.inspect_err(|error| self.metrics.count_error(*error))
     }
 
     /// Takes the metrics of a client.
@@ -105,7 +105,7 @@ impl ClientTelemetry {
                 LabelError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
             })
         });
-        taken.inspect_err(|error| self.metrics.told(*error))
+        taken.inspect_err(|error| self.metrics.count_error(*error))
     }
 
     fn decompress(&self, request: &PushTelemetryRequest) -> Result<Bytes, ErrorCode> {
