@@ -73,6 +73,24 @@ fn txn_index_is_as_kafka_writes_it() {
 }
 
 #[test]
+fn a_last_stable_offset_that_is_too_high_hides_no_aborted_transaction() {
+    let partition_dir = partition_dir();
+    let mut index = TxnIndex::new("x.txnindex".into());
+    let written = [0, 2].map(|first_offset| AbortedTxn {
+        producer_id: 1,
+        first_offset,
+        last_offset: first_offset + 1,
+        last_stable_offset: 4,
+    });
+    for txn in written {
+        index.push(&partition_dir, txn).unwrap();
+    }
+    let mut found = Vec::new();
+    assert!(index.collect(&partition_dir, 0, 4, &mut found).unwrap());
+    assert_eq!(found, written);
+}
+
+#[test]
 fn lookups_find_the_floor_in_file_and_memory() {
     let partition_dir = partition_dir();
     let mut index = OffsetIndex::new(50, "x.index".into());

@@ -72,7 +72,9 @@ impl TxnIndex {
                 if txn.last_offset >= fetch_offset && txn.first_offset < upper {
                     found.push(txn);
                 }
-                if txn.last_stable_offset >= upper {
+                // Followers of Apache Kafka and of Barnabas 0.1.0 may have written a last stable
+                // offset beyond the first records of later transactions.
+                if txn.last_stable_offset.min(txn.last_offset.saturating_add(1)) >= upper {
                     return Ok(true);
                 }
             }

@@ -84,9 +84,11 @@ impl Producers {
         }
     }
 
-    /// Last stable offset once the marker of this transaction is replicated.
+    /// Last stable offset once the marker of this transaction is replicated. Transactions that
+    /// begin behind the marker do not count: a follower may append them together with it.
     pub(crate) fn last_stable_after(&self, txn: CompletedTxn) -> i64 {
-        let other = self.ongoing.iter().find(|(_, id)| **id != txn.producer_id);
+        let mut earlier = self.ongoing.range(..txn.last_offset);
+        let other = earlier.find(|(_, id)| **id != txn.producer_id);
         other.map_or(txn.last_offset.saturating_add(1), |(first, _)| *first)
     }
 

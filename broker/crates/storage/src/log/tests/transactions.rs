@@ -126,6 +126,24 @@ fn readers_get_the_aborted_transactions_of_their_range() {
 }
 
 #[test]
+fn a_follower_that_appends_many_transactions_at_once_indexes_them_as_its_leader_did() {
+    let leader = open_sim(&SimDisk::new(0), options("/d/topic-0"));
+    for sequence in 0..2 {
+        append(&leader, transactional(1, sequence)); // 0, 2
+        end(&leader, 1, true); // 1, 3
+    }
+    append(&leader, transactional(2, 0)); // 4
+    let all = ReadRequest { offset: 0, max_bytes: 9_999, upper: 5, min_one: true, aborted: false };
+    let bytes = leader.read(&all).unwrap().range.unwrap().read().unwrap();
+    let follower = open_sim(&SimDisk::new(1), options("/d/topic-0"));
+    follower.append_as_follower(&bytes, 0, 1_000).unwrap();
+
+    let aborted = follower.aborted_transactions(0, 4).unwrap();
+    assert_eq!(aborted.len(), 2);
+    assert_eq!(aborted, leader.aborted_transactions(0, 4).unwrap());
+}
+
+#[test]
 fn followers_store_verbatim_and_stop_at_a_newer_leader() {
     let (disk, other) = (SimDisk::new(0), SimDisk::new(1));
     let leader = open_sim(&disk, options("/d/topic-0"));
