@@ -146,7 +146,12 @@ impl Segment {
 }
 
 impl SegmentState {
-    fn scan_from(&mut self, partition_dir: &PartitionDir, segment: &Segment, offset: i64) -> u64 {
+    pub(super) fn scan_from(
+        &mut self,
+        partition_dir: &PartitionDir,
+        segment: &Segment,
+        offset: i64,
+    ) -> u64 {
         self.load_indexes(partition_dir, segment);
         let position = self.offsets.position(partition_dir, offset).map_or(0, u64::from);
         if position < segment.size() { position } else { 0 }

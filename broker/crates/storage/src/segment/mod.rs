@@ -61,7 +61,7 @@ struct SegmentState {
     unsynced: Unsynced,
 }
 
-/// The largest timestamp of a segment, read from its time index when first needed.
+/// The largest timestamp of a segment, read from its files when first needed.
 #[derive(Clone, Copy, Debug)]
 enum Largest {
     Unread,

@@ -34,8 +34,11 @@ impl Segment {
         if first.position == 0 {
             state.first_timestamp = None;
         }
-        drop(state);
-        self.relearn_largest()?;
+        match self.read_largest(&mut state) {
+            Ok(largest) => state.largest = Largest::Known(largest),
+            Err(IndexError::Disk(error)) => return Err(error.into()),
+            Err(IndexError::Corrupt { .. }) => state.largest = Largest::Unread,
+        }
         Ok(old - first.position)
     }
 
@@ -63,22 +66,5 @@ impl Segment {
         state.offsets.entries.close();
         state.times.entries.close();
         state.txns.entries.close();
-    }
-
-    /// The largest timestamp from the last time index entry and the batches behind it.
-    fn relearn_largest(&self) -> Result<(), WalkError> {
-        let from = self.scan_from(i64::MAX);
-        let file = self.file()?;
-        let mut largest = self.state.lock().unpoisoned().times.last();
-        let mut walk = super::Walk::new(file.as_ref(), from, self.size());
-        while let Some(placed) = walk.next()? {
-            let timestamp = placed.header.max_timestamp;
-            if timestamp >= 0 && largest.is_none_or(|known| timestamp > known.timestamp) {
-                let offset = placed.header.last_offset();
-                largest = Some(crate::index::TimeEntry { timestamp, offset });
-            }
-        }
-        self.state.lock().unpoisoned().largest = Largest::Known(largest);
-        Ok(())
     }
 }

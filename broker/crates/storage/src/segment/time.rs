@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::{HEADER_LEN, TimestampType, scan::scan};
 
-use super::{Placed, Segment, Suffix, Walk, WalkError, file_name};
+use super::{Largest, Placed, Segment, SegmentState, Suffix, Walk, WalkError, file_name};
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::{IndexError, TimeEntry};
 
@@ -20,9 +20,45 @@ pub(crate) struct Stamped {
 impl Segment {
     /// The largest timestamp; `None` if no record has one.
     pub(crate) fn largest_timestamp(&self) -> Result<Option<TimeEntry>, IndexError> {
-        let largest = self.state.lock().unpoisoned().largest(&self.partition_dir, self)?;
+        let mut state = self.state.lock().unpoisoned();
+        let largest = match state.largest {
+            Largest::Known(known) => known,
+            Largest::Unread => self.read_largest(&mut state)?,
+        };
+        state.largest = Largest::Known(largest);
+        drop(state);
         self.check_in_use()?;
         Ok(largest)
+    }
+
+    /// The last entry of the time index, unless a batch behind it is newer. A roll adds that entry
+    /// when the records may be durable already. A loss of power can then remove the entry or leave
+    /// zeros in its place, and no recovery looks at the segment.
+    pub(super) fn read_largest(
+        &self,
+        state: &mut SegmentState,
+    ) -> Result<Option<TimeEntry>, IndexError> {
+        state.load_times(&self.partition_dir, self)?;
+        let mut largest = state.times.last();
+        if self.size() == 0 {
+            return Ok(largest);
+        }
+        let indexed = largest.map_or(self.base, |entry| entry.offset);
+        let from = state.scan_from(&self.partition_dir, self, indexed);
+        let file = self.file()?;
+        let mut walk = Walk::new(file.as_ref(), from, self.size());
+        loop {
+            let header = match walk.next() {
+                Ok(Some(placed)) => placed.header,
+                // Readers of the records report damage.
+                Ok(None) | Err(WalkError::Invalid { .. }) => return Ok(largest),
+                Err(WalkError::Disk(error)) => return Err(error.into()),
+            };
+            let timestamp = header.max_timestamp;
+            if timestamp > largest.map_or(-1, |entry| entry.timestamp) {
+                largest = Some(TimeEntry { timestamp, offset: header.last_offset() });
+            }
+        }
     }
 
     /// Largest timestamp of the batches that have records and end at or above `start`. Reads every

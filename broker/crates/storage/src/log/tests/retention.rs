@@ -112,6 +112,31 @@ fn an_empty_closed_segment_does_not_end_retention() {
 }
 
 #[test]
+fn records_stay_if_a_loss_of_power_takes_the_end_of_a_time_index() {
+    for seed in 0..32 {
+        let disk = SimDisk::new(seed);
+        let mut options = options("/d/topic-0");
+        options.config.retention_ms = 10_000;
+        let log = open_sim(&disk, options.clone());
+        for timestamp in [20_000, 30_000] {
+            append(&log, batch(1, timestamp));
+        }
+        log.flush_all().unwrap();
+        log.roll(30_000).unwrap();
+        append(&log, batch(1, 30_001));
+        log.flush_all().unwrap();
+        options.recovery_point = log.recovery_point();
+        options.clean_shutdown = false;
+
+        let log = open_sim(&disk.restart(crate::disk::CrashKind::Power, seed), options);
+        log.set_high_watermark(3);
+        assert_eq!(log.apply_retention(35_000).unwrap().deleted(), 0, "seed {seed}");
+        let found = log.offset_for_timestamp(25_000).unwrap();
+        assert_eq!(found.map(|found| found.offset), Some(1), "seed {seed}");
+    }
+}
+
+#[test]
 fn an_empty_closed_segment_stays_before_records_that_stay() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |config| config.retention_ms = 10_000);
