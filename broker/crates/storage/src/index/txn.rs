@@ -21,6 +21,13 @@ pub struct AbortedTxn {
     pub last_stable_offset: i64,
 }
 
+impl AbortedTxn {
+    /// A loss of power can leave zeros, which read as a transaction of producer 0 without records.
+    fn is_possible(&self) -> bool {
+        self.first_offset < self.last_offset
+    }
+}
+
 /// The file exists only once an abort was written.
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
@@ -69,7 +76,8 @@ impl TxnIndex {
             }
             number += page.len() as u64;
             for txn in page.iter().map(decode) {
-                if txn.last_offset >= fetch_offset && txn.first_offset < upper {
+                if txn.is_possible() && txn.last_offset >= fetch_offset && txn.first_offset < upper
+                {
                     found.push(txn);
                 }
                 // Followers of Apache Kafka and of Barnabas 0.1.0 may have written a last stable
@@ -91,7 +99,7 @@ impl TxnIndex {
         let mut last = i64::MIN;
         self.entries.keep_while(partition_dir, |entry| {
             let txn = decode(entry);
-            let grows = txn.last_offset > last && txn.first_offset <= txn.last_offset;
+            let grows = txn.last_offset > last && txn.is_possible();
             last = txn.last_offset;
             grows && txn.last_offset < offset
         })

@@ -2,6 +2,7 @@
 
 use super::workload::end_marker;
 use super::*;
+use crate::disk::CrashKind;
 use crate::producer::OpenTransaction;
 
 fn fields(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
@@ -210,4 +211,23 @@ fn an_open_transaction_is_as_old_as_its_file() {
     assert_eq!(log.open_transactions(), [expected]);
     end(&log, 2, false);
     assert_eq!(log.open_transactions(), []);
+}
+
+#[test]
+fn a_loss_of_power_aborts_no_transaction_that_was_committed() {
+    for seed in 0..32 {
+        let disk = SimDisk::new(seed);
+        let mut options = options("/d/topic-0");
+        let log = open_sim(&disk, options.clone());
+        append(&log, transactional(0, 0));
+        end(&log, 0, false);
+        log.flush_all().unwrap();
+        (options.recovery_point, options.clean_shutdown) = (log.recovery_point(), false);
+        append(&log, transactional(1, 0));
+        end(&log, 1, true);
+        log.write_out().unwrap();
+
+        let log = open_sim(&disk.restart(CrashKind::Power, seed), options);
+        assert_eq!(log.aborted_transactions(0, 2).unwrap(), [], "seed {seed}");
+    }
 }
