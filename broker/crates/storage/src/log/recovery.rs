@@ -270,7 +270,8 @@ impl<'a> Recovery<'a> {
             let from = segment.scan_from(producers.end());
             let mut walk = Walk::new(file.as_ref(), from, until);
             while let Some(placed) = walk.next().map_err(|error| self.walk_error(error))? {
-                if placed.header.base_offset < producers.end() {
+                // The log may start inside a batch.
+                if placed.header.last_offset() < producers.end() {
                     continue;
                 }
                 let aborted = replay_batch(producers, file.as_ref(), &placed)?.into_iter();

@@ -161,7 +161,7 @@ impl Log {
             let from = segment.scan_from(producers.end());
             let mut walk = Walk::new(file.as_ref(), from, segment.size());
             while let Some(placed) = walk.next().map_err(|error| self.walk_error(error))? {
-                if placed.header.base_offset >= producers.end() {
+                if placed.header.last_offset() >= producers.end() {
                     replay_batch(&mut producers, file.as_ref(), &placed)?;
                     producers.set_end(placed.header.next_offset());
                 }

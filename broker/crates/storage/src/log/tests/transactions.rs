@@ -231,3 +231,24 @@ fn a_loss_of_power_aborts_no_transaction_that_was_committed() {
         assert_eq!(log.aborted_transactions(0, 2).unwrap(), [], "seed {seed}");
     }
 }
+
+#[test]
+fn a_transaction_counts_whose_only_batch_holds_the_start_of_the_log() {
+    let disk = SimDisk::new(0);
+    let mut options = options("/d/topic-0");
+    let log = open_sim(&disk, options.clone());
+    let (producer, transactional) = (fields(1, 0, 0), true);
+    let mut builder =
+        BatchBuilder::new(BatchOptions { producer, transactional, ..BatchOptions::default() });
+    for _ in 0..4 {
+        builder.append(1_000, None, Some(b"in a transaction"));
+    }
+    append(&log, builder.build());
+    let marker = end(&log, 1, true);
+    (options.log_start_offset, options.clean_shutdown) = (2, false);
+
+    let log = open_sim(&disk.restart(CrashKind::Kill, 0), options);
+    assert_eq!(log.aborted_transactions(2, marker + 1).unwrap().len(), 1);
+    log.truncate_to(marker, 1_000).unwrap();
+    assert_eq!(log.first_unstable_offset(), Some(2));
+}
