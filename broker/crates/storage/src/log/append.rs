@@ -191,8 +191,11 @@ impl Log {
             Checked::Accepted(checked) => checked,
         };
         info.rolled = self.roll_if_due(writer, &info, &config, now_ms)?;
-        self.note_epochs(batches.iter().map(|batch| &batch.header));
         let active = Arc::clone(self.view.lock().unpoisoned().active());
+        if checked.has_abort() {
+            active.load_aborted()?;
+        }
+        self.note_epochs(batches.iter().map(|batch| &batch.header));
         active.append(batches, &config).inspect_err(|failure| {
             if !failure.clean {
                 self.fail();

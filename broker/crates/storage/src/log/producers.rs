@@ -29,6 +29,10 @@ pub(super) struct ProducerUpdates {
 }
 
 impl ProducerUpdates {
+    pub(super) fn has_abort(&self) -> bool {
+        self.completed.iter().any(|txn| txn.is_aborted)
+    }
+
     pub(super) fn add(
         &mut self,
         producers: &Producers,

@@ -276,6 +276,7 @@ impl<'a> Recovery<'a> {
                 }
                 let aborted = replay_batch(producers, file.as_ref(), &placed)?.into_iter();
                 for txn in aborted.filter(|_| !is_seeded(Bug::ForgetAbortedTransactions)) {
+                    segment.load_aborted()?;
                     segment.add_aborted(txn);
                 }
                 producers.set_end(placed.header.next_offset());

@@ -52,6 +52,15 @@ impl Segment {
         Ok(())
     }
 
+    /// Prepares [`Segment::add_aborted`], which then needs no disk to keep an entry.
+    pub(crate) fn load_aborted(&self) -> Result<(), DiskError> {
+        match self.state.lock().unpoisoned().txns.entries.load(&self.partition_dir) {
+            Err(IndexError::Disk(error)) => Err(error),
+            // Readers get an error from such an index.
+            Ok(()) | Err(IndexError::Corrupt { .. }) => Ok(()),
+        }
+    }
+
     /// Indexes an aborted transaction.
     pub(crate) fn add_aborted(&self, txn: AbortedTxn) {
         let pushed = self.state.lock().unpoisoned().txns.push(&self.partition_dir, txn);

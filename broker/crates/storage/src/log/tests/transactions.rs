@@ -2,7 +2,7 @@
 
 use super::workload::end_marker;
 use super::*;
-use crate::disk::CrashKind;
+use crate::disk::{CrashKind, Fault, FaultKind};
 use crate::producer::OpenTransaction;
 
 fn fields(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
@@ -251,4 +251,22 @@ fn a_transaction_counts_whose_only_batch_holds_the_start_of_the_log() {
     assert_eq!(log.aborted_transactions(2, marker + 1).unwrap().len(), 1);
     log.truncate_to(marker, 1_000).unwrap();
     assert_eq!(log.first_unstable_offset(), Some(2));
+}
+
+#[test]
+fn an_abort_is_refused_if_it_cannot_be_indexed() {
+    let disk = SimDisk::new(0);
+    let log = open_sim(&disk, options("/d/topic-0"));
+    append(&log, transactional(1, 0));
+    end(&log, 1, true);
+    append(&log, transactional(1, 1));
+    log.release().unwrap();
+    let (operation, path, kind) = ("read", ".txnindex", FaultKind::Io);
+    disk.inject(Fault { operation, path, after: 0, times: 1, kind });
+    let marker = [end_marker(1, 0, true, 1_000)];
+    let refused = log.append_as_leader(&marker, 0, Origin::Coordinator, 1_000);
+    assert!(matches!(refused, Err(AppendError::Disk(_))), "{refused:?}");
+
+    assert_eq!(end(&log, 1, true), 3);
+    assert_eq!(log.aborted_transactions(0, 4).unwrap().len(), 2);
 }
