@@ -80,6 +80,8 @@ impl<'a> Recovery<'a> {
         let mut epochs = self.epochs.take().unwrap_or_default();
         let recover_from =
             if self.options.clean_shutdown { i64::MAX } else { self.options.recovery_point };
+        // The file may be from before a truncation: above the recovery point the batches count.
+        self.epochs_dirty |= epochs.truncate_tail(recover_from);
         if rebuild_epochs {
             self.rebuild_epochs(&mut epochs, recover_from)?;
         }

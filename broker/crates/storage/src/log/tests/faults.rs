@@ -257,3 +257,23 @@ fn a_gap_that_a_crash_left_is_not_taken_for_one_of_compaction() {
     let (log, middle) = emptied(Log::end_offset);
     assert!(log.end_offset() > middle, "what is below the recovery point was synced");
 }
+
+#[test]
+fn epochs_that_were_cut_off_do_not_come_back_after_a_crash() {
+    let disk = SimDisk::new(0);
+    let mut options = options("/d/topic-0");
+    let log = open_sim(&disk, options.clone());
+    let append_in = |epoch| {
+        log.append_as_leader(&[batch(1, 50)], epoch, Origin::Client, 1_000).unwrap();
+    };
+    [4, 5].into_iter().for_each(append_in);
+    log.flush_all().unwrap();
+    disk.inject(fault("write", "leader-epoch-checkpoint", FaultKind::Full));
+    log.truncate_to(1, 1_000).unwrap();
+    [4, 6].into_iter().for_each(append_in);
+    disk.heal();
+    (options.recovery_point, options.clean_shutdown) = (log.recovery_point(), false);
+
+    let again = open_sim(&disk.restart(CrashKind::Kill, 0), options);
+    assert_eq!(again.epochs(), log.epochs());
+}
