@@ -277,3 +277,18 @@ fn epochs_that_were_cut_off_do_not_come_back_after_a_crash() {
     let again = open_sim(&disk.restart(CrashKind::Kill, 0), options);
     assert_eq!(again.epochs(), log.epochs());
 }
+
+#[test]
+fn an_index_that_was_rebuilt_is_durable() {
+    let disk = SimDisk::new(0);
+    let log = open_sim(&disk, options("/d/topic-0"));
+    append(&log, batch(3, 50));
+    log.roll(1_000).unwrap();
+    append(&log, batch(3, 60));
+    log.close().unwrap();
+    disk.remove_file(Path::new("/d/topic-0/00000000000000000000.index")).unwrap();
+
+    let log = open_sim(&disk, options("/d/topic-0"));
+    log.close().unwrap();
+    assert!(disk.is_synced(Path::new("/d/topic-0/00000000000000000000.timeindex")));
+}
