@@ -231,6 +231,10 @@ fn open_log(job: &OpenJob) -> Result<Log, LogError> {
     };
     let log = Log::open(&job.dir.disk, options)?;
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
+    if checkpointed.recovery_point > log.end_offset() {
+        // The last process ended between a truncation and its checkpoint.
+        checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, log.end_offset())?;
+    }
     if job.settings.syncs_every_append() {
         // What a process left that was killed is in the page cache only.
         log.flush_all()?;

@@ -485,3 +485,26 @@ async fn of_two_directories_of_a_partition_the_assigned_one_counts() {
     assert!(other.len() == 1 && other[0].ends_with("-stray"), "{other:?}");
     broker.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recovery_point_beyond_the_end_of_a_log_is_lowered_at_the_start() {
+    let broker = Broker::start(SimDisk::new(1)).await;
+    broker.create("t", 2).await;
+    let replica = broker.in_dir("/b");
+    broker.produce(&replica).unwrap();
+    let partition = replica.key.partition;
+    drop(replica);
+    let disk = broker.disk.clone();
+    broker.stop().await;
+    let path = Path::new("/b/recovery-point-offset-checkpoint");
+    let checkpoint = |offset: i64| format!("0\n1\nt {partition} {offset}\n").into_bytes();
+    let file = disk.open(path, OpenMode::Truncate).unwrap();
+    file.write_at(&[IoSlice::new(&checkpoint(9))], 0).unwrap();
+
+    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let file = broker.disk.open(path, OpenMode::Read).unwrap();
+    let mut stored = checkpoint(0);
+    file.read_at(&mut stored, 0).unwrap();
+    assert_eq!(stored, checkpoint(1));
+    broker.stop().await;
+}
