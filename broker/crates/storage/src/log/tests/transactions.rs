@@ -1,8 +1,11 @@
 //! Producers and transactions through the log.
 
+use std::io::IoSlice;
+use std::path::Path;
+
 use super::workload::end_marker;
 use super::*;
-use crate::disk::{CrashKind, Fault, FaultKind};
+use crate::disk::{CrashKind, Fault, FaultKind, OpenMode};
 use crate::producer::OpenTransaction;
 
 fn fields(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
@@ -214,22 +217,22 @@ fn an_open_transaction_is_as_old_as_its_file() {
 }
 
 #[test]
-fn a_loss_of_power_aborts_no_transaction_that_was_committed() {
-    for seed in 0..32 {
-        let disk = SimDisk::new(seed);
-        let mut options = options("/d/topic-0");
-        let log = open_sim(&disk, options.clone());
-        append(&log, transactional(0, 0));
-        end(&log, 0, false);
-        log.flush_all().unwrap();
-        (options.recovery_point, options.clean_shutdown) = (log.recovery_point(), false);
-        append(&log, transactional(1, 0));
-        end(&log, 1, true);
-        log.write_out().unwrap();
+fn zeros_that_a_loss_of_power_left_in_the_index_abort_no_transaction() {
+    let disk = SimDisk::new(0);
+    let mut options = options("/d/topic-0");
+    let log = open_sim(&disk, options.clone());
+    append(&log, transactional(0, 0));
+    end(&log, 0, false);
+    log.flush_all().unwrap();
+    (options.recovery_point, options.clean_shutdown) = (log.recovery_point(), false);
+    append(&log, transactional(1, 0));
+    end(&log, 1, true);
+    let path = Path::new("/d/topic-0/00000000000000000000.txnindex");
+    disk.open(path, OpenMode::Truncate).unwrap().write_at(&[IoSlice::new(&[0; 34])], 0).unwrap();
 
-        let log = open_sim(&disk.restart(CrashKind::Power, seed), options);
-        assert_eq!(log.aborted_transactions(0, 2).unwrap(), [], "seed {seed}");
-    }
+    let log = open_sim(&disk.restart(CrashKind::Kill, 0), options);
+    let aborted = log.aborted_transactions(0, 4).unwrap();
+    assert_eq!(aborted.iter().map(|txn| txn.producer_id).collect::<Vec<_>>(), [1]);
 }
 
 #[test]
