@@ -52,6 +52,11 @@ impl Log {
         let mut epochs = self.epochs.lock().unpoisoned();
         for header in headers {
             let epoch = header.partition_leader_epoch;
+            if epochs.cache.latest().is_some_and(|latest| (0..latest.epoch).contains(&epoch)) {
+                // A broker that lost records in a crash leads for a moment in its old epoch. It
+                // notes that epoch at the end of its log, and then fetches older ones.
+                epochs.unwritten |= epochs.cache.truncate_tail(header.base_offset);
+            }
             if epochs.cache.latest().is_none_or(|latest| epoch > latest.epoch) {
                 epochs.unwritten |= epochs.cache.assign(epoch, header.base_offset);
             }

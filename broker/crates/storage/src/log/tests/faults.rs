@@ -292,3 +292,20 @@ fn an_index_that_was_rebuilt_is_durable() {
     log.close().unwrap();
     assert!(disk.is_synced(Path::new("/d/topic-0/00000000000000000000.timeindex")));
 }
+
+#[test]
+fn a_leader_that_lost_records_gets_their_epoch_back_as_a_follower() {
+    let leader = open_sim(&SimDisk::new(0), options("/d/topic-0"));
+    for epoch in [0, 0, 1] {
+        leader.append_as_leader(&[batch(1, 50)], epoch, Origin::Client, 1_000).unwrap();
+    }
+    let fetch = |offset, upper| {
+        let request = ReadRequest { offset, max_bytes: 999, upper, min_one: true, aborted: false };
+        leader.read(&request).unwrap().range.unwrap().read().unwrap()
+    };
+    let log = open_sim(&SimDisk::new(1), options("/d/topic-0"));
+    log.append_as_follower(&fetch(0, 1), 1, 1_000).unwrap();
+    log.assign_epoch(1, 1);
+    log.append_as_follower(&fetch(1, 3), 2, 1_000).unwrap();
+    assert_eq!(log.epochs(), leader.epochs());
+}
