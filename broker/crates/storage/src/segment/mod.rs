@@ -210,8 +210,8 @@ impl Segment {
     /// Ends the time index with the largest timestamp, as at a roll and a clean close.
     pub(crate) fn seal(&self) -> Result<(), DiskError> {
         let mut state = self.state.lock().unpoisoned();
-        let largest = state.largest(&self.partition_dir, self);
-        if let Ok(Some(largest)) = largest {
+        // Nothing was appended to a segment whose largest timestamp is unread.
+        if let Largest::Known(Some(largest)) = state.largest {
             let pushed = state.times.push(&self.partition_dir, largest);
             warn_of_index(&pushed);
         }
@@ -239,20 +239,6 @@ impl SegmentState {
         self.offsets.entries.write(partition_dir)?;
         self.times.entries.write(partition_dir)?;
         self.txns.entries.write(partition_dir)
-    }
-
-    fn largest(
-        &mut self,
-        partition_dir: &PartitionDir,
-        segment: &Segment,
-    ) -> Result<Option<TimeEntry>, IndexError> {
-        if let Largest::Known(entry) = self.largest {
-            return Ok(entry);
-        }
-        self.load_times(partition_dir, segment)?;
-        let last = self.times.last();
-        self.largest = Largest::Known(last);
-        Ok(last)
     }
 }
 
