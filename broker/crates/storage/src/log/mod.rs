@@ -17,6 +17,7 @@ mod producers;
 mod read;
 mod recovery;
 mod replace;
+mod replay;
 mod retention;
 mod roll;
 mod stats;

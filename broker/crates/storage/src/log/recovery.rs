@@ -4,19 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_records::HEADER_LEN;
 
 use super::files::{FoundFiles, FoundSegment};
-use super::producers::{ProducerUpdates, apply, load_snapshot, remove_snapshot};
+use super::producers::{load_snapshot, remove_snapshot};
+use super::replay::replay;
 use super::{LogError, OpenOptions};
-use crate::disk::{DiskError, DiskFile, PartitionDir, read_full};
+use crate::disk::{DiskError, PartitionDir};
 use crate::epoch::EpochCache;
-use crate::index::AbortedTxn;
-use crate::producer::{Origin, Producers};
-use crate::segment::{Placed, Segment, Walk};
-
-/// A control batch with an end-of-transaction marker is smaller; larger ones are not read.
-const MARKER_BYTES_MAX: usize = 4096;
+use crate::producer::Producers;
+use crate::segment::{Segment, Walk};
 
 /// What is needed to make a [`Log`] once its files were checked.
 #[derive(Debug)]
@@ -264,25 +260,17 @@ impl<'a> Recovery<'a> {
 
     fn replay(&self, producers: &mut Producers, end: i64) -> Result<(), LogError> {
         for segment in &self.segments {
-            let until = segment.size();
-            if producers.end() >= end || until == 0 {
+            if producers.end() >= end || segment.size() == 0 {
                 continue;
             }
-            let file = segment.file()?;
-            let from = segment.scan_from(producers.end());
-            let mut walk = Walk::new(file.as_ref(), from, until);
-            while let Some(placed) = walk.next().map_err(|error| self.walk_error(error))? {
-                // The log may start inside a batch.
-                if placed.header.last_offset() < producers.end() {
-                    continue;
-                }
-                let aborted = replay_batch(producers, file.as_ref(), &placed)?.into_iter();
-                for txn in aborted.filter(|_| !is_seeded(Bug::ForgetAbortedTransactions)) {
+            let index = |txn| {
+                if !is_seeded(Bug::ForgetAbortedTransactions) {
                     segment.load_aborted()?;
                     segment.add_aborted(txn);
                 }
-                producers.set_end(placed.header.next_offset());
-            }
+                Ok(())
+            };
+            replay(producers, segment, index).map_err(|error| self.walk_error(error))?;
             segment.release()?;
         }
         producers.set_end(end);
@@ -292,29 +280,4 @@ impl<'a> Recovery<'a> {
     fn walk_error(&self, error: crate::segment::WalkError) -> LogError {
         LogError::from_walk(self.partition_dir.dir(), error)
     }
-}
-
-/// Accounts for a batch that is in the log; returns the aborted transactions that end in it.
-pub(super) fn replay_batch(
-    producers: &mut Producers,
-    file: &dyn DiskFile,
-    placed: &Placed,
-) -> Result<Vec<AbortedTxn>, DiskError> {
-    let header = &placed.header;
-    if !header.has_producer() {
-        return Ok(Vec::new());
-    }
-    let mut payload = Vec::new();
-    if header.is_control() {
-        payload.resize((header.size() - HEADER_LEN).min(MARKER_BYTES_MAX), 0);
-        let read = read_full(file, &mut payload, placed.position + HEADER_LEN as u64)?;
-        payload.truncate(read);
-    }
-    let mut updates = ProducerUpdates::default();
-    // Whatever is in the log was accepted once.
-    let added = updates.add(producers, header, &payload, Origin::Replication);
-    if let Err(error) = added {
-        tracing::warn!(%error, "a stored batch breaks its producer's order");
-    }
-    Ok(apply(producers, updates))
 }

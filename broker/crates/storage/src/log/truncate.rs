@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 
 use super::producers::{list_snapshots, remove_snapshot};
-use super::recovery::replay_batch;
+use super::replay::replay;
 use super::view::View;
 use super::{Log, LogError, Writer};
 use crate::disk::DiskError;
 use crate::producer::Producers;
-use crate::segment::{Segment, Walk, WalkError};
+use crate::segment::{Segment, WalkError};
 
 impl Log {
     /// Removes every record at or above `offset` (with the whole batch that holds it). The
@@ -157,15 +157,8 @@ impl Log {
             if segment.size() == 0 || producers.end() >= end {
                 continue;
             }
-            let file = segment.file()?;
-            let from = segment.scan_from(producers.end());
-            let mut walk = Walk::new(file.as_ref(), from, segment.size());
-            while let Some(placed) = walk.next().map_err(|error| self.walk_error(error))? {
-                if placed.header.last_offset() >= producers.end() {
-                    replay_batch(&mut producers, file.as_ref(), &placed)?;
-                    producers.set_end(placed.header.next_offset());
-                }
-            }
+            // The aborted transactions are indexed already.
+            replay(&mut producers, segment, |_| Ok(())).map_err(|error| self.walk_error(error))?;
         }
         producers.set_end(end);
         producers.on_high_watermark(self.high_watermark());
