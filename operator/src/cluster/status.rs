@@ -15,7 +15,7 @@ use super::resize::{self, Growth};
 use super::roll::{self, Next, Node, Phase};
 use super::step::{Action, Step};
 use super::validate::{Cluster, Pool};
-use super::{addresses, claims, nodes, pods};
+use super::{addresses, claims, nodes, pods, voters};
 use crate::condition::Health;
 
 /// The reason of `Reconciling` while a roll goes on.
@@ -23,6 +23,8 @@ pub const ROLLING: &str = "RollingUpdate";
 /// The reason of `Reconciling` while a roll does not go on because of a danger.
 pub const PAUSED: &str = "RollPaused";
 
+/// The reason of `Reconciling` while objects in Kubernetes change.
+const APPLYING: &str = "Applying";
 /// The reason of `Reconciling` while disks grow.
 const GROWING: &str = "GrowingStorage";
 /// The reason of `Reconciling` while voters leave the quorum.
@@ -132,6 +134,9 @@ pub fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -
     let Some((reason, mut message)) = work(cluster, seen.observed, steps, next) else {
         return health;
     };
+    // Objects change between the requests that remove voters, and each of these takes one pass.
+    let leave = reason == APPLYING && voters::have_to_leave(cluster, seen.live);
+    let reason = if leave { VOTERS } else { reason };
     // What is done may mend what is broken, and what is waited for does not.
     let waits = matches!(next, Next::Wait(_) | Next::Pause(_) | Next::Leave(_));
     let holds_up = waits && away(seen).is_none_or(|node| is_relied_on(node, seen));
@@ -343,7 +348,7 @@ fn work(
         _ => None,
     });
     if let Some(message) = applied {
-        return Some(("Applying", message));
+        return Some((APPLYING, message));
     }
     let to_make = |pool: &&Pool| !observed.stateful_sets.contains_key(&pool.full_name);
     let mut to_make = cluster.pools.iter().filter(to_make);
@@ -358,7 +363,7 @@ fn work(
     let unseen = sets.find(|set| current_revision(set).is_none());
     unseen.map(|set| {
         let name = set.metadata.name.clone().unwrap_or_default();
-        ("Applying", format!("waiting for Kubernetes to take up StatefulSet {name}"))
+        (APPLYING, format!("waiting for Kubernetes to take up StatefulSet {name}"))
     })
 }
 

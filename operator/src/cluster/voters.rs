@@ -94,6 +94,19 @@ pub fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> He
     health
 }
 
+/// Whether controllers vote that the spec does not have. While nobody can be asked, the voters are
+/// those of the last status.
+#[must_use]
+pub fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
+    if !cluster.quorum_formed {
+        return false;
+    }
+    match live.map(|live| &live.quorum.voters).filter(|voters| !voters.is_empty()) {
+        Some(voters) => voters.keys().any(|id| !cluster.voters.contains(id)),
+        None => !cluster.known_voters.is_subset(&cluster.voters),
+    }
+}
+
 /// The voter that leaves next. Voters that are behind leave first, and the active controller leaves
 /// last. They leave one at a time, and only while a majority of the others has the newest metadata.
 #[must_use]

@@ -10,7 +10,10 @@ use super::super::fixtures::{cluster, running};
 use super::super::live::Live;
 use super::super::nodes::nodes;
 use super::super::observed::Observed;
+use super::super::roll::Next;
 use super::super::roll::tests::well;
+use super::super::status::{Seen, health};
+use super::super::step::{Action, Step};
 use super::super::validate::Cluster;
 use super::{Change, explain, hold, next};
 use crate::condition::Health;
@@ -62,6 +65,24 @@ fn voters_leave_one_at_a_time_and_the_active_one_last() {
     // The active one keeps its pod, and with it those below, until the others have left.
     assert_eq!(of(4, &[0, 1, 2, 3, 4]), (5, remove(3)));
     assert_eq!(of(4, &[0, 1, 2, 4]), (5, remove(4)));
+}
+
+#[test]
+fn the_status_says_that_voters_leave_in_the_passes_between_two_removals() {
+    let observed = running(&with_controllers(5));
+    let reason = |known: &[i32], live: Option<&Live>| {
+        let mut cluster = with_controllers(3);
+        cluster.known_voters = known.iter().copied().collect();
+        hold(&mut cluster, &observed, live);
+        let nodes = nodes(&cluster, &observed);
+        let seen = Seen { observed: &observed, nodes: &nodes, live };
+        let steps = [Step::Kubernetes(Action::Apply(build(&cluster).remove(0)))];
+        health(&cluster, &seen, &steps, &Next::Done).reconciling
+    };
+    let (four, three) = ([0, 1, 2, 3], [0, 1, 2]);
+    assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some("ChangingVoters"));
+    assert_eq!(reason(&four, None), Some("ChangingVoters"), "nobody answers");
+    assert_eq!(reason(&four, Some(&quorum(0, &three, &[]))), Some("Applying"));
 }
 
 #[test]
