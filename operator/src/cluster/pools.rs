@@ -12,7 +12,8 @@ use super::validate::{Cluster, Pool};
 /// that they had. Answers with why.
 ///
 /// # Errors
-/// The cluster has no other pool that runs: nothing is begun that would have to be undone.
+/// The cluster has no other pool that runs: nothing is begun that would have to be undone. Or the
+/// pool has controllers that run and vote: they would be taken out of the quorum.
 pub fn leave_out(cluster: &mut Cluster, observed: &Observed) -> Result<Option<Conflict>, Conflict> {
     let conflict = |pool: &Pool| {
         let again = || renumbered(pool, cluster, observed).filter(|_| !observed.has_nodes(pool));
@@ -25,6 +26,13 @@ pub fn leave_out(cluster: &mut Cluster, observed: &Observed) -> Result<Option<Co
     let runs = |pool: &Pool| !conflicts.contains_key(&pool.name) && observed.has_nodes(pool);
     if !cluster.pools.iter().any(runs) {
         return Err(first);
+    }
+    let votes = |pool: &&Pool| {
+        observed.has_nodes(pool) && pool.node_ids().any(|id| cluster.known_voters.contains(&id))
+    };
+    let mut voting = cluster.pools.iter().filter(votes);
+    if let Some(conflict) = voting.find_map(|pool| conflicts.get(&pool.name)) {
+        return Err(conflict.clone());
     }
     cluster.pools.retain(|pool| !conflicts.contains_key(&pool.name));
     cluster.voters = cluster.controller_ids();
@@ -130,6 +138,17 @@ mod tests {
         let expected = "ConfigMap events-more belongs to KafkaCluster events-m: rename this";
         assert!(message.starts_with(expected), "{message}");
         assert_eq!(wanted, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
+    }
+
+    #[test]
+    fn controllers_do_not_lose_their_votes_because_a_name_is_taken() {
+        let mut wanted = and_more(3, 10);
+        wanted.known_voters = wanted.voters.clone();
+        let mut observed = running(&wanted);
+        let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
+        observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0]["uid"] =
+            json!("another");
+        assert_eq!(leave_out(&mut wanted, &observed).unwrap_err().reason(), "NameTaken");
     }
 
     #[test]
