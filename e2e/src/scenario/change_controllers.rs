@@ -67,8 +67,7 @@ fn up(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
     stage.apply(&manifest(FIVE.len()))?;
     witness.until(stage, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
     operator::restart(stage)?;
-    stage.settled(CLUSTER, CHANGED_MAX)?;
-    quorum_is(stage, &FIVE)?;
+    settles_with(stage, &FIVE)?;
     let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     stage.say(&format!("five controllers after {took:.1} s, longest wait of a send {wait:.2} s"));
     Ok(())
@@ -79,8 +78,7 @@ fn down(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
     stage.apply(&manifest(THREE.len()))?;
     witness.until(stage, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
     operator::kill(stage)?;
-    stage.settled(CLUSTER, CHANGED_MAX)?;
-    quorum_is(stage, &THREE)?;
+    settles_with(stage, &THREE)?;
     let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     stage.say(&format!(
         "three controllers after {took:.1} s, the operator killed on the way, longest wait of a \
@@ -89,9 +87,11 @@ fn down(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
     Ok(())
 }
 
-/// The status names the voters, an active one of them, and nobody who is behind.
-fn quorum_is(stage: &Stage<'_>, voters: &[i32]) -> Result<()> {
-    let quorum = &stage.get(&format!("kafkacluster/{CLUSTER}"))?["status"]["quorum"];
+/// The first status that is settled names the voters, an active one of them, and nobody who is
+/// behind. A later one may be from a moment in which a controller was slow.
+fn settles_with(stage: &Stage<'_>, voters: &[i32]) -> Result<()> {
+    let cluster = stage.settled_cluster(CLUSTER, CHANGED_MAX)?;
+    let quorum = &cluster["status"]["quorum"];
     let leader = quorum["leaderId"].as_i64().and_then(|id| i32::try_from(id).ok());
     let is_whole = quorum["voters"] == json!(voters)
         && leader.is_some_and(|leader| voters.contains(&leader))

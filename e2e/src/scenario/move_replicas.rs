@@ -75,8 +75,12 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     thread::scope(|scope| {
         // The move is over within seconds, which calls of kubectl can take on a busy machine.
         let throttled = scope.spawn(|| until_throttled(broker, BULK, true));
-        begin_the_move(stage)?;
-        throttled.join().map_err(|_| Failure::new("the thread that asks a broker panicked"))?
+        let reported = scope.spawn(|| until_reported(stage));
+        stage.apply(&bulk("{pools: [second]}"))?;
+        stage.apply(&ledger(3, "{pools: [second]}"))?;
+        [throttled, reported].into_iter().try_for_each(|waiting| {
+            waiting.join().map_err(|_| Failure::new("a thread that waits for the move panicked"))?
+        })
     })?;
     operator::kill(stage)?;
     let second: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id >= 20).collect();
@@ -94,19 +98,18 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let least = bytes as f64 / f64::from(THROTTLE);
     stage.say(&format!(
         "{} MB to each of three brokers in {moved:.1} s, at 1 MB/s at most; \
-         told after {ended:.1} s",
+         reported after {ended:.1} s",
         bytes / 1_000_000
     ));
     ensure!(moved * THROTTLE_SLACK > least, "{moved:.1} s are too fast for the throttle");
     Ok(())
 }
 
-fn begin_the_move(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&bulk("{pools: [second]}"))?;
-    stage.apply(&ledger(3, "{pools: [second]}"))?;
-    let said = stage.kubernetes.until("the status says that replicas move", READY_MAX, || {
-        let object = stage.get(&format!("kafkatopic/{BULK}"))?;
-        let conditions = object["status"]["conditions"].to_string();
+/// Waits until the status says that replicas move.
+fn until_reported(stage: &Stage<'_>) -> Result<()> {
+    let (object, what) = (format!("kafkatopic/{BULK}"), "the status says that replicas move");
+    let said = stage.kubernetes.until_object(&stage.namespace, &object, what, READY_MAX, |topic| {
+        let conditions = topic["status"]["conditions"].to_string();
         ensure!(conditions.contains("MovingReplicas"), "{conditions}");
         Ok(true)
     });

@@ -109,22 +109,30 @@ impl Stage<'_> {
 
     /// Waits until a cluster is as its newest spec says, with nothing left to do.
     pub fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
-        self.settles(&format!("kafkacluster/{cluster}"), limit)
+        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(took, _)| took)
+    }
+
+    /// The same, but returns the cluster as it was then.
+    pub fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
+        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(_, object)| object)
     }
 
     /// The same of a topic.
     pub fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
-        self.settles(&format!("kafkatopic/{topic}"), limit)
+        self.settles(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
     }
 
-    fn settles(&self, object: &str, limit: Duration) -> Result<Duration> {
+    fn settles(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
         let what = format!("{object} is as its spec says");
-        self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
+        let mut settled = Value::Null;
+        let took = self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
             if is_settled(object) {
+                settled = object.clone();
                 return Ok(true);
             }
             Err(Failure::new(object["status"]["conditions"].to_string()))
-        })
+        })?;
+        Ok((took, settled))
     }
 
     /// Waits until a condition of a cluster is true for this reason, and returns its message.
