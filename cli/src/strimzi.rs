@@ -53,7 +53,7 @@ pub struct ImportStrimzi {
 
 /// What becomes of resources of Strimzi.
 #[derive(Default)]
-struct Outcome {
+struct Conversion {
     resources: Vec<Value>,
     notes: Notes,
     failures: Vec<Error>,
@@ -110,7 +110,7 @@ fn read(file: &Path) -> io::Result<String> {
     std::fs::read_to_string(file)
 }
 
-fn convert(documents: Vec<Value>) -> Result<Outcome> {
+fn convert(documents: Vec<Value>) -> Result<Conversion> {
     let all = documents.into_iter().map(Object::read);
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
     let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_known);
@@ -120,7 +120,7 @@ fn convert(documents: Vec<Value>) -> Result<Outcome> {
         let text = "import one namespace at a time: these resources are of";
         return Err(Error::Usage(format!("{text} {}", namespaces.join(", "))));
     }
-    let mut outcome = Outcome::default();
+    let mut outcome = Conversion::default();
     for object in &others {
         outcome.notes.add(&object.kind, &object.name, why_left_out(object));
     }
@@ -161,7 +161,7 @@ fn convert(documents: Vec<Value>) -> Result<Outcome> {
     Ok(outcome)
 }
 
-impl Outcome {
+impl Conversion {
     fn add(&mut self, kind: &str, name: &str, spec: &Value) {
         self.resources.push(json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1",

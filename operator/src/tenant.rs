@@ -16,6 +16,6 @@ pub use controller::run;
 #[cfg(test)]
 pub use grant::tests::tenant;
 pub use grant::{Broken, Grant, Grants};
-pub use limits::{Amounts, State, Used};
+pub use limits::{Amounts, ClaimState, Used};
 pub use ruling::{Asked, Rulings, rule};
 pub use tenants::{Kind, Tenants};

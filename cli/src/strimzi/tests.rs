@@ -5,7 +5,7 @@ const OLDER: &str = include_str!("tests/older.yaml");
 const TOPICS: &str = include_str!("tests/topics.yaml");
 const USERS: &str = include_str!("tests/users.yaml");
 
-fn imported(texts: &[&str]) -> Outcome {
+fn imported(texts: &[&str]) -> Conversion {
     let all = texts.iter().flat_map(|text| documents::read(text).unwrap());
     convert(all.collect()).unwrap()
 }
@@ -17,7 +17,7 @@ fn accepted(name: &str) -> Vec<Value> {
     documents::read(&std::fs::read_to_string(file).unwrap()).unwrap()
 }
 
-fn failures(outcome: &Outcome) -> String {
+fn failures(outcome: &Conversion) -> String {
     outcome.failures.iter().map(|error| error.to_string() + "\n").collect()
 }
 

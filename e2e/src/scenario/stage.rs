@@ -125,13 +125,14 @@ impl Stage<'_> {
     fn settles(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
         let what = format!("{object} is as its spec says");
         let mut settled = Value::Null;
-        let took = self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
-            if is_settled(object) {
-                settled = object.clone();
-                return Ok(true);
-            }
-            Err(Failure::new(object["status"]["conditions"].to_string()))
-        })?;
+        let took =
+            self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
+                if is_settled(object) {
+                    settled = object.clone();
+                    return Ok(true);
+                }
+                Err(Failure::new(object["status"]["conditions"].to_string()))
+            })?;
         Ok((took, settled))
     }
 

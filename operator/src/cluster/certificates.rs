@@ -71,7 +71,7 @@ pub struct Expiry {
 }
 
 /// The reason of an Event, and its note.
-type News = (&'static str, String);
+type Notice = (&'static str, String);
 
 /// The certificates of a cluster when they were looked at.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ struct Checked {
     at: Instant,
     expires: Expiry,
     /// The notes that were reported last.
-    reported: Vec<News>,
+    reported: Vec<Notice>,
     /// Why something that somebody else made is not used.
     unusable: Option<Conflict>,
 }
@@ -178,12 +178,12 @@ impl Certificates {
 
     /// What people have to do soon, unless it was reported already. The note about certificates
     /// that end soon names the days that are left, so it is new each day.
-    pub fn news(&self, key: &Key) -> Vec<News> {
+    pub fn notices(&self, key: &Key) -> Vec<Notice> {
         let mut all = self.0.lock().unpoisoned();
         let Some(checked) = all.get_mut(key) else { return Vec::new() };
-        let news = checked.expires.news();
-        let before = std::mem::replace(&mut checked.reported, news.clone());
-        news.into_iter().filter(|note| !before.contains(note)).collect()
+        let notices = checked.expires.notices();
+        let before = std::mem::replace(&mut checked.reported, notices.clone());
+        notices.into_iter().filter(|note| !before.contains(note)).collect()
     }
 
     /// Forgets a cluster that is gone.
@@ -245,7 +245,7 @@ impl Expiry {
         }
     }
 
-    fn news(&self) -> Vec<News> {
+    fn notices(&self) -> Vec<Notice> {
         let ends = self.warning.clone().map(|note| ("CertificateExpires", note));
         let renewed = self.succession.clone().map(|note| ("AuthorityRenewed", note));
         ends.into_iter().chain(renewed).collect()

@@ -134,7 +134,7 @@ async fn certify(
         }
         settled => settled,
     };
-    for (reason, note) in context.certificates.news(&key_of(cluster)) {
+    for (reason, note) in context.certificates.notices(&key_of(cluster)) {
         context.events.publish(cluster, EventType::Warning, reason, &note).await;
     }
     Ok(settled)

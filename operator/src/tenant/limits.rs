@@ -30,7 +30,7 @@ pub type Used = BTreeMap<(String, String), Amounts>;
 
 /// How a resource stands with what it asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum ClaimState {
     /// It has that.
     Has,
     /// It has something else.
@@ -49,7 +49,7 @@ pub struct Claim {
     /// A rule that it breaks, whatever others have.
     pub broken: Option<Broken>,
     /// What it has.
-    pub state: State,
+    pub state: ClaimState,
 }
 
 impl Amounts {
@@ -81,7 +81,7 @@ impl Amounts {
     }
 }
 
-impl State {
+impl ClaimState {
     /// How a resource stands that looks after something in Kafka (`is_adopted`), and whose status
     /// is about its present spec (`is_current`).
     #[must_use]
@@ -110,20 +110,20 @@ pub fn judge(
     claims: &[Claim],
 ) -> (Amounts, BTreeMap<String, Broken>) {
     let (mut used, mut refused) = (unclaimed, BTreeMap::new());
-    let is_unclear = |claim: &Claim| claim.state == State::Changes && claim.broken.is_some();
+    let is_unclear = |claim: &Claim| claim.state == ClaimState::Changes && claim.broken.is_some();
     let is_unclear = claims.iter().any(is_unclear);
     let (settled, others): (Vec<_>, Vec<_>) =
-        claims.iter().partition(|claim| claim.state == State::Has);
+        claims.iter().partition(|claim| claim.state == ClaimState::Has);
     for claim in settled.into_iter().chain(others) {
         let after = used.and(claim.asks);
         let too_much = || match claim.state {
-            State::Has => None,
-            State::Changes | State::New => exceeded(limits, &claim.asks, &after)
+            ClaimState::Has => None,
+            ClaimState::Changes | ClaimState::New => exceeded(limits, &claim.asks, &after)
                 .or_else(|| is_unclear.then(|| unclear(limits, &claim.asks)).flatten()),
         };
         if let Some(broken) = claim.broken.clone().or_else(too_much) {
             refused.insert(claim.uid.clone(), broken);
-            if claim.state == State::New {
+            if claim.state == ClaimState::New {
                 continue;
             }
         }
@@ -194,7 +194,7 @@ fn exceeded(limits: &TenantLimits, asks: &Amounts, after: &Amounts) -> Option<Br
 mod tests {
     use super::*;
 
-    fn claim(uid: &str, partitions: i64, state: State) -> Claim {
+    fn claim(uid: &str, partitions: i64, state: ClaimState) -> Claim {
         let asks = Amounts { topics: 1, partitions, ..Amounts::default() };
         Claim { uid: uid.to_owned(), asks, broken: None, state }
     }
@@ -215,17 +215,21 @@ mod tests {
 
     #[test]
     fn the_oldest_comes_first_and_who_has_something_keeps_it() {
-        let new = [claim("a", 6, State::New), claim("b", 6, State::New), claim("c", 4, State::New)];
+        let new = [
+            claim("a", 6, ClaimState::New),
+            claim("b", 6, ClaimState::New),
+            claim("c", 4, ClaimState::New),
+        ];
         assert_eq!(refused(TEN, &new), (10, vec![("b".to_owned(), "PartitionLimit")]));
         // The limit was lowered: nobody loses anything, and nobody gets more.
-        let has = [claim("a", 3, State::New), claim("b", 12, State::Has)];
+        let has = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Has)];
         assert_eq!(refused(TEN, &has), (12, vec![("a".to_owned(), "PartitionLimit")]));
     }
 
     #[test]
     fn what_no_resource_is_about_needs_room_too() {
         let unclaimed = Amounts { topics: 1, partitions: 7, ..Amounts::default() };
-        let claims = [claim("a", 4, State::New), claim("b", 3, State::New)];
+        let claims = [claim("a", 4, ClaimState::New), claim("b", 3, ClaimState::New)];
         let (used, refused) = judge(&TEN, unclaimed, &claims);
         assert_eq!((used.topics, used.partitions), (2, 10));
         assert_eq!(refused.into_keys().collect::<Vec<_>>(), ["a"]);
@@ -233,14 +237,14 @@ mod tests {
 
     #[test]
     fn a_change_that_is_refused_leaves_no_room_to_others() {
-        let claims = [claim("a", 11, State::Changes), claim("b", 1, State::New)];
+        let claims = [claim("a", 11, ClaimState::Changes), claim("b", 1, ClaimState::New)];
         let expected = ["a", "b"].map(|uid| (uid.to_owned(), "PartitionLimit"));
         assert_eq!(refused(TEN, &claims), (11, expected.to_vec()));
     }
 
     #[test]
     fn nobody_takes_what_a_resource_has_whose_new_spec_breaks_a_rule() {
-        let rate = |uid: &str, rate: i64, state: State, broken: Option<&'static str>| {
+        let rate = |uid: &str, rate: i64, state: ClaimState, broken: Option<&'static str>| {
             let asks = Amounts { producer_byte_rate: rate, ..Amounts::default() };
             let broken = broken.map(|rule| Broken { rule, message: String::new() });
             Claim { uid: uid.to_owned(), asks, broken, state }
@@ -248,7 +252,8 @@ mod tests {
         let limits = TenantLimits { producer_byte_rate: Some(10), ..TenantLimits::default() };
         // It had 10, and still has.
         let refused = |broken: Option<&'static str>| {
-            let claims = [rate("a", 1, State::Changes, broken), rate("b", 9, State::New, None)];
+            let claims =
+                [rate("a", 1, ClaimState::Changes, broken), rate("b", 9, ClaimState::New, None)];
             let (_, refused) = judge(&limits, Amounts::default(), &claims);
             refused.into_values().map(|broken| broken.rule).collect::<Vec<_>>()
         };
@@ -260,7 +265,7 @@ mod tests {
     fn requests_of_all_users_together_take_no_more_than_the_limit() {
         let user = |uid: &str, request_percentage: i64| {
             let asks = Amounts { request_percentage, ..Amounts::default() };
-            Claim { uid: uid.to_owned(), asks, broken: None, state: State::New }
+            Claim { uid: uid.to_owned(), asks, broken: None, state: ClaimState::New }
         };
         let limits = TenantLimits { request_percentage: Some(100), ..TenantLimits::default() };
         let claims = [user("a", 60), user("b", 50), user("c", 40)];
@@ -278,7 +283,7 @@ mod tests {
         let user = |uid: &str, consumer_byte_rate: i64| {
             let asks =
                 Amounts { consumer_byte_rate, producer_byte_rate: 5000, ..Amounts::default() };
-            Claim { uid: uid.to_owned(), asks, broken: None, state: State::New }
+            Claim { uid: uid.to_owned(), asks, broken: None, state: ClaimState::New }
         };
         let limits = TenantLimits { consumer_byte_rate: Some(1000), ..TenantLimits::default() };
         let claims = [user("a", 600), user("b", 500), user("c", 400)];
@@ -293,7 +298,7 @@ mod tests {
 
     #[test]
     fn who_asks_for_nothing_of_a_kind_is_not_held_up_by_its_limit() {
-        let claims = [claim("a", 20, State::Has), claim("b", 0, State::New)];
+        let claims = [claim("a", 20, ClaimState::Has), claim("b", 0, ClaimState::New)];
         assert_eq!(refused(TEN, &claims), (20, Vec::new()));
         let one = TenantLimits { topics: Some(1), ..TEN };
         assert_eq!(refused(one, &claims), (20, vec![("b".to_owned(), "TopicLimit")]));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use kube::{Resource, ResourceExt};
 
 use super::grant::{Broken, Grant, Grants};
-use super::limits::{Amounts, Claim, State, Used, judge};
+use super::limits::{Amounts, Claim, ClaimState, Used, judge};
 use crate::condition::Health;
 
 /// What a resource asks for.
@@ -52,7 +52,7 @@ impl Rulings {
 
     /// Whether a resource that has something already (`is_adopted`) keeps its status, because
     /// nothing is known of its namespace. A status about the present spec would say that it was
-    /// allowed: see [`State::new`].
+    /// allowed: see [`ClaimState::new`].
     #[must_use]
     pub fn leaves<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
         is_adopted
@@ -85,7 +85,7 @@ pub fn rule<K: Resource>(
     resources: &[Arc<K>],
     grants: Grants,
     ask: impl Fn(&K, &Grant) -> Asked,
-    state: impl Fn(&K) -> State,
+    state: impl Fn(&K) -> ClaimState,
     unclaimed: impl Fn(&Grant) -> Amounts,
 ) -> Rulings {
     let mut by_age: Vec<&Arc<K>> = resources.iter().collect();
@@ -172,7 +172,7 @@ mod tests {
             }
             Asked::Own(Amounts { topics: 1, ..Amounts::default() }, None)
         };
-        let rulings = rule(&topics, grants, ask, |_| State::New, |_| Amounts::default());
+        let rulings = rule(&topics, grants, ask, |_| ClaimState::New, |_| Amounts::default());
         let reason = |uid: &str| rulings.foreign(uid).and_then(|health| health.stalled);
         assert_eq!(reason("taken").as_deref(), Some("TopicPrefix"), "although it is leaving");
         assert_eq!(reason("any").as_deref(), Some("NotGranted"));

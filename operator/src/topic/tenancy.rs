@@ -7,7 +7,7 @@ use kube::ResourceExt;
 
 use super::step::Step;
 use super::validate::{Intent, Topic};
-use crate::tenant::{Amounts, Asked, Broken, Grant, Rulings, State};
+use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings};
 
 const RETENTION: &str = "retention.bytes";
 const POLICY: &str = "cleanup.policy";
@@ -71,13 +71,13 @@ fn retention_bytes(topic: &KafkaTopic) -> Option<i64> {
 
 /// What a topic has, as its status says. `exists` says whether Kafka has a topic of its name.
 #[must_use]
-pub fn state(topic: &KafkaTopic, said: Option<&KafkaTopicStatus>, exists: bool) -> State {
+pub fn state(topic: &KafkaTopic, said: Option<&KafkaTopicStatus>, exists: bool) -> ClaimState {
     let Some(said) = said.filter(|said| said.topic_id.is_some()) else {
         // The topic of an earlier resource needs its room, even if this one never gets it.
-        return if exists { State::Changes } else { State::New };
+        return if exists { ClaimState::Changes } else { ClaimState::New };
     };
     let is_current = said.observed_generation == topic.metadata.generation;
-    State::new(true, is_current, &said.conditions)
+    ClaimState::new(true, is_current, &said.conditions)
 }
 
 /// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
@@ -151,9 +151,9 @@ mod tests {
         };
         assert_eq!([counted(0, 0), counted(1, 0), counted(9, 5)], [(2, 0), (2, 0), (9, 5)]);
         let refused = KafkaTopicStatus::default();
-        assert_eq!(state(&topic, Some(&refused), false), State::New);
-        assert_eq!(state(&topic, Some(&refused), true), State::Changes, "it hides no topic");
+        assert_eq!(state(&topic, Some(&refused), false), ClaimState::New);
+        assert_eq!(state(&topic, Some(&refused), true), ClaimState::Changes, "it hides no topic");
         let adopted = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..refused };
-        assert_eq!(state(&topic, Some(&adopted), true), State::Has);
+        assert_eq!(state(&topic, Some(&adopted), true), ClaimState::Has);
     }
 }

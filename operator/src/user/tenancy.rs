@@ -13,7 +13,7 @@ use super::validate::{User, entries};
 use crate::condition::Health;
 use crate::kafka::AclEntry;
 use crate::member::Member;
-use crate::tenant::{Amounts, Asked, Broken, Grant, Rulings, State};
+use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings};
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
@@ -114,10 +114,10 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
 
 /// What a user has, as its status says.
 #[must_use]
-pub fn state(user: &KafkaUser, is_adopted: bool, said: Option<&KafkaUserStatus>) -> State {
-    let Some(said) = said else { return State::New };
+pub fn state(user: &KafkaUser, is_adopted: bool, said: Option<&KafkaUserStatus>) -> ClaimState {
+    let Some(said) = said else { return ClaimState::New };
     let is_current = said.observed_generation == user.metadata.generation;
-    State::new(is_adopted, is_current, &said.conditions)
+    ClaimState::new(is_adopted, is_current, &said.conditions)
 }
 
 /// How a user stands that never was one, since its namespace had no KafkaTenant. Nothing is ever

@@ -41,7 +41,7 @@ type KeyValue = (Bytes, Option<Bytes>);
 #[derive(Debug)]
 pub struct Shard<C: Core> {
     parts: ShardParts<C>,
-    state: Mutex<State<C>>,
+    state: Mutex<ShardState<C>>,
     load_ms: AtomicI64,
 }
 
@@ -80,7 +80,7 @@ pub struct ProducerTransaction {
 }
 
 #[derive(Debug)]
-enum State<C: Core> {
+enum ShardState<C: Core> {
     /// Made, and not asked to load yet.
     New,
     /// The log is being read.
@@ -103,7 +103,7 @@ struct Active<C: Core> {
 
 impl<C: Core> Shard<C> {
     pub(super) fn new(parts: ShardParts<C>) -> Self {
-        Self { parts, state: Mutex::new(State::New), load_ms: AtomicI64::new(0) }
+        Self { parts, state: Mutex::new(ShardState::New), load_ms: AtomicI64::new(0) }
     }
 
     /// Asks the core something that may change its state and append records.
@@ -247,7 +247,7 @@ impl<C: Core> Shard<C> {
     /// Looks at the core, whether its log is lost or not; `None` while it is not active.
     pub(super) fn inspect<T>(&self, run: impl FnOnce(&C) -> T) -> Option<T> {
         match &*self.state() {
-            State::Active(active) => Some(run(&active.core)),
+            ShardState::Active(active) => Some(run(&active.core)),
             _ => None,
         }
     }
@@ -255,7 +255,7 @@ impl<C: Core> Shard<C> {
     /// Whether it serves; otherwise its log is being read.
     #[must_use]
     pub fn is_active(&self) -> bool {
-        matches!(*self.state(), State::Active(_))
+        matches!(*self.state(), ShardState::Active(_))
     }
 
     /// How long it took to read the log, ms; 0 until that is done.
@@ -280,8 +280,8 @@ impl<C: Core> Shard<C> {
     /// Starts to read the log, once.
     pub(super) fn start_loading(self: &Arc<Self>) {
         let mut state = self.state();
-        if matches!(*state, State::New) {
-            *state = State::Loading;
+        if matches!(*state, ShardState::New) {
+            *state = ShardState::Loading;
             drop(state);
             machine::spawn(Arc::clone(self).load());
         }
@@ -290,10 +290,10 @@ impl<C: Core> Shard<C> {
     /// Stops serving. Waiting clients get an answer that makes them look for the new coordinator.
     pub(super) fn unload(&self) {
         let mut state = self.state();
-        let before = std::mem::replace(&mut *state, State::Unloaded);
+        let before = std::mem::replace(&mut *state, ShardState::Unloaded);
         drop(state);
         self.parts.schedule.set(self.partition(), None);
-        if let State::Active(active) = before {
+        if let ShardState::Active(active) = before {
             active.dismiss();
         }
     }
@@ -373,7 +373,7 @@ impl<C: Core> Shard<C> {
     /// meanwhile, see [`Self::transaction_ended`].
     fn activate(self: &Arc<Self>, loaded: Loaded<C>) -> Option<Loaded<C>> {
         let mut state = self.state();
-        if !matches!(*state, State::Loading) {
+        if !matches!(*state, ShardState::Loading) {
             return None;
         }
         if self.parts.replica.log.end_offset() != loaded.end_offset {
@@ -383,7 +383,7 @@ impl<C: Core> Shard<C> {
         let mut active = Active { core, waiting: BTreeMap::new(), next_request: 0, end_offset };
         let mut step = C::Step::default();
         active.core.loaded(notes, self.parts.time.now_ms(), &mut step);
-        *state = State::Active(Box::new(active));
+        *state = ShardState::Active(Box::new(active));
         let _ = self.settle(&mut state, step);
         self.parts.changed.add(self.partition());
         None
@@ -392,7 +392,7 @@ impl<C: Core> Shard<C> {
     fn load_later(self: Arc<Self>) {
         machine::spawn(async move {
             tokio::time::sleep(RELOAD_DELAY).await;
-            if matches!(*self.state(), State::Loading) {
+            if matches!(*self.state(), ShardState::Loading) {
                 machine::spawn(Arc::clone(&self).load());
             }
         });
@@ -400,7 +400,7 @@ impl<C: Core> Shard<C> {
 
     /// The core, unless its log is lost, or another broker leads already: then what was loaded here
     /// may be old. The partition hears of a new leader before the coordinator (KAFKA-21181).
-    fn readable<'a>(&self, state: &'a mut State<C>) -> Result<&'a mut Active<C>, ErrorCode> {
+    fn readable<'a>(&self, state: &'a mut ShardState<C>) -> Result<&'a mut Active<C>, ErrorCode> {
         let since = LeaderEpoch(self.parts.leader_epoch);
         let replica = &self.parts.replica;
         if replica.is_offline() || !replica.inspect(|core| core.leads_since(since)) {
@@ -412,7 +412,7 @@ impl<C: Core> Shard<C> {
     }
 
     /// The core, if records could be appended now: it must not change otherwise.
-    fn writable<'a>(&self, state: &'a mut State<C>) -> Result<&'a mut Active<C>, ErrorCode> {
+    fn writable<'a>(&self, state: &'a mut ShardState<C>) -> Result<&'a mut Active<C>, ErrorCode> {
         let active = self.readable(state)?;
         let checked = self.parts.replica.inspect(barnabas_replication::Partition::check_min_isr);
         checked.map_err(|_| ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
@@ -430,7 +430,11 @@ impl<C: Core> Shard<C> {
 
     /// Appends what a step wants appended and gives out its replies when that is committed.
     /// Returns the offset up to which the log must be committed before the step is answered.
-    fn settle(self: &Arc<Self>, state: &mut State<C>, step: C::Step) -> Result<i64, ErrorCode> {
+    fn settle(
+        self: &Arc<Self>,
+        state: &mut ShardState<C>,
+        step: C::Step,
+    ) -> Result<i64, ErrorCode> {
         let Ok(active) = active(state) else { return Err(ErrorCode::NOT_COORDINATOR) };
         let Outcome { records, replies } = C::outcome(step);
         match self.append(&records, None) {
@@ -466,12 +470,12 @@ impl<C: Core> Shard<C> {
     }
 
     /// The state has gone ahead of the log: it is given up and read again.
-    fn abandon(self: &Arc<Self>, state: &mut State<C>, fault: &Fault) -> ErrorCode {
+    fn abandon(self: &Arc<Self>, state: &mut ShardState<C>, fault: &Fault) -> ErrorCode {
         let partition = self.partition();
         tracing::warn!(partition, error = %fault, "cannot append records of {}", C::CONTENT);
         let lost = matches!(fault, Fault::NotLeader);
-        let next = if lost { State::Unloaded } else { State::Loading };
-        if let State::Active(active) = std::mem::replace(state, next) {
+        let next = if lost { ShardState::Unloaded } else { ShardState::Loading };
+        if let ShardState::Active(active) = std::mem::replace(state, next) {
             active.dismiss();
         }
         self.parts.schedule.set(partition, None);
@@ -543,7 +547,7 @@ impl<C: Core> Shard<C> {
         self.parts.replica.key.partition
     }
 
-    fn state(&self) -> MutexGuard<'_, State<C>> {
+    fn state(&self) -> MutexGuard<'_, ShardState<C>> {
         self.state.lock().unpoisoned()
     }
 }
@@ -557,11 +561,11 @@ impl<C: Core> Active<C> {
     }
 }
 
-fn active<C: Core>(state: &mut State<C>) -> Result<&mut Active<C>, ErrorCode> {
+fn active<C: Core>(state: &mut ShardState<C>) -> Result<&mut Active<C>, ErrorCode> {
     match state {
-        State::Active(active) => Ok(active),
-        State::New | State::Loading => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
-        State::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
+        ShardState::Active(active) => Ok(active),
+        ShardState::New | ShardState::Loading => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+        ShardState::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
     }
 }
 

@@ -49,7 +49,7 @@ impl Context<'_> {
 
 /// The states of a classic group. A dead one is not kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum ClassicState {
     /// No members; offsets perhaps.
     Empty,
     /// Waiting for members to join.
@@ -67,8 +67,8 @@ pub(crate) enum State {
 #[derive(Debug)]
 pub(crate) struct Group {
     id: String,
-    state: State,
-    previous: State,
+    state: ClassicState,
+    previous: ClassicState,
     since_ms: Option<i64>,
     generation: i32,
     protocol_type: Option<String>,
@@ -89,8 +89,8 @@ impl Group {
     pub(crate) fn new(id: &str) -> Self {
         Self {
             id: id.to_owned(),
-            state: State::Empty,
-            previous: State::Empty,
+            state: ClassicState::Empty,
+            previous: ClassicState::Empty,
             since_ms: None,
             generation: 0,
             protocol_type: None,
@@ -113,16 +113,16 @@ impl Group {
         generation: i32,
     ) -> Result<(), GroupError> {
         // The admin client and consumers that assign partitions themselves.
-        if generation < 0 && self.state == State::Empty {
+        if generation < 0 && self.state == ClassicState::Empty {
             return Ok(());
         }
         if generation >= 0 || !member_id.is_empty() || instance_id.is_some() {
             self.check_member(member_id, instance_id)?;
             self.check_generation(generation)?;
-        } else if self.state != State::Empty {
+        } else if self.state != ClassicState::Empty {
             return Err(GroupError::UnknownMemberId);
         }
-        if self.state == State::CompletingRebalance {
+        if self.state == ClassicState::CompletingRebalance {
             return Err(GroupError::RebalanceInProgress);
         }
         Ok(())
@@ -136,7 +136,7 @@ impl Group {
         generation: i32,
     ) -> Result<(), GroupError> {
         let has_marks = generation >= 0 || !member_id.is_empty() || instance_id.is_some();
-        if !has_marks || (generation < 0 && self.state == State::Empty) {
+        if !has_marks || (generation < 0 && self.state == ClassicState::Empty) {
             return Ok(());
         }
         self.check_member(member_id, instance_id)?;
@@ -144,11 +144,11 @@ impl Group {
     }
 
     pub(crate) fn check_delete(&self) -> Result<(), GroupError> {
-        if self.state == State::Empty { Ok(()) } else { Err(GroupError::NonEmptyGroup) }
+        if self.state == ClassicState::Empty { Ok(()) } else { Err(GroupError::NonEmptyGroup) }
     }
 
     pub(crate) fn check_offset_delete(&self) -> Result<(), GroupError> {
-        if self.state == State::Empty || self.is_consumer() {
+        if self.state == ClassicState::Empty || self.is_consumer() {
             return Ok(());
         }
         Err(GroupError::NonEmptyGroup)
@@ -158,7 +158,7 @@ impl Group {
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
         match &self.subscribed_topics {
             Some(topics) => topics.contains(topic),
-            None => self.is_consumer() && self.state != State::Empty,
+            None => self.is_consumer() && self.state != ClassicState::Empty,
         }
     }
 
@@ -167,8 +167,8 @@ impl Group {
             return Expiry::SinceCommit;
         }
         match self.state {
-            State::Empty => self.since_ms.map_or(Expiry::SinceCommit, Expiry::Since),
-            State::Stable if self.is_consumer() && self.subscribed_topics.is_some() => {
+            ClassicState::Empty => self.since_ms.map_or(Expiry::SinceCommit, Expiry::Since),
+            ClassicState::Stable if self.is_consumer() && self.subscribed_topics.is_some() => {
                 Expiry::SinceCommit
             }
             _ => Expiry::Never,
@@ -177,7 +177,7 @@ impl Group {
 
     /// Nobody is in the group or about to join.
     pub(crate) fn is_unused(&self) -> bool {
-        self.state == State::Empty && self.pending_joins.is_empty()
+        self.state == ClassicState::Empty && self.pending_joins.is_empty()
     }
 
     /// Cancels everything that would still happen to the group.
@@ -209,11 +209,11 @@ impl Group {
         self.leader.as_deref() == Some(member_id)
     }
 
-    fn transition(&mut self, state: State, wall_ms: i64) {
+    fn transition(&mut self, state: ClassicState, wall_ms: i64) {
         self.previous = self.state;
         self.state = state;
         self.since_ms = Some(wall_ms);
-        if state != State::PreparingRebalance {
+        if state != ClassicState::PreparingRebalance {
             self.initial_delay = None;
         }
     }
@@ -283,7 +283,7 @@ impl Group {
     }
 }
 
-impl State {
+impl ClassicState {
     /// Kafka's name of the state.
     fn name(self) -> &'static str {
         match self {

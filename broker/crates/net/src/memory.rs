@@ -95,10 +95,10 @@ type Acquire = Pin<Box<dyn Future<Output = Result<OwnedSemaphorePermit, AcquireE
 /// What one connection has for the request that it is sending.
 pub(super) struct Grant {
     memory: Arc<RequestMemory>,
-    state: State,
+    state: Reservation,
 }
 
-enum State {
+enum Reservation {
     /// It needs none.
     None,
     /// It is not read on until it has some; who came first is served first.
@@ -111,7 +111,7 @@ enum State {
 
 impl Grant {
     pub(super) fn new(memory: Arc<RequestMemory>) -> Self {
-        Self { memory, state: State::None }
+        Self { memory, state: Reservation::None }
     }
 
     /// Takes memory for a request of `size` bytes, once, however often it is asked. One that is
@@ -124,41 +124,44 @@ impl Grant {
             let share = self.memory.share(size);
             let free = Arc::clone(&share.free);
             let wanted = units(size).min(share.all);
-            self.state = State::Waiting(Box::pin(free.acquire_many_owned(wanted)));
+            self.state = Reservation::Waiting(Box::pin(free.acquire_many_owned(wanted)));
         }
-        if let State::Waiting(acquire) = &mut self.state {
+        if let Reservation::Waiting(acquire) = &mut self.state {
             // It fails only for a semaphore that was closed, which none is.
             let taken = ready!(acquire.as_mut().poll(cx));
-            self.state = taken.map_or(State::None, |permit| State::Held { _permit: permit, size });
+            self.state = taken
+                .map_or(Reservation::None, |permit| Reservation::Held { _permit: permit, size });
         }
         Poll::Ready(())
     }
 
     /// Gives back what the request had: it has arrived.
     pub(super) fn give_back(&mut self) {
-        self.state = State::None;
+        self.state = Reservation::None;
     }
 
     /// Leaves the queue: nothing would be read if its turn came. It is asked for again then.
     pub(super) fn stand_back(&mut self) {
         if self.is_waiting() {
-            self.state = State::None;
+            self.state = Reservation::None;
         }
     }
 
     pub(super) fn is_waiting(&self) -> bool {
-        matches!(self.state, State::Waiting(_))
+        matches!(self.state, Reservation::Waiting(_))
     }
 
     pub(super) fn is_held(&self) -> bool {
-        matches!(self.state, State::Held { .. })
+        matches!(self.state, Reservation::Held { .. })
     }
 
     /// Size of the request if others wait for what this connection holds.
     pub(super) fn wanted(&self) -> Option<usize> {
         match &self.state {
             // A semaphore gives whoever waits all that it has.
-            State::Held { size, .. } if self.memory.share(*size).free.available_permits() == 0 => {
+            Reservation::Held { size, .. }
+                if self.memory.share(*size).free.available_permits() == 0 =>
+            {
                 Some(*size)
             }
             _ => None,

@@ -24,9 +24,9 @@ mod transport;
 mod tests;
 
 pub use bootstrap::{read_bootstrap, write_bootstrap, write_voters};
-pub use command::Answer;
 #[cfg(test)]
 pub(crate) use command::Command;
+pub use command::ControllerAnswer;
 pub use error::MetadataError;
 pub use link::{MetadataLink, NotController};
 pub use log::METADATA_DIR;

@@ -44,7 +44,7 @@ impl Default for Config {
 #[derive(Debug)]
 pub struct Coordinator {
     config: Config,
-    states: BTreeMap<ShareKey, State>,
+    states: BTreeMap<ShareKey, StoredPartition>,
     /// When to look for quiet share partitions; none while each of them has had its snapshot.
     quiet_check_ms: Option<i64>,
     /// Where the log ends, as far as it is known.
@@ -58,7 +58,7 @@ pub struct Coordinator {
 
 /// What is known of a share partition.
 #[derive(Clone, Debug)]
-struct State {
+struct StoredPartition {
     /// All of it, as a snapshot has it.
     latest: Snapshot,
     /// The highest epoch of a leader that was seen: older ones are fenced.
@@ -69,7 +69,7 @@ struct State {
     snapshot_offset: i64,
 }
 
-impl State {
+impl StoredPartition {
     /// Nobody has written since the last snapshot of a quiet partition.
     fn is_quiet(&self) -> bool {
         self.latest.created_ms != self.latest.written_ms
@@ -157,16 +157,16 @@ impl Coordinator {
         if self.quiet_check_ms.is_none_or(|due_ms| due_ms > now_ms) {
             return;
         }
-        if self.states.values().all(State::is_quiet) {
+        if self.states.values().all(StoredPartition::is_quiet) {
             self.quiet_check_ms = None;
             return;
         }
         let wall_ms = now_ms + self.wall_ahead_ms;
         let interval_ms = self.config.cold_snapshot_interval_ms;
-        let is_due = |state: &State| wall_ms - state.latest.written_ms >= interval_ms;
+        let is_due = |state: &StoredPartition| wall_ms - state.latest.written_ms >= interval_ms;
         let due = self.states.iter().filter(|(_, state)| is_due(state)).take(SNAPSHOTS_AT_ONCE);
         let snapshots: Vec<(ShareKey, Snapshot)> = due
-            .map(|(key, State { latest, .. })| {
+            .map(|(key, StoredPartition { latest, .. })| {
                 let snapshot_epoch = latest.snapshot_epoch.wrapping_add(1);
                 let snapshot = Snapshot { snapshot_epoch, written_ms: wall_ms, ..latest.clone() };
                 (key.clone(), snapshot)
@@ -215,11 +215,12 @@ impl Coordinator {
             Change::Snapshot(latest) => {
                 let known = self.states.get(key).map_or(latest.leader_epoch, |it| it.leader_epoch);
                 let leader_epoch = known.max(latest.leader_epoch);
-                let state = State { latest, leader_epoch, updates: 0, snapshot_offset: offset };
+                let state =
+                    StoredPartition { latest, leader_epoch, updates: 0, snapshot_offset: offset };
                 self.states.insert(key.clone(), state);
             }
             Change::Update(update) => {
-                let state = self.states.entry(key.clone()).or_insert_with(|| State {
+                let state = self.states.entry(key.clone()).or_insert_with(|| StoredPartition {
                     latest: Snapshot { start_offset: -1, ..Snapshot::default() },
                     leader_epoch: update.leader_epoch,
                     updates: 0,
@@ -243,7 +244,7 @@ impl Coordinator {
     }
 }
 
-impl State {
+impl StoredPartition {
     fn update(&mut self, update: Update) {
         let latest = &mut self.latest;
         // Within a state epoch, the start never goes back. -1 leaves it where it is.

@@ -24,12 +24,12 @@ pub(super) struct Leading {
     pub(super) replica: Arc<Replica>,
     /// The epoch in which this broker has read the state.
     pub(super) leader_epoch: i32,
-    state: Mutex<State>,
+    state: Mutex<LeaderState>,
     changed: Notify,
 }
 
 #[derive(Debug)]
-enum State {
+enum LeaderState {
     /// The coordinator is asked for it.
     Loading,
     Active(Box<Active>),
@@ -45,7 +45,7 @@ struct Active {
 
 impl Leading {
     pub(super) fn new(key: ShareKey, replica: Arc<Replica>, leader_epoch: i32) -> Self {
-        let state = Mutex::new(State::Loading);
+        let state = Mutex::new(LeaderState::Loading);
         Self { key, replica, leader_epoch, state, changed: Notify::new() }
     }
 
@@ -58,8 +58,8 @@ impl Leading {
     /// Why nobody can use it any longer.
     pub(super) fn failure(&self) -> Option<ErrorCode> {
         match &*self.state() {
-            State::Lost(error) => Some(*error),
-            State::Loading | State::Active(_) => None,
+            LeaderState::Lost(error) => Some(*error),
+            LeaderState::Loading | LeaderState::Active(_) => None,
         }
     }
 
@@ -71,9 +71,9 @@ impl Leading {
     pub(super) fn activate(&self, core: SharePartition) {
         let mut state = self.state();
         // Another broker may lead by now.
-        if matches!(*state, State::Loading) {
+        if matches!(*state, LeaderState::Loading) {
             let active = Active { core, waiting: BTreeMap::new() };
-            *state = State::Active(Box::new(active));
+            *state = LeaderState::Active(Box::new(active));
         }
         drop(state);
         self.changed.notify_waiters();
@@ -81,8 +81,8 @@ impl Leading {
 
     /// Gives it up; members that wait get the error.
     pub(super) fn lose(&self, error: ErrorCode) {
-        let before = std::mem::replace(&mut *self.state(), State::Lost(error));
-        if let State::Active(active) = before {
+        let before = std::mem::replace(&mut *self.state(), LeaderState::Lost(error));
+        if let LeaderState::Active(active) = before {
             answer(active.waiting, Err(error));
         }
         self.changed.notify_waiters();
@@ -91,8 +91,8 @@ impl Leading {
     /// Takes records away from members that had them for too long; returns how many there were.
     pub(super) fn expire(&self, limits: &Limits, now_ms: i64) -> u64 {
         match &mut *self.state() {
-            State::Active(active) => active.core.expire(limits, now_ms),
-            State::Loading | State::Lost(_) => 0,
+            LeaderState::Active(active) => active.core.expire(limits, now_ms),
+            LeaderState::Loading | LeaderState::Lost(_) => 0,
         }
     }
 
@@ -100,9 +100,9 @@ impl Leading {
     pub(super) fn fetch_offset(&self, limits: &Limits) -> Result<Option<i64>, ErrorCode> {
         let log_start = self.replica.log.start_offset();
         match &mut *self.state() {
-            State::Loading => Ok(None),
-            State::Lost(error) => Err(*error),
-            State::Active(active) => {
+            LeaderState::Loading => Ok(None),
+            LeaderState::Lost(error) => Err(*error),
+            LeaderState::Active(active) => {
                 let core = &mut active.core;
                 core.log_started_at(log_start);
                 Ok(core.can_acquire(limits).then(|| core.next_fetch_offset()))
@@ -113,8 +113,8 @@ impl Leading {
     /// When the next lock ends.
     pub(super) fn next_deadline(&self) -> Option<i64> {
         match &*self.state() {
-            State::Active(active) => active.core.next_deadline(),
-            State::Loading | State::Lost(_) => None,
+            LeaderState::Active(active) => active.core.next_deadline(),
+            LeaderState::Loading | LeaderState::Lost(_) => None,
         }
     }
 
@@ -126,8 +126,8 @@ impl Leading {
         now_ms: i64,
     ) -> Vec<Acquired> {
         match &mut *self.state() {
-            State::Active(active) => active.core.acquire(asked, read, limits, now_ms),
-            State::Loading | State::Lost(_) => Vec::new(),
+            LeaderState::Active(active) => active.core.acquire(asked, read, limits, now_ms),
+            LeaderState::Loading | LeaderState::Lost(_) => Vec::new(),
         }
     }
 
@@ -141,9 +141,9 @@ impl Leading {
     ) -> Result<Option<Kept>, ErrorCode> {
         let mut state = self.state();
         let active = match &mut *state {
-            State::Active(active) => active,
-            State::Lost(error) => return Err(*error),
-            State::Loading => return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+            LeaderState::Active(active) => active,
+            LeaderState::Lost(error) => return Err(*error),
+            LeaderState::Loading => return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
         };
         let taken = active.core.acknowledge(member, acknowledged, limits, now_ms);
         let number = taken.map_err(AckError::code)?;
@@ -156,7 +156,7 @@ impl Leading {
 
     /// A member has gone.
     pub(super) fn release(&self, member: &str, limits: &Limits) {
-        if let State::Active(active) = &mut *self.state() {
+        if let LeaderState::Active(active) = &mut *self.state() {
             active.core.release(member, limits);
         }
     }
@@ -164,15 +164,15 @@ impl Leading {
     /// What to send to the coordinator now.
     pub(super) fn next_write(&self) -> Option<Write> {
         match &mut *self.state() {
-            State::Active(active) => active.core.next_write(),
-            State::Loading | State::Lost(_) => None,
+            LeaderState::Active(active) => active.core.next_write(),
+            LeaderState::Loading | LeaderState::Lost(_) => None,
         }
     }
 
     /// The coordinator knows, or does not.
     pub(super) fn written(&self, outcome: Result<(), ErrorCode>, limits: &Limits, now_ms: i64) {
         let mut state = self.state();
-        let State::Active(active) = &mut *state else { return };
+        let LeaderState::Active(active) = &mut *state else { return };
         let was_full = !active.core.can_acquire(limits);
         let number = active.core.written(outcome.is_ok(), limits, now_ms);
         let has_room = was_full && active.core.can_acquire(limits);
@@ -192,13 +192,13 @@ impl Leading {
     /// Whether nothing is lost without it.
     pub(super) fn is_idle(&self) -> bool {
         match &*self.state() {
-            State::Active(active) => active.core.is_written() && !active.core.is_acquired(),
-            State::Loading => false,
-            State::Lost(_) => true,
+            LeaderState::Active(active) => active.core.is_written() && !active.core.is_acquired(),
+            LeaderState::Loading => false,
+            LeaderState::Lost(_) => true,
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LeaderState> {
         self.state.lock().unpoisoned()
     }
 }

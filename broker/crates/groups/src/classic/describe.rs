@@ -5,7 +5,7 @@ use barnabas_wire::api::describe_groups::{DescribedGroup, DescribedGroupMember};
 use barnabas_wire::api::list_groups::ListedGroup;
 
 use super::member::Member;
-use super::{Group, State};
+use super::{ClassicState, Group};
 
 /// The name of this kind of group.
 pub(crate) const GROUP_TYPE: &str = "classic";
@@ -14,7 +14,7 @@ impl Group {
     pub(crate) fn describe(&self) -> DescribedGroup {
         // Before the group is stable nobody has agreed on a protocol.
         let protocol = match self.state {
-            State::Stable => self.protocol.as_deref(),
+            ClassicState::Stable => self.protocol.as_deref(),
             _ => None,
         };
         DescribedGroup {

@@ -4,7 +4,7 @@ use barnabas_wire::api::join_group::JoinGroupRequest;
 use bytes::Bytes;
 
 use super::member::Member;
-use super::{Context, Group, State, join_error};
+use super::{ClassicState, Context, Group, join_error};
 use crate::error::GroupError;
 use crate::member_id::Randomness;
 use crate::step::{Client, Reply, Ticket};
@@ -79,11 +79,11 @@ impl Group {
         let max = context.config.max_size;
         let member = self.members.get(member_id);
         match self.state {
-            State::Empty => true,
-            State::PreparingRebalance => {
+            ClassicState::Empty => true,
+            ClassicState::PreparingRebalance => {
                 member.is_some_and(|member| member.joining.is_some()) || self.joined_count() < max
             }
-            State::CompletingRebalance | State::Stable => {
+            ClassicState::CompletingRebalance | ClassicState::Stable => {
                 member.is_some() || self.members.len() < max
             }
         }
@@ -150,18 +150,18 @@ impl Group {
         };
         let unchanged = member.protocols == protocols(request);
         let rebalance = match self.state {
-            State::Empty => return Err(GroupError::UnknownMemberId),
-            State::PreparingRebalance => true,
-            State::CompletingRebalance => !unchanged,
+            ClassicState::Empty => return Err(GroupError::UnknownMemberId),
+            ClassicState::PreparingRebalance => true,
+            ClassicState::CompletingRebalance => !unchanged,
             // The leader joins again after a change that the members' requests do not show.
-            State::Stable => !unchanged || self.is_leader(member_id),
+            ClassicState::Stable => !unchanged || self.is_leader(member_id),
         };
         if rebalance {
             self.update(member_id, request, Some(joining.ticket), context);
             self.rebalance_or_complete_join(context);
         } else {
             let response = match self.state {
-                State::CompletingRebalance => self.joined(member_id),
+                ClassicState::CompletingRebalance => self.joined(member_id),
                 _ => self.joined_as_follower(member_id),
             };
             context.step.replies.push((joining.ticket, Reply::Join(response)));

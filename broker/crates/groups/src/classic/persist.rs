@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::member::Member;
-use super::{Context, Group, State};
+use super::{ClassicState, Context, Group};
 use crate::error::GroupError;
 use crate::record::{self, GroupMetadata, MemberMetadata};
 
@@ -11,7 +11,8 @@ impl Group {
     /// The group as the log has it.
     pub(crate) fn from_metadata(id: &str, metadata: &GroupMetadata) -> Self {
         let mut group = Self::new(id);
-        let state = if metadata.members.is_empty() { State::Empty } else { State::Stable };
+        let state =
+            if metadata.members.is_empty() { ClassicState::Empty } else { ClassicState::Stable };
         group.state = state;
         group.previous = state;
         group.generation = metadata.generation;

@@ -6,7 +6,7 @@ use barnabas_wire::consumer_protocol::ConsumerProtocolSubscription;
 use barnabas_wire::{Decoder, Message};
 use bytes::Bytes;
 
-use super::{Group, State};
+use super::{ClassicState, Group};
 
 /// The protocol type of consumers; only their metadata can be read here.
 pub(super) const CONSUMER: &str = "consumer";
@@ -18,7 +18,7 @@ impl Group {
         protocol_type: &str,
         mut protocols: impl Iterator<Item = &'a str>,
     ) -> bool {
-        if self.state == State::Empty || self.members.is_empty() {
+        if self.state == ClassicState::Empty || self.members.is_empty() {
             return !protocol_type.is_empty() && protocols.next().is_some();
         }
         self.protocol_type.as_deref() == Some(protocol_type)

@@ -1,6 +1,6 @@
 //! From "members come and go" to a new generation.
 
-use super::{Context, Group, State};
+use super::{ClassicState, Context, Group};
 use crate::error::GroupError;
 use crate::step::Reply;
 
@@ -22,7 +22,7 @@ pub(super) struct InitialDelay {
 impl Group {
     /// Members have changed.
     pub(super) fn rebalance_or_complete_join(&mut self, context: &mut Context<'_>) {
-        if self.state == State::PreparingRebalance {
+        if self.state == ClassicState::PreparingRebalance {
             self.maybe_complete_join(context);
         } else {
             self.prepare_rebalance(context);
@@ -31,12 +31,12 @@ impl Group {
 
     /// Makes everybody join again.
     pub(super) fn prepare_rebalance(&mut self, context: &mut Context<'_>) {
-        if self.state == State::CompletingRebalance {
+        if self.state == ClassicState::CompletingRebalance {
             self.fail_syncs(GroupError::RebalanceInProgress, context);
         }
         context.timers.cancel(&self.sync_timer());
-        let initial = self.state == State::Empty;
-        self.transition(State::PreparingRebalance, context.wall_ms());
+        let initial = self.state == ClassicState::Empty;
+        self.transition(ClassicState::PreparingRebalance, context.wall_ms());
         if initial {
             let delay_ms = i64::from(context.config.initial_rebalance_delay_ms);
             let remaining_ms = (self.rebalance_timeout_ms() - delay_ms).max(0);
@@ -50,7 +50,7 @@ impl Group {
 
     /// Ends the wait for members if nobody is missing and it is not the first.
     pub(super) fn maybe_complete_join(&mut self, context: &mut Context<'_>) {
-        if self.state == State::PreparingRebalance
+        if self.state == ClassicState::PreparingRebalance
             && self.initial_delay.is_none()
             && self.has_all_joined()
         {
@@ -122,12 +122,12 @@ impl Group {
         self.protocol = self.select_protocol();
         self.subscribed_topics = self.read_subscriptions();
         if self.members.is_empty() {
-            self.transition(State::Empty, context.wall_ms());
+            self.transition(ClassicState::Empty, context.wall_ms());
             // Nobody waits for it: lost, it would only leave the last generation behind.
             let written = self.write(context);
             debug_assert!(written.is_ok(), "an empty group fits in a record");
         } else {
-            self.transition(State::CompletingRebalance, context.wall_ms());
+            self.transition(ClassicState::CompletingRebalance, context.wall_ms());
             self.answer_joins(context);
         }
     }

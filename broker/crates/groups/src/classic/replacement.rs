@@ -1,6 +1,6 @@
 //! A static member that comes back without its member id (KIP-345).
 
-use super::{Context, Group, Joining, State, join_error, sync_error};
+use super::{ClassicState, Context, Group, Joining, join_error, sync_error};
 use crate::error::GroupError;
 use crate::step::Reply;
 
@@ -22,15 +22,15 @@ impl Group {
         self.update(member_id, joining.request, Some(joining.ticket), context);
         self.keep_session(member_id, context.now_ms, context.timers);
         match self.state {
-            State::Stable if self.select_protocol() == self.protocol => {
+            ClassicState::Stable if self.select_protocol() == self.protocol => {
                 self.answer_replaced(member_id, leader_before, joining, context)
             }
             // The leader may already have the old id in its assignment.
-            State::Stable | State::CompletingRebalance => {
+            ClassicState::Stable | ClassicState::CompletingRebalance => {
                 self.prepare_rebalance(context);
                 Ok(())
             }
-            State::PreparingRebalance | State::Empty => {
+            ClassicState::PreparingRebalance | ClassicState::Empty => {
                 self.maybe_complete_join(context);
                 Ok(())
             }

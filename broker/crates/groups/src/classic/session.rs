@@ -2,7 +2,7 @@
 
 use barnabas_wire::api::heartbeat::HeartbeatRequest;
 
-use super::{Context, Group, State};
+use super::{ClassicState, Context, Group};
 use crate::error::GroupError;
 use crate::timers::Timers;
 
@@ -16,12 +16,14 @@ impl Group {
         self.check_member(&request.member_id, request.group_instance_id.as_deref())?;
         self.check_generation(request.generation_id)?;
         match self.state {
-            State::Empty => return Err(GroupError::UnknownMemberId),
-            State::PreparingRebalance | State::CompletingRebalance | State::Stable => {
+            ClassicState::Empty => return Err(GroupError::UnknownMemberId),
+            ClassicState::PreparingRebalance
+            | ClassicState::CompletingRebalance
+            | ClassicState::Stable => {
                 self.keep_session(&request.member_id, context.now_ms, context.timers);
             }
         }
-        if self.state == State::PreparingRebalance {
+        if self.state == ClassicState::PreparingRebalance {
             return Err(GroupError::RebalanceInProgress);
         }
         Ok(())
@@ -29,7 +31,7 @@ impl Group {
 
     /// An OffsetCommit is a sign of life, unless the group is waiting for the leader.
     pub(crate) fn keep_session_by_commit(&self, member_id: &str, now_ms: i64, timers: &mut Timers) {
-        if matches!(self.state, State::Stable | State::PreparingRebalance) {
+        if matches!(self.state, ClassicState::Stable | ClassicState::PreparingRebalance) {
             self.keep_session(member_id, now_ms, timers);
         }
     }
@@ -48,7 +50,7 @@ impl Group {
     /// latest assignment.
     pub(crate) fn converted(&mut self, is_unassigned: bool, context: &mut Context<'_>) {
         self.loaded(context);
-        if is_unassigned && self.state == State::Stable {
+        if is_unassigned && self.state == ClassicState::Stable {
             self.prepare_rebalance(context);
         }
     }
@@ -78,9 +80,11 @@ impl Group {
 
     pub(super) fn member_left(&mut self, context: &mut Context<'_>) {
         match self.state {
-            State::Empty => {}
-            State::PreparingRebalance => self.maybe_complete_join(context),
-            State::CompletingRebalance | State::Stable => self.prepare_rebalance(context),
+            ClassicState::Empty => {}
+            ClassicState::PreparingRebalance => self.maybe_complete_join(context),
+            ClassicState::CompletingRebalance | ClassicState::Stable => {
+                self.prepare_rebalance(context)
+            }
         }
     }
 

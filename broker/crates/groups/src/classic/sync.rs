@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use barnabas_wire::api::sync_group::SyncGroupRequest;
 use bytes::Bytes;
 
-use super::{Context, Group, State, sync_error};
+use super::{ClassicState, Context, Group, sync_error};
 use crate::error::GroupError;
 use crate::step::{Reply, Ticket};
 
@@ -25,16 +25,16 @@ impl Group {
             return Err(GroupError::InconsistentGroupProtocol);
         }
         match self.state {
-            State::Empty => Err(GroupError::UnknownMemberId),
-            State::PreparingRebalance => Err(GroupError::RebalanceInProgress),
-            State::CompletingRebalance => {
+            ClassicState::Empty => Err(GroupError::UnknownMemberId),
+            ClassicState::PreparingRebalance => Err(GroupError::RebalanceInProgress),
+            ClassicState::CompletingRebalance => {
                 self.await_assignment(&request.member_id, ticket, context);
                 if self.is_leader(&request.member_id) {
                     self.assign(request, context);
                 }
                 Ok(())
             }
-            State::Stable => {
+            ClassicState::Stable => {
                 self.has_synced(&request.member_id, context);
                 let member =
                     self.members.get(&request.member_id).ok_or(GroupError::UnknownMemberId)?;
@@ -60,7 +60,8 @@ impl Group {
 
     /// The time to sync is over: who has not synced is removed, and the others join again.
     pub(crate) fn sync_expired(&mut self, context: &mut Context<'_>) {
-        let settled = !matches!(self.state, State::CompletingRebalance | State::Stable);
+        let settled =
+            !matches!(self.state, ClassicState::CompletingRebalance | ClassicState::Stable);
         if settled || self.pending_syncs.is_empty() {
             return;
         }
@@ -96,7 +97,7 @@ impl Group {
         for member in self.members.values_mut() {
             member.assignment = assigned.remove(member.id.as_str()).cloned().unwrap_or_default();
         }
-        self.transition(State::Stable, context.wall_ms());
+        self.transition(ClassicState::Stable, context.wall_ms());
         if let Err(error) = self.write(context) {
             self.fail_syncs(error, context);
             self.prepare_rebalance(context);

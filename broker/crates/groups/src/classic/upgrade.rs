@@ -2,7 +2,7 @@
 //! has (`ConsumerGroup.fromClassicGroup`).
 
 use super::member::Member;
-use super::{Group, State};
+use super::{ClassicState, Group};
 use crate::assignment::{CurrentAssignment, MemberState, OwnedPartitions, owned_since};
 use crate::cluster::Cluster;
 use crate::config::Config;
@@ -23,7 +23,7 @@ impl Group {
         cluster: &dyn Cluster,
         config: &Config,
     ) -> Result<Vec<ConsumerRecord>, GroupError> {
-        if self.state == State::Empty {
+        if self.state == ClassicState::Empty {
             return Ok(Vec::new());
         }
         let is_permitted = config.consumer.migration.upgrades

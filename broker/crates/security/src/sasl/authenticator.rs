@@ -16,14 +16,14 @@ const REAUTHENTICATION_MIN_MS: i64 = 1000;
 pub struct Authenticator {
     /// The mechanisms that are enabled, each with the longest life of its sessions, ms.
     enabled: Arc<[(Mechanism, Option<i64>)]>,
-    state: State,
+    state: SaslState,
     /// Who the connection belongs to.
     session: Option<Session>,
     /// When the last re-authentication began, ms.
     began_ms: Option<i64>,
 }
 
-enum State {
+enum SaslState {
     /// Nothing was said that matters.
     Start,
     /// A handshake chose the mechanism.
@@ -105,13 +105,13 @@ impl Authenticator {
     /// A new connection.
     #[must_use]
     pub fn new(enabled: Arc<[(Mechanism, Option<i64>)]>) -> Self {
-        Self { enabled, state: State::Start, session: None, began_ms: None }
+        Self { enabled, state: SaslState::Start, session: None, began_ms: None }
     }
 
     /// Who the connection acts for; none while that has to be proved.
     #[must_use]
     pub fn principal(&self) -> Option<&Principal> {
-        let is_complete = matches!(self.state, State::Complete);
+        let is_complete = matches!(self.state, SaslState::Complete);
         self.session.as_ref().filter(|_| is_complete).map(|session| &session.principal)
     }
 
@@ -125,13 +125,13 @@ impl Authenticator {
     /// Whether the authentication failed, so that nothing is read any more.
     #[must_use]
     pub fn has_failed(&self) -> bool {
-        matches!(self.state, State::Failed)
+        matches!(self.state, SaslState::Failed)
     }
 
     /// Whether messages of the mechanism are expected.
     #[must_use]
     pub fn expects_token(&self) -> bool {
-        matches!(self.state, State::Tokens(_))
+        matches!(self.state, SaslState::Tokens(_))
     }
 
     /// The client asks for versions. As often as it likes, unlike in Apache Kafka: that is how
@@ -140,7 +140,7 @@ impl Authenticator {
     /// # Errors
     /// [`Unexpected`]: it began to say who it is.
     pub fn may_ask_versions(&self) -> Result<(), Unexpected> {
-        if matches!(self.state, State::Start) { Ok(()) } else { Err(Unexpected) }
+        if matches!(self.state, SaslState::Start) { Ok(()) } else { Err(Unexpected) }
     }
 
     /// A handshake on a connection that belongs to somebody.
@@ -151,13 +151,13 @@ impl Authenticator {
             return Reauthentication::Refused;
         }
         self.began_ms = Some(now_ms);
-        self.state = State::Start;
+        self.state = SaslState::Start;
         Reauthentication::Begun
     }
 
     /// Another request comes where a message of the mechanism has to: the authentication fails.
     pub fn break_off(&mut self) {
-        self.state = State::Failed;
+        self.state = SaslState::Failed;
     }
 
     /// The client chooses a mechanism.
@@ -165,16 +165,16 @@ impl Authenticator {
     /// # Errors
     /// [`Unexpected`]: it did already.
     pub fn handshake(&mut self, mechanism: &str) -> Result<Handshake, Unexpected> {
-        if !matches!(self.state, State::Start) {
+        if !matches!(self.state, SaslState::Start) {
             return Err(Unexpected);
         }
         let mut enabled = self.enabled.iter().map(|(enabled, _)| *enabled);
         let Some(chosen) = enabled.find(|enabled| enabled.name() == mechanism) else {
-            self.state = State::Failed;
+            self.state = SaslState::Failed;
             return Ok(Handshake::Unsupported);
         };
         let before = self.session.as_ref().map_or(chosen, |session| session.mechanism);
-        self.state = State::Tokens(match chosen {
+        self.state = SaslState::Tokens(match chosen {
             _ if before != chosen => Exchange::Refused(Denied::OtherMechanism {
                 before: before.name(),
                 now: chosen.name(),
@@ -201,7 +201,8 @@ impl Authenticator {
             return Err(Unexpected);
         }
         // Whatever goes wrong ends the connection.
-        let State::Tokens(exchange) = std::mem::replace(&mut self.state, State::Failed) else {
+        let SaslState::Tokens(exchange) = std::mem::replace(&mut self.state, SaslState::Failed)
+        else {
             return Err(Unexpected);
         };
         let again = self.session.is_some();
@@ -219,7 +220,7 @@ impl Authenticator {
                 Err(error @ Denied::Token(_)) => {
                     // The client has to answer before the connection ends.
                     let answer = error.answer().into_bytes();
-                    self.state = State::Tokens(Exchange::Refused(error));
+                    self.state = SaslState::Tokens(Exchange::Refused(error));
                     return Ok(Verdict::Continue(answer));
                 }
                 Err(error) => Err(error),
@@ -229,7 +230,7 @@ impl Authenticator {
                     let message = first.message.clone().into_bytes();
                     let ends_ms = first.token_life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
                     let exchange = Exchange::ScramProof(mechanism, Box::new(first), ends_ms);
-                    self.state = State::Tokens(exchange);
+                    self.state = SaslState::Tokens(exchange);
                     return Ok(Verdict::Continue(message));
                 }
                 Err(FirstError::OtherIdentity) => Err(Denied::OtherIdentity),
@@ -268,7 +269,7 @@ impl Authenticator {
             false => Principal::user(&user),
         };
         self.session = Some(Session { mechanism, principal, ends_ms });
-        self.state = State::Complete;
+        self.state = SaslState::Complete;
         Ok((life_ms.unwrap_or(0), message))
     }
 }

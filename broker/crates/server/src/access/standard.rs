@@ -13,11 +13,11 @@ use super::Authorizer;
 /// Decides by rules whose ACLs follow the metadata.
 #[derive(Debug)]
 pub struct StandardAuthorizer {
-    state: ArcSwap<State>,
+    state: ArcSwap<AclRules>,
 }
 
 #[derive(Debug)]
-struct State {
+struct AclRules {
     rules: AccessRules,
     /// What the ACLs of the rules are made from.
     image: AclsImage,
@@ -27,7 +27,7 @@ impl StandardAuthorizer {
     /// An authorizer that waits for the ACLs of these rules.
     #[must_use]
     pub fn new(rules: AccessRules) -> Self {
-        Self { state: ArcSwap::from_pointee(State { rules, image: AclsImage::default() }) }
+        Self { state: ArcSwap::from_pointee(AclRules { rules, image: AclsImage::default() }) }
     }
 }
 
@@ -73,7 +73,7 @@ impl Authorizer for StandardAuthorizer {
         let added = added.filter(|acl| !(is_seeded(Bug::IgnoreDenials) && ignores(acl)));
         added.for_each(|acl| acls.add(&acl));
         let rules = state.rules.with_acls(acls);
-        self.state.store(State { rules, image: image.clone() }.into());
+        self.state.store(AclRules { rules, image: image.clone() }.into());
     }
 }
 

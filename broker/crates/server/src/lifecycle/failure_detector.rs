@@ -164,7 +164,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::metadata_log::{Answer, Command};
+    use crate::metadata_log::{Command, ControllerAnswer};
 
     #[tokio::test(start_paused = true)]
     async fn a_report_is_repeated_until_the_controller_is_active() {
@@ -176,7 +176,7 @@ mod tests {
             let Some(Command::Ask { request, reply }) = asked.recv().await else { panic!() };
             assert!(matches!(*request, Request::BrokerUnreachable { broker_id: 1, .. }));
             let response = Response::BrokerUnreachable(true);
-            reply.send(Answer { response, end_offset: 0 }).unwrap();
+            reply.send(ControllerAnswer { response, end_offset: 0 }).unwrap();
         };
         let address = PeerAddress { id: 1, host: "broker".to_owned(), port: 9092 };
         let gone = Subject { epoch: 7, address };

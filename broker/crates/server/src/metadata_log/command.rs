@@ -6,7 +6,7 @@ use tokio::sync::oneshot;
 
 /// The answer of the controller, and the offset from which an image shows its effect.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct ControllerAnswer {
     /// The answer.
     pub response: Response,
     /// An image that ends at or above has the effect.
@@ -18,7 +18,7 @@ pub struct Answer {
 pub(crate) enum Command {
     Ask {
         request: Box<Request>,
-        reply: oneshot::Sender<Answer>,
+        reply: oneshot::Sender<ControllerAnswer>,
     },
     Describe {
         reply: oneshot::Sender<QuorumView>,

@@ -5,7 +5,7 @@ use barnabas_quorum::QuorumView;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
-use super::command::{Answer, Command};
+use super::command::{Command, ControllerAnswer};
 use super::thread::MetadataThread;
 
 /// Nobody answered as the active controller; the same request may be sent again.
@@ -37,7 +37,7 @@ impl MetadataLink {
     ///
     /// # Errors
     /// [`NotController`] when this node is not the active one or stops to be.
-    pub async fn ask(&self, request: Request) -> Result<Answer, NotController> {
+    pub async fn ask(&self, request: Request) -> Result<ControllerAnswer, NotController> {
         let (reply, answer) = oneshot::channel();
         self.send(Command::Ask { request: Box::new(request), reply })?;
         answer.await.map_err(|_| NotController)

@@ -81,7 +81,7 @@ fn create(names: impl Iterator<Item = String>) -> Request {
 async fn register(link: &MetadataLink, incarnation: u8) {
     let epoch = loop {
         match link.ask(registration(incarnation)).await {
-            Ok(Answer { response: Response::BrokerRegistration(response), .. }) => {
+            Ok(ControllerAnswer { response: Response::BrokerRegistration(response), .. }) => {
                 assert_eq!(response.error_code, ErrorCode::NONE);
                 break response.broker_epoch;
             }

@@ -18,7 +18,7 @@ use barnabas_runtime::machine;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::command::{Answer, Command};
+use super::command::{Command, ControllerAnswer};
 use super::driver::{Driver, Happening};
 use super::{MetadataError, MetadataOptions, failure_detector, snapshot, transport};
 
@@ -71,7 +71,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
             commands.downgrade(),
         );
     }
-    let mut state = State {
+    let mut state = ThreadState {
         first_offset: driver.log.end().offset,
         driver,
         controller: None,
@@ -101,14 +101,14 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
 }
 
 #[derive(Debug)]
-struct State {
+struct ThreadState {
     driver: Driver,
     /// Where the log ended when this process began.
     first_offset: i64,
     controller: Option<Controller>,
     epoch: Epoch,
     config: ControllerConfig,
-    answers: DeferredAnswers<(Answer, oneshot::Sender<Answer>)>,
+    answers: DeferredAnswers<(ControllerAnswer, oneshot::Sender<ControllerAnswer>)>,
     publish: mpsc::Sender<Published>,
     images: PublicationQueue,
     leader: watch::Sender<Leadership>,
@@ -124,7 +124,7 @@ struct State {
     options: MetadataOptions,
 }
 
-impl State {
+impl ThreadState {
     async fn run(&mut self, queue: &mut mpsc::Receiver<Command>) -> Result<(), MetadataError> {
         self.settle()?;
         self.publish();
@@ -225,7 +225,7 @@ impl State {
     fn ask(
         &mut self,
         request: &Request,
-        reply: oneshot::Sender<Answer>,
+        reply: oneshot::Sender<ControllerAnswer>,
     ) -> Result<(), MetadataError> {
         let now_ms = self.driver.now_ms();
         // Few requests are about features; heartbeats and the like need not have it put together.
@@ -261,7 +261,7 @@ impl State {
             }
             self.driver.sync_schedule.awaited();
         }
-        let answer = Answer { response: outcome.response, end_offset };
+        let answer = ControllerAnswer { response: outcome.response, end_offset };
         let high_watermark = self.driver.raft.high_watermark().unwrap_or(-1);
         let committed = self.answers.defer(end_offset, high_watermark, (answer, reply));
         if let Some((answer, reply)) = committed {

@@ -1,6 +1,6 @@
 //! What leaders of partitions and the group coordinator ask for.
 
-use super::{Coordinator, State};
+use super::{Coordinator, StoredPartition};
 use crate::batch::{StateBatch, combine};
 use crate::error::StateError;
 use crate::key::ShareKey;
@@ -94,7 +94,7 @@ impl Coordinator {
         let state = self.states.get(key).ok_or(StateError::Uninitialized)?;
         check_leader_epoch(state, request.leader_epoch)?;
         check_state_epoch(Some(state), request.state_epoch)?;
-        let State { latest, updates, .. } = state;
+        let StoredPartition { latest, updates, .. } = state;
         let start_offset = latest.start_offset.max(request.start_offset);
         let batches = latest.state_batches.iter().copied().chain(request.batches.iter().copied());
         let merged = combine(batches.collect(), start_offset);
@@ -168,7 +168,7 @@ impl Coordinator {
             start_offset: -1,
             delivery_complete_count: NONE,
         };
-        self.states.get(key).map_or(nothing, |State { latest, .. }| Summary {
+        self.states.get(key).map_or(nothing, |StoredPartition { latest, .. }| Summary {
             state_epoch: latest.state_epoch,
             leader_epoch: latest.leader_epoch,
             start_offset: latest.start_offset,
@@ -188,13 +188,13 @@ impl Coordinator {
     }
 }
 
-fn check_leader_epoch(state: &State, leader_epoch: i32) -> Result<(), StateError> {
+fn check_leader_epoch(state: &StoredPartition, leader_epoch: i32) -> Result<(), StateError> {
     let is_fenced = leader_epoch != NONE && leader_epoch < state.leader_epoch;
     if is_fenced { Err(StateError::FencedLeaderEpoch) } else { Ok(()) }
 }
 
-fn check_state_epoch(state: Option<&State>, state_epoch: i32) -> Result<(), StateError> {
-    let is_newer = |state: &State| state_epoch < state.latest.state_epoch;
+fn check_state_epoch(state: Option<&StoredPartition>, state_epoch: i32) -> Result<(), StateError> {
+    let is_newer = |state: &StoredPartition| state_epoch < state.latest.state_epoch;
     let is_fenced = state_epoch != NONE && state.is_some_and(is_newer);
     if is_fenced { Err(StateError::FencedStateEpoch) } else { Ok(()) }
 }

@@ -58,7 +58,7 @@ pub async fn handle(
         let message = FetchResponse { session_id: plan.session_id().0, ..Default::default() };
         return Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) };
     }
-    let answered: Vec<_> = round.iter().map(outcome::Outcome::answered).collect();
+    let answered: Vec<_> = round.iter().map(outcome::FetchedPartition::answered).collect();
     let answer = sessions(node).answer(&plan, &answered, node.clock.monotonic_ms());
     let reply = match answer {
         Ok(answer) => answer::build(node, ctx, &plan, round, &answer),

@@ -51,7 +51,7 @@ pub async fn handle(
     }
     let (pending, deferred) = (Vec::new(), Vec::new());
     let mut round = Appends { node, ctx, acks_all: acks == -1, transaction, pending, deferred };
-    let mut answer = Answer::default();
+    let mut answer = PendingResponse::default();
     // Everything up to here and the appends themselves happen before the first wait: a client's
     // pipelined batches are appended in the order it sent them. Only the first batch of a
     // transaction waits for the coordinator, and later ones line up behind it.
@@ -90,11 +90,11 @@ pub async fn handle(
 
 /// What is known of each topic so far, with its id: it may be deleted while the request waits.
 #[derive(Default)]
-struct Answer {
+struct PendingResponse {
     topics: Vec<(Uuid, TopicProduceResponse)>,
 }
 
-impl Answer {
+impl PendingResponse {
     fn has_failed(&self) -> bool {
         let mut partitions = self.topics.iter().flat_map(|(_, topic)| &topic.partition_responses);
         partitions.any(|partition| partition.error_code != ErrorCode::NONE)
@@ -233,7 +233,7 @@ impl Appends<'_> {
         match verified::awaited(self, &replica, &records) {
             Some(batch) => {
                 self.deferred.push(Deferred { place, replica, batch, records });
-                // The answer comes later, see [`Answer::replace`].
+                // The answer comes later, see [`PendingResponse::replace`].
                 failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
             }
             None => self.append(replica, &records, None),
@@ -292,7 +292,7 @@ async fn wait_for_replicas(
     node: &Arc<Node>,
     pending: Vec<Pending>,
     timeout_ms: i32,
-    answer: &mut Answer,
+    answer: &mut PendingResponse,
 ) {
     let waiting: Vec<_> = pending.into_iter().filter(|p| !p.produced.acknowledged).collect();
     let wait = waiting

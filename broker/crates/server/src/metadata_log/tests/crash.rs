@@ -39,7 +39,7 @@ async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
 }
 
 /// Asks until there is a controller; `None` when the thread is gone.
-async fn patiently(link: &MetadataLink, request: Request) -> Option<Answer> {
+async fn patiently(link: &MetadataLink, request: Request) -> Option<ControllerAnswer> {
     for _ in 0..50 {
         if let Ok(answer) = link.ask(request.clone()).await {
             return Some(answer);

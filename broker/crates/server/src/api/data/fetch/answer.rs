@@ -13,7 +13,7 @@ use barnabas_wire::api::fetch::{
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::outcome::Outcome;
+use super::outcome::FetchedPartition;
 use super::room::INLINE_TOTAL_MAX;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
@@ -34,7 +34,7 @@ pub(super) fn build(
     node: &Node,
     ctx: &RequestContext,
     plan: &FetchPlan<SessionKey>,
-    round: Vec<Outcome>,
+    round: Vec<FetchedPartition>,
     answer: &SessionAnswer,
 ) -> Reply<FetchResponse> {
     let mut sources = Sources::default();
@@ -77,11 +77,11 @@ fn partition_data(
     node: &Node,
     ctx: &RequestContext,
     partition_index: i32,
-    outcome: Outcome,
+    outcome: FetchedPartition,
     sources: &mut Sources,
 ) -> PartitionData {
     let bytes = outcome.bytes() as u64;
-    let Outcome { key, result, counters, .. } = outcome;
+    let FetchedPartition { key, result, counters, .. } = outcome;
     let result = result.and_then(|mut read| {
         let range = read.range.take();
         let records = range.map(|range| sources.records(&range)).transpose()?;

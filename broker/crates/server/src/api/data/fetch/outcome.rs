@@ -8,7 +8,7 @@ use barnabas_replication::Answered;
 use barnabas_wire::ErrorCode;
 
 /// What was found for one partition.
-pub(super) struct Outcome {
+pub(super) struct FetchedPartition {
     /// None if the partition does not exist, or not for this client.
     pub(super) key: Option<PartitionKey>,
     pub(super) result: Result<Read, ErrorCode>,
@@ -19,7 +19,7 @@ pub(super) struct Outcome {
     pub(super) known_high_watermark: i64,
 }
 
-impl Outcome {
+impl FetchedPartition {
     /// Reads what was found into memory, so that its file need not stay open.
     pub(super) fn load(&mut self) {
         let Ok(Read { range: Some(range), .. }) = &mut self.result else { return };

@@ -1,6 +1,6 @@
 //! What a response may still take while its partitions are read one after the other.
 
-use super::outcome::Outcome;
+use super::outcome::FetchedPartition;
 
 /// Most bytes that one response holds in memory. The rest of a fetch of many partitions is sent
 /// from their files.
@@ -21,7 +21,10 @@ impl Room {
     }
 
     /// Reads a partition: `read` gets how many bytes there may be, and whether they are the first.
-    pub(super) fn fill(&mut self, read: impl FnOnce(usize, bool) -> Outcome) -> Outcome {
+    pub(super) fn fill(
+        &mut self,
+        read: impl FnOnce(usize, bool) -> FetchedPartition,
+    ) -> FetchedPartition {
         let is_in_memory = self.files == FILES_MAX;
         let most =
             if is_in_memory { INLINE_TOTAL_MAX.saturating_sub(self.memory) } else { usize::MAX };

@@ -12,7 +12,7 @@ use barnabas_replication::{
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
 
-use super::outcome::Outcome;
+use super::outcome::FetchedPartition;
 use super::plan;
 use super::room::Room;
 use crate::access::{Operation, Resource, Usage};
@@ -82,17 +82,18 @@ impl<'a> Fetch<'a> {
     }
 
     /// Counts the records that were found; returns for how long a consumer is throttled.
-    pub(super) fn charge(&self, round: &[Outcome]) -> Duration {
-        let bytes: usize = round.iter().map(Outcome::bytes).sum();
+    pub(super) fn charge(&self, round: &[FetchedPartition]) -> Duration {
+        let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
         let allows = || self.ctx.allows(self.node, Operation::ClusterAction, Resource::Cluster);
         if let Some((NodeId(follower), _)) = self.follower
             && allows()
         {
-            let is_reassigned = |outcome: &&Outcome| {
+            let is_reassigned = |outcome: &&FetchedPartition| {
                 let key = outcome.key.filter(|_| outcome.bytes() > 0);
                 key.is_some_and(|key| self.node.is_being_added(&key, follower))
             };
-            let reassigned: usize = round.iter().filter(is_reassigned).map(Outcome::bytes).sum();
+            let reassigned: usize =
+                round.iter().filter(is_reassigned).map(FetchedPartition::bytes).sum();
             let replicas = &self.node.metrics.replicas;
             replicas.bytes_out.inc_by(bytes as u64);
             replicas.reassigned_out.inc_by(reassigned as u64);
@@ -102,7 +103,7 @@ impl<'a> Fetch<'a> {
     }
 
     /// Finds records for the partitions in order, until the response is full.
-    pub(super) fn read(&self, plan: &FetchPlan<SessionKey>) -> Vec<Outcome> {
+    pub(super) fn read(&self, plan: &FetchPlan<SessionKey>) -> Vec<FetchedPartition> {
         let image = self.node.image.load();
         let mut room = Room::new(self.max_bytes);
         plan.partitions
@@ -118,8 +119,8 @@ impl<'a> Fetch<'a> {
     pub(super) fn read_again(
         &self,
         plan: &FetchPlan<SessionKey>,
-        round: Vec<Outcome>,
-    ) -> Vec<Outcome> {
+        round: Vec<FetchedPartition>,
+    ) -> Vec<FetchedPartition> {
         let image = self.node.image.load();
         let mut room = Room::new(self.max_bytes);
         let before = plan.partitions.iter().zip(round);
@@ -133,7 +134,7 @@ impl<'a> Fetch<'a> {
             .collect()
     }
 
-    fn is_unchanged(&self, outcome: &Outcome) -> bool {
+    fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
         let (Some(key), Ok(read)) = (&outcome.key, &outcome.result) else { return false };
         let Some(replica) = self.node.partitions.get(key) else { return false };
         let is_same = replica.inspect(|core| {
@@ -147,8 +148,11 @@ impl<'a> Fetch<'a> {
     }
 
     /// What to wait for; `None` if the answer is ready.
-    pub(super) fn wait_for(&self, round: &[Outcome]) -> Option<Vec<WaitingFetch<PartitionKey>>> {
-        let bytes: usize = round.iter().map(Outcome::bytes).sum();
+    pub(super) fn wait_for(
+        &self,
+        round: &[FetchedPartition],
+    ) -> Option<Vec<WaitingFetch<PartitionKey>>> {
+        let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
         if !self.may_wait || bytes as u64 >= self.min_bytes {
             return None;
         }
@@ -186,7 +190,7 @@ impl<'a> Fetch<'a> {
         asked: &FetchPartition,
         left: usize,
         min_one: bool,
-    ) -> Outcome {
+    ) -> FetchedPartition {
         let found = self.find(image, key);
         let mut counters = None;
         let mut held_back = false;
@@ -230,7 +234,7 @@ impl<'a> Fetch<'a> {
             Some(_) => asked.high_watermark,
             None => i64::MAX,
         };
-        Outcome { key: found.ok(), result, counters, held_back, known_high_watermark }
+        FetchedPartition { key: found.ok(), result, counters, held_back, known_high_watermark }
     }
 
     /// Whether `leader.replication.throttled.rate` counts what the follower is sent: not where

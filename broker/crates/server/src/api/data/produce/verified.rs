@@ -14,7 +14,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::produce::{PartitionProduceResponse, ProduceRequest};
 use bytes::Bytes;
 
-use super::{Answer, Appends, failed, refused};
+use super::{Appends, PendingResponse, failed, refused};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
@@ -81,7 +81,7 @@ pub(super) fn awaited(
 }
 
 /// Appends the records that had to wait.
-pub(super) async fn append(round: &mut Appends<'_>, answer: &mut Answer) {
+pub(super) async fn append(round: &mut Appends<'_>, answer: &mut PendingResponse) {
     let deferred = std::mem::take(&mut round.deferred);
     let Some(transaction) = round.transaction.take() else { return };
     // Before the first wait: the next request of the client is looked at after that.
