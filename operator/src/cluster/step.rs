@@ -159,8 +159,8 @@ impl Action {
             Self::SetRack { pod, rack, .. } if rack.is_empty() => {
                 format!("the node of {pod} has no rack")
             }
-            Self::SetRack { pod, rack, .. } => format!("told {pod} its rack {rack}"),
-            Self::SetAddresses { pod, .. } => format!("told {pod} its addresses for clients"),
+            Self::SetRack { pod, rack, .. } => format!("set the rack of {pod} to {rack}"),
+            Self::SetAddresses { pod, .. } => format!("set the addresses of {pod} for clients"),
         }
     }
 }

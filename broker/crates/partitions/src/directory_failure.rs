@@ -22,7 +22,7 @@ pub enum DirectoryFailure {
     Metadata(PathBuf),
     /// Nobody else knows, so its partitions stay without a leader.
     #[error(
-        "the controller could not be told in time that {} has failed (log.dir.failure.timeout.ms)",
+        "the controller did not learn in time that {} has failed (log.dir.failure.timeout.ms)",
         .0.display()
     )]
     Unreported(PathBuf),

@@ -27,23 +27,23 @@ pub(crate) fn check_request(request: &StreamsGroupHeartbeatRequest) -> Result<()
     let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let present = tasks.iter().filter(|tasks| tasks.is_some()).count();
     if present != 0 && present != tasks.len() {
-        return refuse("active, standby and warm-up tasks have to be told together");
+        return refuse("active, standby and warm-up tasks have to be sent together");
     }
     if request.member_epoch != JOINS {
         return match request.topology {
-            Some(_) => refuse("only a member that joins tells its topology"),
+            Some(_) => refuse("only a member that joins sends its topology"),
             None => Ok(()),
         };
     }
     if request.rebalance_timeout_ms == -1 {
-        return refuse("a member that joins has to tell its rebalance timeout");
+        return refuse("a member that joins has to send its rebalance timeout");
     }
     if !tasks.into_iter().all(|tasks| tasks.as_ref().is_some_and(Vec::is_empty)) {
-        return refuse("a member that joins has to tell that it has no tasks");
+        return refuse("a member that joins has to send empty lists of tasks");
     }
     match &request.topology {
         Some(topology) => check_topology(topology),
-        None => refuse("a member that joins has to tell its topology"),
+        None => refuse("a member that joins has to send its topology"),
     }
 }
 

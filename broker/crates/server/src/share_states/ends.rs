@@ -77,7 +77,7 @@ async fn ask(
     let answer = node.peers.call(&to, request, ANSWER_MAX).await;
     answer
         .inspect_err(|error| {
-            tracing::debug!(broker = leader, %error, "a leader does not tell the ends of logs");
+            tracing::debug!(broker = leader, %error, "a leader does not report the ends of logs");
         })
         .ok()
 }

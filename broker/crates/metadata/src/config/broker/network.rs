@@ -7,7 +7,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "advertised.listeners",
         ConfigType::List,
-        "Addresses that clients are told; those of `listeners` when not set.",
+        "Addresses that clients get; those of `listeners` when not set.",
     )
     .high(),
     def(
