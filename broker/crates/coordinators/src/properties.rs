@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::config::{Layers, Value};
+use barnabas_metadata::config::{Layers, Scope, Value, definition};
 use barnabas_metadata::image::ResourceConfigs;
 
 pub(crate) struct Properties<'a> {
@@ -17,15 +17,17 @@ impl<'a> Properties<'a> {
 
     /// Whether the file has it, with the default or another value.
     pub(crate) fn is_set(&self, name: &str) -> bool {
-        self.file.contains_key(name)
+        self.file.contains_key(defined(name))
     }
 
     pub(crate) fn text(&self, name: &str) -> String {
-        self.layers().get(name).map_or_else(String::new, |(text, _)| text.trim().to_owned())
+        self.layers()
+            .get(defined(name))
+            .map_or_else(String::new, |(text, _)| text.trim().to_owned())
     }
 
     pub(crate) fn number(&self, name: &str) -> i64 {
-        match self.layers().value(name) {
+        match self.layers().value(defined(name)) {
             Some(Value::Integer(number)) => number,
             _ => 0,
         }
@@ -47,4 +49,10 @@ impl<'a> Properties<'a> {
         let Self { file, dynamic } = self;
         Layers { broker: dynamic, default_broker: dynamic, file }
     }
+}
+
+/// A mistyped name would be read as 0 or as empty.
+fn defined(name: &str) -> &str {
+    debug_assert!(definition(Scope::Broker, name).is_some(), "{name} is no config of brokers");
+    name
 }

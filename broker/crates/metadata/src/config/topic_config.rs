@@ -178,8 +178,9 @@ impl Source<'_> {
     }
 
     fn own(&self, name: &str) -> Option<Value> {
-        let definition = definition(Scope::Topic, name)?;
-        definition.config_type.parse(self.overrides.get(name)?)
+        let definition = definition(Scope::Topic, name);
+        debug_assert!(definition.is_some(), "{name} is no config of topics");
+        definition?.config_type.parse(self.overrides.get(name)?)
     }
 
     fn long(&self, name: &str) -> i64 {
