@@ -21,7 +21,7 @@ const ALLOW: i8 = 3;
 const MATCH: i8 = 2;
 
 #[derive(Debug, Subcommand)]
-pub enum AclCommand {
+pub(crate) enum AclCommand {
     /// Lists who may do what.
     List {
         /// Only rules for this user, as alice or User:alice.
@@ -46,7 +46,7 @@ pub enum AclCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct Rule {
+pub(crate) struct Rule {
     /// The user, as alice or User:alice; `User:*` is everybody.
     principal: String,
     /// What it is about: topic:orders, topic:orders-* for all that begin so, topic:* for all,
@@ -65,7 +65,7 @@ pub struct Rule {
     dry_run: bool,
 }
 
-pub async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Report> {
+pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Report> {
     match command {
         AclCommand::List { principal, on } => {
             list(cluster, principal.as_deref(), on.as_ref()).await

@@ -25,7 +25,7 @@ use crate::why::Why;
 /// Exit codes: 0 done, 1 failed, 2 not understood, 3 not found or not healthy.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas", version, arg_required_else_help = true)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     pub command: Command,
     /// How results are printed.
@@ -37,7 +37,7 @@ pub struct Arguments {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Shows whether all brokers and partitions work.
     Status(Status),
     /// Shows which topics grow fastest, which groups are furthest behind, and what tenants use.
@@ -103,7 +103,7 @@ pub enum Command {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Shell {
+pub(crate) enum Shell {
     /// `source <(barnabas completion bash)`
     Bash,
     /// `source <(barnabas completion zsh)`

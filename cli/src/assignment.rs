@@ -1,7 +1,7 @@
 //! `name=value` on the command line.
 
 /// Takes a text apart at the first `=`.
-pub fn parse(text: &str) -> Result<(String, String), String> {
+pub(crate) fn parse(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.trim().is_empty() => {
             Ok((name.trim().to_owned(), value.to_owned()))

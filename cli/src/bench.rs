@@ -38,7 +38,7 @@ const ARRIVAL_MAX: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(5);
 
 #[derive(Debug, Subcommand)]
-pub enum BenchCommand {
+pub(crate) enum BenchCommand {
     /// How fast records are stored, and how long each waits for its acknowledgement.
     Produce {
         #[command(flatten)]
@@ -65,7 +65,7 @@ pub enum BenchCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct Load {
+pub(crate) struct Load {
     /// The topic. Records that are sent stay there. Without it, one is created, and deleted at the
     /// end.
     #[arg(value_name = "TOPIC")]
@@ -123,7 +123,7 @@ struct Bench<'a> {
     topic: &'a str,
 }
 
-pub async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report> {
+pub(crate) async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report> {
     let (BenchCommand::Produce { load, .. }
     | BenchCommand::Consume(load)
     | BenchCommand::EndToEnd { load, .. }) = command;

@@ -6,7 +6,7 @@ use crate::error::Result;
 use crate::output::{Report, Table};
 
 /// Collects the outcomes.
-pub struct Changes {
+pub(crate) struct Changes {
     /// What was done, as `created`.
     done: &'static str,
     is_dry_run: bool,
@@ -15,13 +15,13 @@ pub struct Changes {
 }
 
 impl Changes {
-    pub fn new(done: &'static str, is_dry_run: bool) -> Self {
+    pub(crate) fn new(done: &'static str, is_dry_run: bool) -> Self {
         let table = Table::new(&["name", "result"]);
         Self { done, is_dry_run, report: Report::default(), table }
     }
 
     /// Notes how it went with one of them.
-    pub fn note(&mut self, name: &str, outcome: Result<()>) {
+    pub(crate) fn note(&mut self, name: &str, outcome: Result<()>) {
         match outcome {
             Ok(()) => {
                 let would = if self.is_dry_run { "would be " } else { "" };
@@ -31,7 +31,7 @@ impl Changes {
         }
     }
 
-    pub fn report(self) -> Report {
+    pub(crate) fn report(self) -> Report {
         self.report.and("changes", self.table)
     }
 }

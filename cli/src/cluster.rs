@@ -16,9 +16,9 @@ use barnabas_wire::api::{FindCoordinatorRequest, MetadataRequest};
 use barnabas_wire::{ErrorCode, Request, VersionRange};
 use tokio::time::{Instant, sleep};
 
-pub use configs::{Change, Resource, ResourceKind};
-pub use metadata::Metadata;
-pub use offsets::{EARLIEST, Isolation, LATEST, Partition};
+pub(crate) use configs::{Change, Resource, ResourceKind};
+pub(crate) use metadata::Metadata;
+pub(crate) use offsets::{EARLIEST, Isolation, LATEST, Partition};
 
 use crate::error::{Error, Refusal, Result};
 use crate::properties::address;
@@ -29,7 +29,7 @@ const SETUP_MAX: Duration = Duration::from_secs(10);
 /// How long an answer may take: longer than the time-out inside the requests.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 /// The time-out inside requests that change something, ms.
-pub const CHANGE_MS: i32 = 20_000;
+pub(crate) const CHANGE_MS: i32 = 20_000;
 /// How long a cluster may need to settle, after an election for example.
 const SETTLE_MAX: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(100);
@@ -37,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const GROUP: i8 = 0;
 
 /// Connections to the brokers of one cluster.
-pub struct Cluster {
+pub(crate) struct Cluster {
     peers: Peers,
     reasons: Arc<Reasons>,
     bootstrap: Vec<PeerAddress>,
@@ -45,7 +45,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// The cluster behind the first of these addresses that answers.
-    pub fn new(dialer: Arc<dyn Dialer>, bootstrap: &[String]) -> Result<Self> {
+    pub(crate) fn new(dialer: Arc<dyn Dialer>, bootstrap: &[String]) -> Result<Self> {
         let reasons = Arc::new(Reasons::new(dialer));
         let place = |(number, text): (i32, &String)| {
             let (host, port) = address(text)?;
@@ -58,7 +58,7 @@ impl Cluster {
     }
 
     /// Asks a broker, in the highest version that both sides know.
-    pub async fn ask<R: Request + Send + 'static>(
+    pub(crate) async fn ask<R: Request + Send + 'static>(
         &self,
         to: &PeerAddress,
         request: R,
@@ -68,7 +68,7 @@ impl Cluster {
     }
 
     /// Asks a broker, in a version of the range.
-    pub async fn ask_in<R: Request + Send + 'static>(
+    pub(crate) async fn ask_in<R: Request + Send + 'static>(
         &self,
         to: &PeerAddress,
         min: i16,
@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     /// Asks the first broker that can be reached: for what every broker can answer.
-    pub async fn ask_any<R: Request + Clone + Send + 'static>(
+    pub(crate) async fn ask_any<R: Request + Clone + Send + 'static>(
         &self,
         request: R,
     ) -> Result<R::Response> {
@@ -90,7 +90,7 @@ impl Cluster {
     }
 
     /// The same in a version of the range.
-    pub async fn ask_any_in<R: Request + Clone + Send + 'static>(
+    pub(crate) async fn ask_any_in<R: Request + Clone + Send + 'static>(
         &self,
         min: i16,
         max: i16,
@@ -108,7 +108,7 @@ impl Cluster {
 
     /// The broker that changes topics and users. With ZooKeeper, only the controller does; with
     /// KRaft, each passes such requests on.
-    pub async fn controller(&self) -> Result<PeerAddress> {
+    pub(crate) async fn controller(&self) -> Result<PeerAddress> {
         let metadata = self.metadata(Some(&[])).await?;
         let any = || metadata.brokers.values().next().cloned();
         let found = metadata.controller.clone().or_else(any);
@@ -117,7 +117,7 @@ impl Cluster {
 
     /// The brokers, with these topics, or with all of them. Topics that do not exist are not
     /// created.
-    pub async fn metadata(&self, topics: Option<&[String]>) -> Result<Metadata> {
+    pub(crate) async fn metadata(&self, topics: Option<&[String]>) -> Result<Metadata> {
         let request = MetadataRequest {
             topics: topics.map(metadata::by_name),
             allow_auto_topic_creation: false,
@@ -128,7 +128,7 @@ impl Cluster {
 
     /// Waits until new topics can be used: each broker hears of them by itself, a moment after
     /// their creation, and so does each leader.
-    pub async fn await_topics(&self, names: &[String]) -> Result<()> {
+    pub(crate) async fn await_topics(&self, names: &[String]) -> Result<()> {
         let metadata = settle(async || {
             let metadata = self.metadata(Some(names)).await?;
             let is_absent =
@@ -150,7 +150,7 @@ impl Cluster {
     }
 
     /// The broker that coordinates a group.
-    pub async fn coordinator(&self, group: &str) -> Result<PeerAddress> {
+    pub(crate) async fn coordinator(&self, group: &str) -> Result<PeerAddress> {
         let request = FindCoordinatorRequest {
             key_type: GROUP,
             coordinator_keys: vec![group.to_owned()],
@@ -193,7 +193,7 @@ impl Cluster {
 }
 
 /// Repeats what may succeed in a moment.
-pub async fn settle<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+pub(crate) async fn settle<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let deadline = Instant::now() + SETTLE_MAX;
     loop {
         let outcome = attempt().await;

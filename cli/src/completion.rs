@@ -13,20 +13,20 @@ const COMPLETER: &str = "kubectl_complete-barnabas";
 
 /// Names that only the cluster knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Names {
+pub(crate) enum Names {
     Topics,
     Groups,
 }
 
 /// What a word can become.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Completions {
+pub(crate) struct Completions {
     pub words: Vec<String>,
     pub names: Option<Names>,
 }
 
 /// The command line that is meant by the given one: kubectl passes only the words to complete.
-pub fn command_line(mut words: Vec<OsString>) -> Vec<OsString> {
+pub(crate) fn command_line(mut words: Vec<OsString>) -> Vec<OsString> {
     let program = words.first().and_then(|program| Path::new(program).file_name());
     if program.is_some_and(|name| name == COMPLETER) {
         words.insert(1, "complete".into());
@@ -36,7 +36,7 @@ pub fn command_line(mut words: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Completes the last one of the words that follow the program's name.
-pub fn complete(mut root: Command, words: &[String]) -> Completions {
+pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
     root.build();
     let Some((last, before)) = words.split_last() else { return Completions::default() };
     let mut command = &root;
@@ -103,7 +103,7 @@ fn values(argument: &Arg) -> Completions {
 
 /// Those that begin like the word. Names that mean something to a shell are left out: whoever made
 /// them may be hostile, and they would become part of a command.
-pub fn fitting(words: Vec<String>, begun: &str) -> Vec<String> {
+pub(crate) fn fitting(words: Vec<String>, begun: &str) -> Vec<String> {
     let is_harmless = |character: char| {
         character.is_ascii_alphanumeric() || matches!(character, '-' | '_' | '.' | '@' | '+')
     };
@@ -113,7 +113,7 @@ pub fn fitting(words: Vec<String>, begun: &str) -> Vec<String> {
 }
 
 /// The script that makes a shell ask this program.
-pub fn script(shell: Shell) -> &'static str {
+pub(crate) fn script(shell: Shell) -> &'static str {
     match shell {
         Shell::Bash => include_str!("completion/barnabas.bash"),
         Shell::Zsh => include_str!("completion/barnabas.zsh"),

@@ -14,7 +14,7 @@ use crate::output::{Report, Table};
 const DEFAULT: i8 = 5;
 
 #[derive(Debug, Subcommand)]
-pub enum ConfigCommand {
+pub(crate) enum ConfigCommand {
     /// Shows the configs that differ from their defaults.
     Describe {
         #[command(flatten)]
@@ -40,7 +40,7 @@ pub enum ConfigCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct ResourceArguments {
+pub(crate) struct ResourceArguments {
     /// What has the configs.
     #[arg(value_enum)]
     kind: ResourceKind,
@@ -54,7 +54,7 @@ impl ResourceArguments {
     }
 }
 
-pub async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Report> {
+pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Report> {
     match command {
         ConfigCommand::Describe { resource, all } => {
             describe(cluster, &resource.resource(), *all).await
@@ -74,7 +74,7 @@ pub async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Report> {
 }
 
 /// The configs of something, or only those that differ from their defaults.
-pub async fn describe(cluster: &Cluster, of: &Resource, all: bool) -> Result<Report> {
+pub(crate) async fn describe(cluster: &Cluster, of: &Resource, all: bool) -> Result<Report> {
     let configs = cluster.configs(of).await?;
     let mut table = Table::new(&["name", "value", "source"]);
     for config in configs.iter().filter(|it| all || it.config_source != DEFAULT) {

@@ -23,7 +23,7 @@ const DEFAULT: &str = "default";
 /// Options of all commands.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Connection")]
-pub struct ConnectionArguments {
+pub(crate) struct ConnectionArguments {
     /// Addresses of brokers; the first that answers names the others. Or set BARNABAS_BOOTSTRAP.
     #[arg(short, long, global = true, value_name = "HOST:PORT")]
     #[arg(value_delimiter = ',')]
@@ -42,7 +42,7 @@ pub struct ConnectionArguments {
 }
 
 /// How to connect to the brokers of a cluster.
-pub struct Reach {
+pub(crate) struct Reach {
     pub dialer: Arc<dyn Dialer>,
     /// Their first addresses.
     pub bootstrap: Vec<String>,
@@ -50,29 +50,29 @@ pub struct Reach {
 
 impl ConnectionArguments {
     /// Another cluster than the one that the options name: that of a profile or a file.
-    pub fn other(profile: Option<String>, properties: Option<PathBuf>) -> Self {
+    pub(crate) fn other(profile: Option<String>, properties: Option<PathBuf>) -> Self {
         Self { properties, profile, ..Self::default() }
     }
 
     /// The Kubernetes with the KafkaCluster, unless the options or variables name brokers.
-    pub fn in_kubernetes(&self) -> Option<&KubernetesArguments> {
+    pub(crate) fn in_kubernetes(&self) -> Option<&KubernetesArguments> {
         self.meant().are_in_kubernetes().then_some(&self.kubernetes)
     }
 
     /// The cluster. Connections to it are opened when something is asked.
-    pub async fn cluster(&self) -> Result<Cluster> {
+    pub(crate) async fn cluster(&self) -> Result<Cluster> {
         let Reach { dialer, bootstrap } = self.reach().await?;
         Cluster::new(dialer, &bootstrap)
     }
 
     /// What is needed to connect to the cluster.
-    pub async fn reach(&self) -> Result<Reach> {
+    pub(crate) async fn reach(&self) -> Result<Reach> {
         let Found { dialer, properties, bootstrap } = self.find().await?;
         Ok(Reach { dialer: properties.dialer(dialer)?, bootstrap })
     }
 
     /// The cluster, and the configs of the connection to it.
-    pub async fn cluster_with_configs(&self) -> Result<(Cluster, Properties)> {
+    pub(crate) async fn cluster_with_configs(&self) -> Result<(Cluster, Properties)> {
         let Found { dialer, properties, bootstrap } = self.find().await?;
         let cluster = Cluster::new(properties.dialer(dialer)?, &bootstrap)?;
         Ok((cluster, properties.with("bootstrap.servers", bootstrap.join(","))))
@@ -89,7 +89,7 @@ impl ConnectionArguments {
     }
 
     /// The configs of a client that connects as a user, by default as the one of these options.
-    pub async fn settings(&self, user: Option<&str>) -> Result<Properties> {
+    pub(crate) async fn settings(&self, user: Option<&str>) -> Result<Properties> {
         let meant = self.meant();
         if meant.are_in_kubernetes() {
             return Box::pin(meant.kubernetes.settings(user)).await;
@@ -114,7 +114,7 @@ impl ConnectionArguments {
     }
 
     /// The KafkaCluster that resources are for. Nothing is asked: it need not exist yet.
-    pub fn home(&self) -> Result<Home<'_>> {
+    pub(crate) fn home(&self) -> Result<Home<'_>> {
         self.kubernetes.home().ok_or_else(|| {
             Error::Usage("name the KafkaCluster that the resource is for, with -c".to_owned())
         })
@@ -125,7 +125,7 @@ impl ConnectionArguments {
     }
 
     /// The options for Kubernetes, for a command that needs its API server.
-    pub fn kubernetes(&self) -> Result<&KubernetesArguments> {
+    pub(crate) fn kubernetes(&self) -> Result<&KubernetesArguments> {
         if self.name_brokers() {
             let text = "this command asks the API server of Kubernetes, and no broker: name the \
                         cluster with -c, -n or --context";
@@ -135,7 +135,7 @@ impl ConnectionArguments {
     }
 
     /// The brokers of the KafkaCluster with this name.
-    pub async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
+    pub(crate) async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
         let named = self.kubernetes.named(name);
         let Found { dialer, properties, bootstrap } = Box::pin(named.find()).await?;
         Cluster::new(properties.dialer(dialer)?, &bootstrap)
@@ -189,7 +189,7 @@ impl ConnectionArguments {
 }
 
 /// What a command line says that is not finished yet. `command` is the whole program.
-pub fn of_unfinished(command: Command, words: &[String]) -> ConnectionArguments {
+pub(crate) fn of_unfinished(command: Command, words: &[String]) -> ConnectionArguments {
     let command = command.no_binary_name(true).ignore_errors(true);
     let found = command.try_get_matches_from(words).ok();
     let found = found.and_then(|matches| ConnectionArguments::from_arg_matches(&matches).ok());

@@ -10,7 +10,7 @@ use std::io::{self, IsTerminal};
 use clap::Args;
 
 use self::printer::{Form, Printer};
-pub use self::reader::{Reader, Sink};
+pub(crate) use self::reader::{Reader, Sink};
 use self::template::Template;
 use crate::cluster::{Cluster, Isolation, Partition};
 use crate::error::{Error, Result};
@@ -18,7 +18,7 @@ use crate::output::{Format, Report};
 use crate::position::{Position, locate};
 
 #[derive(Debug, Args)]
-pub struct Consume {
+pub(crate) struct Consume {
     /// The topic.
     topic: String,
     /// Where to begin: start, end, an offset, -10 for the last 10 records of each partition, @-5m
@@ -47,7 +47,7 @@ pub struct Consume {
     uncommitted: bool,
 }
 
-pub async fn run(cluster: &Cluster, consume: &Consume, output: Format) -> Result<Report> {
+pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) -> Result<Report> {
     let topic = &consume.topic;
     let isolation = if consume.uncommitted { Isolation::Uncommitted } else { Isolation::Committed };
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;

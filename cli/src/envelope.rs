@@ -12,7 +12,7 @@ const LENGTHS: usize = 32;
 
 /// A record to produce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
@@ -20,14 +20,14 @@ pub struct Entry {
 
 impl Entry {
     /// Bytes that it takes, about.
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         let len = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
         let headers = self.headers.iter().map(|(name, value)| name.len() + len(value));
         LENGTHS + len(&self.key) + len(&self.value) + headers.sum::<usize>()
     }
 
     /// Reads a line of JSON. A value that is no text is taken as it is written.
-    pub fn from_json(line: &[u8]) -> Result<Self, String> {
+    pub(crate) fn from_json(line: &[u8]) -> Result<Self, String> {
         let parsed: Value = serde_json::from_slice(line).map_err(|error| error.to_string())?;
         let Value::Object(members) = parsed else {
             return Err("expected an object such as {\"key\": \"a\", \"value\": \"b\"}".to_owned());
@@ -62,7 +62,7 @@ fn bytes(members: &Map<String, Value>, name: &str) -> Result<Option<Vec<u8>>, St
 }
 
 /// A record with where it is.
-pub fn to_json(topic: &str, partition: i32, record: &Record<'_>) -> Value {
+pub(crate) fn to_json(topic: &str, partition: i32, record: &Record<'_>) -> Value {
     let mut members = Map::new();
     members.insert("topic".to_owned(), json!(topic));
     members.insert("partition".to_owned(), json!(partition));

@@ -7,11 +7,11 @@ use barnabas_wire::ErrorCode;
 
 use crate::text::printable;
 
-pub type Result<T> = std::result::Result<T, Error>;
+pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 /// What went wrong. Who is at fault decides about the exit code.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     /// The command cannot be meant like this; whoever typed it is at fault.
     #[error("{0}")]
     Usage(String),
@@ -46,7 +46,7 @@ pub enum Error {
 
 impl Error {
     /// 0 is for what was done.
-    pub fn exit_code(&self) -> u8 {
+    pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_) => 2,
             Self::NotFound(_) | Self::Unhealthy(_) => 3,
@@ -56,7 +56,7 @@ impl Error {
     }
 
     /// Whether the same may succeed in a moment, as after an election.
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         match self {
             Self::Refused(Refusal { code, .. }) => {
                 // The first of these does not pass. After the others, records may be there already.
@@ -74,7 +74,7 @@ impl Error {
 
 /// The refusal of a request, or of one thing in it.
 #[derive(Debug, thiserror::Error)]
-pub struct Refusal {
+pub(crate) struct Refusal {
     /// What was refused.
     pub what: String,
     /// Kafka's code.
@@ -85,7 +85,7 @@ pub struct Refusal {
 
 impl Refusal {
     /// `Ok` for [`ErrorCode::NONE`].
-    pub fn unless_none(
+    pub(crate) fn unless_none(
         what: impl Display,
         code: ErrorCode,
         message: Option<String>,
@@ -98,7 +98,7 @@ impl Refusal {
 
     /// What the leader of a partition refuses. It may hear of a new partition later than the broker
     /// that has named it: that passes.
-    pub fn by_leader(self) -> Self {
+    pub(crate) fn by_leader(self) -> Self {
         match self.code {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
                 Self { code: ErrorCode::LEADER_NOT_AVAILABLE, ..self }
@@ -108,7 +108,7 @@ impl Refusal {
     }
 
     /// Whether another user may do it.
-    pub fn is_lack_of_rights(&self) -> bool {
+    pub(crate) fn is_lack_of_rights(&self) -> bool {
         let refusals = [
             ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             ErrorCode::GROUP_AUTHORIZATION_FAILED,
@@ -118,7 +118,7 @@ impl Refusal {
     }
 
     /// Whether there is nothing of that name.
-    pub fn is_absence(&self) -> bool {
+    pub(crate) fn is_absence(&self) -> bool {
         let absences = [
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
             ErrorCode::UNKNOWN_TOPIC_ID,

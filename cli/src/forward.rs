@@ -18,14 +18,14 @@ use crate::output::Report;
 use crate::properties::address;
 
 #[derive(Debug, Args)]
-pub struct Forward {
+pub(crate) struct Forward {
     /// The port that clients start from; 0 takes a free one.
     #[arg(short, long, default_value_t = 9092)]
     port: u16,
 }
 
 /// Works until it is interrupted.
-pub async fn run(reach: Reach, forward: &Forward) -> Result<Report> {
+pub(crate) async fn run(reach: Reach, forward: &Forward) -> Result<Report> {
     let bootstrap: Vec<(String, u16)> =
         reach.bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
     let shown = reach.bootstrap.join(",");

@@ -26,7 +26,7 @@ use crate::position::{Position, locate};
 use crate::watch::Watch;
 
 #[derive(Debug, Subcommand)]
-pub enum GroupCommand {
+pub(crate) enum GroupCommand {
     /// Lists the groups.
     List {
         #[command(flatten)]
@@ -55,7 +55,7 @@ pub enum GroupCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct Reset {
+pub(crate) struct Reset {
     /// The group.
     group: String,
     /// Where: start, end, an offset, -10 for the last 10 records of each partition, @-5m or
@@ -71,7 +71,11 @@ pub struct Reset {
     dry_run: bool,
 }
 
-pub async fn run(cluster: &Cluster, command: &GroupCommand, output: Format) -> Result<Report> {
+pub(crate) async fn run(
+    cluster: &Cluster,
+    command: &GroupCommand,
+    output: Format,
+) -> Result<Report> {
     match command {
         GroupCommand::List { watch } => watch.repeat(output, &|| list(cluster).boxed_local()).await,
         GroupCommand::Describe { groups, watch } => {
@@ -83,7 +87,7 @@ pub async fn run(cluster: &Cluster, command: &GroupCommand, output: Format) -> R
 }
 
 /// All groups by name, each with its coordinator.
-pub async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddress, ListedGroup)>> {
+pub(crate) async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddress, ListedGroup)>> {
     let metadata = cluster.metadata(Some(&[])).await?;
     let answers = metadata.brokers.values().map(|broker| coordinated_by(cluster, broker));
     let answers = try_join_all(answers).await?;
@@ -189,7 +193,7 @@ fn oldest(ages: &[Option<i64>]) -> Option<i64> {
 }
 
 /// Where the partitions end that still exist, and have a leader.
-pub async fn ends(
+pub(crate) async fn ends(
     cluster: &Cluster,
     partitions: &BTreeSet<&Partition>,
 ) -> Result<BTreeMap<Partition, i64>> {

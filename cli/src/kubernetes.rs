@@ -9,10 +9,10 @@ mod resource;
 mod server;
 mod tunnel;
 
-pub use namespace::{
+pub(crate) use namespace::{
     EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, Namespace, POD,
 };
-pub use resource::{Node, condition, items, nodes};
+pub(crate) use resource::{Node, condition, items, nodes};
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
@@ -47,7 +47,7 @@ static SERVER: OnceCell<Server> = OnceCell::const_new();
 /// Options for clusters in Kubernetes.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Connection in Kubernetes")]
-pub struct KubernetesArguments {
+pub(crate) struct KubernetesArguments {
     /// The KafkaCluster; by default the only one in the namespace.
     #[arg(short, long, global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
@@ -72,7 +72,7 @@ pub struct KubernetesArguments {
 }
 
 /// How to connect to the brokers of a KafkaCluster.
-pub struct Found {
+pub(crate) struct Found {
     pub dialer: Arc<dyn Dialer>,
     pub properties: Properties,
     pub bootstrap: Vec<String>,
@@ -80,24 +80,24 @@ pub struct Found {
 
 impl KubernetesArguments {
     /// Whether any of them is set.
-    pub fn are_given(&self) -> bool {
+    pub(crate) fn are_given(&self) -> bool {
         let all = [&self.cluster, &self.namespace, &self.context, &self.kafka_user];
         all.into_iter().any(Option::is_some) || self.kubeconfig.is_some()
     }
 
     /// Whether a KafkaCluster or a KafkaUser is named.
-    pub fn name_a_resource(&self) -> bool {
+    pub(crate) fn name_a_resource(&self) -> bool {
         self.cluster.is_some() || self.kafka_user.is_some()
     }
 
     /// The KafkaCluster that is named, if one is.
-    pub fn home(&self) -> Option<Home<'_>> {
+    pub(crate) fn home(&self) -> Option<Home<'_>> {
         let cluster = self.cluster.as_deref()?;
         Some(Home { cluster, namespace: self.namespace.as_deref() })
     }
 
     /// Looks a cluster up.
-    pub async fn find(&self) -> Result<Found> {
+    pub(crate) async fn find(&self) -> Result<Found> {
         let namespace = self.namespace().await?;
         let cluster = self.cluster_in(&namespace).await?;
         let name = cluster.name_any();
@@ -133,7 +133,7 @@ impl KubernetesArguments {
 
     /// What a KafkaUser connects with, by default the one of these options, or the only one. Its
     /// brokers have the addresses that they have in Kubernetes.
-    pub async fn settings(&self, user: Option<&str>) -> Result<Properties> {
+    pub(crate) async fn settings(&self, user: Option<&str>) -> Result<Properties> {
         let namespace = self.namespace().await?;
         let user = match user.or(self.kafka_user.as_deref()) {
             Some(user) => user.to_owned(),
@@ -146,19 +146,19 @@ impl KubernetesArguments {
     }
 
     /// The same options for the KafkaCluster with this name.
-    pub fn named(&self, name: &str) -> Self {
+    pub(crate) fn named(&self, name: &str) -> Self {
         Self { cluster: Some(name.to_owned()), ..self.clone() }
     }
 
     /// The namespace that is meant.
-    pub async fn namespace(&self) -> Result<Namespace> {
+    pub(crate) async fn namespace(&self) -> Result<Namespace> {
         let client = Box::pin(self.server()).await?.client.clone();
         let name = self.namespace.as_deref().unwrap_or(client.default_namespace()).to_owned();
         Ok(Namespace { client, name })
     }
 
     /// The KafkaCluster that is meant, in that namespace.
-    pub async fn cluster_in(&self, namespace: &Namespace) -> Result<DynamicObject> {
+    pub(crate) async fn cluster_in(&self, namespace: &Namespace) -> Result<DynamicObject> {
         if let Some(name) = &self.cluster {
             return namespace.get(KAFKA_CLUSTER, name).await;
         }
@@ -169,7 +169,7 @@ impl KubernetesArguments {
     }
 
     /// Whether something of this KafkaCluster is meant.
-    pub fn may_mean(&self, cluster: &str) -> bool {
+    pub(crate) fn may_mean(&self, cluster: &str) -> bool {
         self.cluster.as_deref().is_none_or(|meant| meant == cluster)
     }
 

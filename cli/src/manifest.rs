@@ -13,7 +13,7 @@ const STEM_MAX: usize = 200;
 
 /// Whose resources they are.
 #[derive(Clone, Copy, Debug)]
-pub struct Home<'a> {
+pub(crate) struct Home<'a> {
     /// The KafkaCluster.
     pub cluster: &'a str,
     /// Its namespace, if it is not to be chosen when the resource is applied.
@@ -22,7 +22,7 @@ pub struct Home<'a> {
 
 /// A resource for something that has a name in Kafka. If Kubernetes cannot have this name, the
 /// field of the spec has it.
-pub fn document(
+pub(crate) fn document(
     home: Home<'_>,
     kind: &str,
     (field, name): (&str, &str),

@@ -28,7 +28,7 @@ const SEEN_MAX: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
-pub struct Restart {
+pub(crate) struct Restart {
     /// Ids of brokers or controllers.
     #[arg(value_name = "BROKER", required_unless_present = "all", conflicts_with = "all")]
     brokers: Vec<i64>,
@@ -40,7 +40,7 @@ pub struct Restart {
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Drain {
+pub(crate) struct Drain {
     /// Id of the broker.
     broker: i64,
     #[command(flatten)]
@@ -48,7 +48,7 @@ pub struct Drain {
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Uncordon {
+pub(crate) struct Uncordon {
     /// Id of the broker.
     broker: i64,
     /// Only ask whether it is allowed.
@@ -80,7 +80,7 @@ enum Goal {
     Drained(i64),
 }
 
-pub async fn restart(connection: &ConnectionArguments, restart: &Restart) -> Result<Report> {
+pub(crate) async fn restart(connection: &ConnectionArguments, restart: &Restart) -> Result<Report> {
     let place = Place::find(connection).await?;
     let known = nodes(&place.cluster.data);
     let chosen: Vec<Node<'_>> = if restart.all {
@@ -106,7 +106,7 @@ pub async fn restart(connection: &ConnectionArguments, restart: &Restart) -> Res
     Ok(report(chosen.iter().map(|node| node.id), result))
 }
 
-pub async fn drain(connection: &ConnectionArguments, drain: Drain) -> Result<Report> {
+pub(crate) async fn drain(connection: &ConnectionArguments, drain: Drain) -> Result<Report> {
     let place = Place::find(connection).await?;
     let Drain { broker, manner } = drain;
     if !node(&nodes(&place.cluster.data), broker)?.is_broker {
@@ -122,7 +122,10 @@ pub async fn drain(connection: &ConnectionArguments, drain: Drain) -> Result<Rep
 }
 
 /// The broker may be gone: its annotation would count for the next one with this id.
-pub async fn uncordon(connection: &ConnectionArguments, uncordon: Uncordon) -> Result<Report> {
+pub(crate) async fn uncordon(
+    connection: &ConnectionArguments,
+    uncordon: Uncordon,
+) -> Result<Report> {
     let place = Place::find(connection).await?;
     let Uncordon { broker, dry_run } = uncordon;
     if !place.cluster.annotations().contains_key(&format!("{DRAIN}{broker}")) {

@@ -12,7 +12,7 @@ use crate::yaml;
 
 /// In which form results are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// Columns, for people.
     #[default]
     Table,
@@ -26,7 +26,7 @@ pub enum Format {
 
 /// Rows with the same columns. The first one is the name.
 #[derive(Clone, Debug, Default)]
-pub struct Table {
+pub(crate) struct Table {
     /// As members of JSON objects are called.
     columns: &'static [&'static str],
     rows: Vec<Vec<Value>>,
@@ -34,7 +34,7 @@ pub struct Table {
 
 /// All that a command prints.
 #[derive(Debug, Default)]
-pub struct Report {
+pub(crate) struct Report {
     tables: Vec<(&'static str, Table)>,
     /// What people get in the place of tables.
     text: Option<String>,
@@ -45,26 +45,26 @@ pub struct Report {
 }
 
 impl Table {
-    pub fn new(columns: &'static [&'static str]) -> Self {
+    pub(crate) fn new(columns: &'static [&'static str]) -> Self {
         Self { columns, rows: Vec::new() }
     }
 
     /// Adds a row, with a value for each column.
-    pub fn push<const N: usize>(&mut self, row: [Value; N]) {
+    pub(crate) fn push<const N: usize>(&mut self, row: [Value; N]) {
         debug_assert_eq!(N, self.columns.len());
         self.rows.push(row.into());
     }
 
     /// Keeps so many rows: those with the largest numbers in this column, the largest first. Rows
     /// with the same number stay in their order.
-    pub fn keep_largest(&mut self, column: &str, max: usize) {
+    pub(crate) fn keep_largest(&mut self, column: &str, max: usize) {
         let at = self.columns.iter().position(|name| *name == column);
         let number = |row: &Vec<Value>| row.get(at?)?.as_i64();
         self.rows.sort_by_key(|row| Reverse(number(row)));
         self.rows.truncate(max);
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
@@ -112,31 +112,31 @@ impl Table {
 
 impl Report {
     /// A report with one table.
-    pub fn of(name: &'static str, table: Table) -> Self {
+    pub(crate) fn of(name: &'static str, table: Table) -> Self {
         Self { tables: vec![(name, table)], ..Self::default() }
     }
 
     /// Nothing but a failure.
-    pub fn failed(error: Error) -> Self {
+    pub(crate) fn failed(error: Error) -> Self {
         Self { failures: vec![error], ..Self::default() }
     }
 
     /// Shows people a text in the place of tables.
     #[must_use]
-    pub fn saying(mut self, text: String) -> Self {
+    pub(crate) fn saying(mut self, text: String) -> Self {
         self.text = Some(text);
         self
     }
 
     #[must_use]
-    pub fn and(mut self, name: &'static str, table: Table) -> Self {
+    pub(crate) fn and(mut self, name: &'static str, table: Table) -> Self {
         self.tables.push((name, table));
         self
     }
 
     /// Adds tables, or why they are missing: empty ones would look like good news.
     #[must_use]
-    pub fn and_if_known<const N: usize>(
+    pub(crate) fn and_if_known<const N: usize>(
         mut self,
         names: [&'static str; N],
         tables: Result<[Table; N], String>,
@@ -161,7 +161,7 @@ impl Report {
     }
 
     /// What is printed. A text without tables is the same in all formats.
-    pub fn render(&self, format: Format) -> String {
+    pub(crate) fn render(&self, format: Format) -> String {
         if self.tables.is_empty() {
             return self.text.clone().unwrap_or_default();
         }

@@ -10,7 +10,7 @@ use crate::error::Result;
 
 /// Where to read from, or to let a group go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Position {
+pub(crate) enum Position {
     /// The first record that is left.
     Start,
     /// After the last record.
@@ -27,7 +27,7 @@ pub enum Position {
 
 /// A partition with the place in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub(crate) struct Place {
     pub at: i64,
     /// The offset after the last record.
     pub end: i64,
@@ -40,7 +40,7 @@ const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 impl Position {
     /// Reads what people write.
-    pub fn parse(text: &str) -> std::result::Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
         let parsed = match text {
             "start" | "beginning" | "earliest" => Some(Self::Start),
             "end" | "latest" => Some(Self::End),
@@ -104,7 +104,7 @@ fn parse_time(text: &str) -> Option<Position> {
 }
 
 /// Finds a position in partitions.
-pub async fn locate(
+pub(crate) async fn locate(
     cluster: &Cluster,
     metadata: &Metadata,
     partitions: &[Partition],

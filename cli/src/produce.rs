@@ -28,12 +28,12 @@ use crate::text::records;
 
 /// Records are sent together up to so many bytes, or until no more are there at the moment. A
 /// larger one goes alone: brokers take 1 MiB by default, for a whole batch.
-pub const BATCH_BYTES: usize = 512 << 10;
+pub(crate) const BATCH_BYTES: usize = 512 << 10;
 /// `acks=all`.
-pub const ALL_IN_SYNC: i16 = -1;
+pub(crate) const ALL_IN_SYNC: i16 = -1;
 
 #[derive(Debug, Args)]
-pub struct Produce {
+pub(crate) struct Produce {
     /// The topic.
     topic: String,
     /// The key of each record.
@@ -93,7 +93,7 @@ impl Batches {
     }
 }
 
-pub async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> {
+pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> {
     let topic = &produce.topic;
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
     let partitions = i32::try_from(metadata.topic(topic)?.partitions.len()).unwrap_or(i32::MAX);
@@ -158,7 +158,7 @@ async fn send(cluster: &Cluster, known: &Metadata, topic: &str, batches: Batches
 
 /// Sends a batch and waits for its acknowledgement. It is sent again only when it surely was not
 /// stored.
-pub async fn store(
+pub(crate) async fn store(
     cluster: &Cluster,
     known: &Metadata,
     topic: &str,

@@ -17,11 +17,11 @@ const PORT: u16 = 9092;
 
 /// Client configs by name. They hold secrets: only `settings` shows them, to whoever asks for it.
 #[derive(Clone, Default)]
-pub struct Properties(BTreeMap<String, String>);
+pub(crate) struct Properties(BTreeMap<String, String>);
 
 impl Properties {
     /// Reads a file.
-    pub fn read(path: &Path) -> Result<Self> {
+    pub(crate) fn read(path: &Path) -> Result<Self> {
         let text = std::fs::read_to_string(path).map_err(|error| {
             Error::Usage(format!("cannot read the client properties {}: {error}", path.display()))
         })?;
@@ -29,35 +29,35 @@ impl Properties {
     }
 
     /// Takes the text of a file.
-    pub fn parse(text: &str) -> std::result::Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
         let properties = barnabas_properties::parse(text).map_err(|error| error.to_string())?;
         Ok(Self(properties.into_iter().map(|one| (one.name, one.value)).collect()))
     }
 
     /// The same with another value for one config.
-    pub fn with(mut self, name: &str, value: String) -> Self {
+    pub(crate) fn with(mut self, name: &str, value: String) -> Self {
         self.0.insert(name.to_owned(), value);
         self
     }
 
     /// All names and values.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// A config that has a value.
-    pub fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
     /// `bootstrap.servers`.
-    pub fn bootstrap(&self) -> Option<Vec<String>> {
+    pub(crate) fn bootstrap(&self) -> Option<Vec<String>> {
         let servers = self.get("bootstrap.servers")?.split(',').map(str::trim);
         Some(servers.filter(|one| !one.is_empty()).map(str::to_owned).collect())
     }
 
     /// `security.protocol`.
-    pub fn protocol(&self) -> Result<SecurityProtocol> {
+    pub(crate) fn protocol(&self) -> Result<SecurityProtocol> {
         let name = self.get("security.protocol").unwrap_or("PLAINTEXT");
         SecurityProtocol::parse(name).ok_or_else(|| {
             let known = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
@@ -66,7 +66,7 @@ impl Properties {
     }
 
     /// Opens connections as these configs want it, over those of another dialer.
-    pub fn dialer(&self, over: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
+    pub(crate) fn dialer(&self, over: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
         let protocol = self.protocol()?;
         let mut dialer = over;
         if protocol.has_tls() {
@@ -87,7 +87,7 @@ impl Properties {
     }
 
     /// Who connects, where brokers ask by SASL.
-    pub fn credentials(&self) -> Result<Credentials> {
+    pub(crate) fn credentials(&self) -> Result<Credentials> {
         let known = Mechanism::ALL.map(Mechanism::name).join(", ");
         let name = self.get("sasl.mechanism").ok_or_else(|| {
             Error::Usage(format!("sasl.mechanism is missing: set it to one of {known}"))
@@ -113,7 +113,7 @@ impl Properties {
 
     /// Whether these configs are for a user. A certificate or a token counts for any user: the name
     /// is inside it, not in the configs.
-    pub fn are_for(&self, user: &str) -> Result<bool> {
+    pub(crate) fn are_for(&self, user: &str) -> Result<bool> {
         if !self.protocol()?.has_sasl() {
             return Ok(self.0.keys().any(|name| name.starts_with("ssl.keystore.")));
         }
@@ -124,7 +124,7 @@ impl Properties {
     }
 
     /// The configs of a user with a password, at the brokers that these are for.
-    pub fn with_login(&self, login: Self) -> Result<Self> {
+    pub(crate) fn with_login(&self, login: Self) -> Result<Self> {
         let has_tls = self.protocol()?.has_tls();
         let protocol =
             if has_tls { SecurityProtocol::SaslSsl } else { SecurityProtocol::SaslPlaintext };
@@ -142,7 +142,7 @@ impl Properties {
 
     /// Whether these are the configs of a user with this password.
     #[cfg(test)]
-    pub fn logs_in_as(&self, user: &str, password: &str) -> bool {
+    pub(crate) fn logs_in_as(&self, user: &str, password: &str) -> bool {
         match self.credentials() {
             Ok(Credentials::Fixed(login)) => login.user == user && login.password.is(password),
             _ => false,
@@ -162,7 +162,7 @@ impl Properties {
 }
 
 /// The configs of a user with a password, who connects by TLS.
-pub fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -> Properties {
+pub(crate) fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -> Properties {
     let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
     let class = match mechanism {
         Mechanism::Plain => "plain.PlainLoginModule",
@@ -180,7 +180,7 @@ pub fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -> Prope
 }
 
 /// Host and port of `host:port`, `[address]:port` or a host alone.
-pub fn address(text: &str) -> Result<(String, u16)> {
+pub(crate) fn address(text: &str) -> Result<(String, u16)> {
     let malformed = || Error::Usage(format!("{text} is no address: expected HOST:PORT"));
     // An address of IPv6 without brackets has no port.
     let is_bare = text.parse::<std::net::Ipv6Addr>().is_ok();

@@ -11,18 +11,18 @@ use futures::future::BoxFuture;
 /// A dialer that remembers its last failure for each address. The connections above it pass on
 /// only what kind of failure it was.
 #[derive(Debug)]
-pub struct Reasons {
+pub(crate) struct Reasons {
     inner: Arc<dyn Dialer>,
     failed: Mutex<BTreeMap<(String, u16), String>>,
 }
 
 impl Reasons {
-    pub fn new(inner: Arc<dyn Dialer>) -> Self {
+    pub(crate) fn new(inner: Arc<dyn Dialer>) -> Self {
         Self { inner, failed: Mutex::default() }
     }
 
     /// Why there was no connection to an address at the last attempt.
-    pub fn of(&self, host: &str, port: u16) -> Option<String> {
+    pub(crate) fn of(&self, host: &str, port: u16) -> Option<String> {
         self.failed.lock().unpoisoned().get(&(host.to_owned(), port)).cloned()
     }
 }

@@ -32,13 +32,13 @@ const CONTAINERS: [&str; 2] = ["broker", "operator"];
 const OPERATOR: &str = "app.kubernetes.io/name=barnabas-operator";
 
 #[derive(Debug, Args)]
-pub struct Gather {
+pub(crate) struct Gather {
     /// The archive, which must not exist yet; by default barnabas-report-TIME.tar.gz.
     #[arg(short = 'o', long, value_name = "FILE")]
     file: Option<PathBuf>,
 }
 
-pub async fn run(connection: &ConnectionArguments, gather: &Gather) -> Result<Report> {
+pub(crate) async fn run(connection: &ConnectionArguments, gather: &Gather) -> Result<Report> {
     let now = Timestamp::now().as_second();
     let path = gather.file.clone().unwrap_or_else(|| default_name(now));
     if path.exists() {

@@ -25,7 +25,7 @@ const FILES: [(&str, &str, &str); 3] = [
 ];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Client {
+pub(crate) enum Client {
     /// Java, Kafka's tools, and this program.
     #[default]
     Java,
@@ -42,7 +42,7 @@ pub enum Client {
 }
 
 /// The settings as this client takes them.
-pub fn settings(client: Client, configs: &Properties) -> Result<String> {
+pub(crate) fn settings(client: Client, configs: &Properties) -> Result<String> {
     match client {
         Client::Java => {
             Ok(configs.iter().map(|(name, value)| format!("{name}={}\n", java(value))).collect())

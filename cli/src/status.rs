@@ -39,7 +39,7 @@ struct Load {
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Status {
+pub(crate) struct Status {
     /// Waits until all is well, but not longer than this.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, hide_default_value = true)]
     #[arg(conflicts_with = "watch")]
@@ -48,7 +48,7 @@ pub struct Status {
     watch: Watch,
 }
 
-pub async fn run(
+pub(crate) async fn run(
     connection: &ConnectionArguments,
     status: Status,
     output: Format,
@@ -67,7 +67,7 @@ async fn look(cluster: &Cluster, connection: &ConnectionArguments, wait: u32) ->
 }
 
 /// What any Kafka says. `wait` is how many seconds it has to become well before.
-pub async fn of_kafka(cluster: &Cluster, wait: u32) -> Result<Report> {
+pub(crate) async fn of_kafka(cluster: &Cluster, wait: u32) -> Result<Report> {
     let deadline = Instant::now() + Duration::from_secs(wait.into());
     loop {
         let found = cluster.metadata(None).await;

@@ -44,7 +44,7 @@ const STDIN: &str = "-";
 const WITHOUT_KAFKA: &str = "left out: its Kafka is not in the input";
 
 #[derive(Debug, Args)]
-pub struct ImportStrimzi {
+pub(crate) struct ImportStrimzi {
     /// Files with resources of Strimzi, as YAML or JSON; - is the standard input. Without it, the
     /// namespace is read that -n and --context name.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
@@ -59,7 +59,10 @@ struct Conversion {
     failures: Vec<Error>,
 }
 
-pub async fn run(connection: &ConnectionArguments, import: &ImportStrimzi) -> Result<Report> {
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    import: &ImportStrimzi,
+) -> Result<Report> {
     let all = if import.files.is_empty() {
         in_namespace(connection.kubernetes()?).await?
     } else {

@@ -17,13 +17,13 @@ fn is_dangerous(character: char) -> bool {
 }
 
 /// A name or a message on one line, without anything that a terminal would obey.
-pub fn printable(text: &str) -> String {
+pub(crate) fn printable(text: &str) -> String {
     escaped(text, |_| false)
 }
 
 /// The bytes of a record for a terminal: lines and tabs stay, bytes that are no text are shown as
 /// numbers.
-pub fn printable_bytes(bytes: &[u8]) -> String {
+pub(crate) fn printable_bytes(bytes: &[u8]) -> String {
     let mut shown = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
         shown.push_str(&escaped(chunk.valid(), |character| matches!(character, '\n' | '\t')));
@@ -35,7 +35,7 @@ pub fn printable_bytes(bytes: &[u8]) -> String {
 }
 
 /// JSON that says the same without anything that a terminal would obey.
-pub fn printable_json(json: &str) -> String {
+pub(crate) fn printable_json(json: &str) -> String {
     let mut shown = String::with_capacity(json.len());
     for character in json.chars() {
         // Lines end between values; within them that is escaped already.
@@ -49,23 +49,23 @@ pub fn printable_json(json: &str) -> String {
 }
 
 /// A number of records, in words.
-pub fn records<T: Copy + Display + PartialEq + From<u8>>(count: T) -> String {
+pub(crate) fn records<T: Copy + Display + PartialEq + From<u8>>(count: T) -> String {
     let noun = if count == T::from(1_u8) { "record" } else { "records" };
     format!("{count} {noun}")
 }
 
 /// Prints an error on the standard error stream.
-pub fn complain(message: &str) {
+pub(crate) fn complain(message: &str) {
     print_labeled("error", message);
 }
 
 /// Prints a note on the standard error stream.
-pub fn remark(message: &str) {
+pub(crate) fn remark(message: &str) {
     print_labeled("note", message);
 }
 
 /// The text that [`complain`] prints, for a caller that draws the screen itself.
-pub fn complaint(message: &str) -> String {
+pub(crate) fn complaint(message: &str) -> String {
     labeled("error", message)
 }
 
@@ -80,7 +80,7 @@ fn labeled(kind: &str, message: &str) -> String {
 }
 
 /// Prints a text at once.
-pub fn say(text: &str) -> io::Result<()> {
+pub(crate) fn say(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
     out.flush()

@@ -34,7 +34,7 @@ type Offsets = BTreeMap<Partition, i64>;
 type Listed = (PeerAddress, ListedGroup);
 
 #[derive(Debug, Subcommand)]
-pub enum TopCommand {
+pub(crate) enum TopCommand {
     /// Topics, the one that gets most records first.
     Topics(Look),
     /// Groups, the one with most records to read first.
@@ -44,7 +44,7 @@ pub enum TopCommand {
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Look {
+pub(crate) struct Look {
     /// For how many seconds it measures.
     #[arg(long, default_value_t = 2)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=3600))]
@@ -72,7 +72,7 @@ fn per_second(count: i64, time: Duration) -> i64 {
     (count as f64 / time.as_secs_f64()) as i64
 }
 
-pub async fn run(
+pub(crate) async fn run(
     connection: &ConnectionArguments,
     command: &TopCommand,
     output: Format,
@@ -95,13 +95,13 @@ pub async fn run(
 }
 
 /// All groups with what they have left to read.
-pub async fn lags(cluster: &Cluster) -> Result<Report> {
+pub(crate) async fn lags(cluster: &Cluster) -> Result<Report> {
     groups(cluster, Look { seconds: 1, max: usize::MAX, watch: Watch::default() }).await
 }
 
 /// The groups with most records to read, without those that have read all. Too many groups are not
 /// measured.
-pub async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
+pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
     let known = group::all(cluster).await?;
     if known.len() > BESIDES_MAX {
         let text = format!("there are {} groups: `barnabas top groups` measures them", known.len());

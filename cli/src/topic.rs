@@ -28,7 +28,7 @@ use crate::output::{Report, Table};
 const SET_ON_TOPIC: i8 = 1;
 
 #[derive(Debug, Subcommand)]
-pub enum TopicCommand {
+pub(crate) enum TopicCommand {
     /// Lists the topics.
     List {
         /// Kafka's own topics, too.
@@ -68,7 +68,7 @@ pub enum TopicCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct Create {
+pub(crate) struct Create {
     /// The topics.
     #[arg(value_name = "TOPIC", required = true)]
     topics: Vec<String>,
@@ -91,14 +91,14 @@ pub struct Create {
 
 impl Create {
     /// One topic, with the defaults of the brokers if the number is negative.
-    pub fn one(topic: String, partitions: i32) -> Self {
+    pub(crate) fn one(topic: String, partitions: i32) -> Self {
         let (topics, set) = (vec![topic], Vec::new());
         Self { topics, partitions, replicas: -1, set, dry_run: false, yaml: false }
     }
 }
 
 #[derive(Debug, Args)]
-pub struct Alter {
+pub(crate) struct Alter {
     /// The topic.
     topic: String,
     /// How many partitions it is to have; never fewer than now.
@@ -115,7 +115,7 @@ pub struct Alter {
     dry_run: bool,
 }
 
-pub async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Report> {
+pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Report> {
     match command {
         TopicCommand::List { internal } => list(cluster, *internal).await,
         TopicCommand::Describe { topics } => describe(cluster, topics).await,
@@ -155,7 +155,7 @@ fn under_replicated(topic: &MetadataResponseTopic) -> usize {
     partitions.filter(|it| it.isr_nodes.len() < it.replica_nodes.len()).count()
 }
 
-pub async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
+pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
     let metadata = cluster.metadata(Some(names)).await?;
     for name in names {
         metadata.topic(name)?;
@@ -182,7 +182,7 @@ pub async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
 }
 
 /// The partitions that have a leader.
-pub fn led(metadata: &Metadata) -> impl Iterator<Item = Partition> {
+pub(crate) fn led(metadata: &Metadata) -> impl Iterator<Item = Partition> {
     metadata.topics.iter().flat_map(move |(name, topic)| {
         let led =
             topic.partitions.iter().filter(move |it| metadata.brokers.contains_key(&it.leader_id));

@@ -29,7 +29,7 @@ const NO_SASL: &str = "this connection is to a listener without SASL, where nobo
                        user needs a listener with SASL, so put its address into the settings";
 
 #[derive(Debug, Subcommand)]
-pub enum UserCommand {
+pub(crate) enum UserCommand {
     /// Lists the users with a password.
     List,
     /// Creates a user, and prints what its clients need.
@@ -63,7 +63,7 @@ pub enum UserCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct Password {
+pub(crate) struct Password {
     /// The user.
     user: String,
     /// How the password is proved.
@@ -98,7 +98,7 @@ impl From<Scram> for ScramMechanism {
     }
 }
 
-pub async fn run(connection: &ConnectionArguments, command: &UserCommand) -> Result<Report> {
+pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand) -> Result<Report> {
     let cluster = async || connection.cluster().await;
     match command {
         UserCommand::List => list(&cluster().await?).await,

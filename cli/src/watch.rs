@@ -21,10 +21,10 @@ const CLOSE: &str = "\x1b[?7h\x1b[?25h\x1b[?1049l";
 
 /// What is asked for a report at each look. As a trait object: otherwise each command would have
 /// its own copy of the code below.
-pub type Source<'a> = dyn Fn() -> LocalBoxFuture<'a, Result<Report>> + 'a;
+pub(crate) type Source<'a> = dyn Fn() -> LocalBoxFuture<'a, Result<Report>> + 'a;
 
 #[derive(Clone, Copy, Debug, Default, Args)]
-pub struct Watch {
+pub(crate) struct Watch {
     /// Shows it again every 2 seconds, until Ctrl-C.
     #[arg(long)]
     watch: bool,
@@ -32,7 +32,7 @@ pub struct Watch {
 
 impl Watch {
     /// Looks once for a report, or shows one after another until it is interrupted.
-    pub async fn repeat(self, format: Format, source: &Source<'_>) -> Result<Report> {
+    pub(crate) async fn repeat(self, format: Format, source: &Source<'_>) -> Result<Report> {
         if !self.watch {
             return source().await;
         }

@@ -23,7 +23,7 @@ const KINDS: &[(Kind, &str)] =
 const SHOWN_MAX: usize = 10;
 
 #[derive(Debug, Args)]
-pub struct Why {
+pub(crate) struct Why {
     /// As kafkatopic/orders; by default the KafkaCluster of the connection.
     #[arg(value_name = "KIND/NAME", value_parser = resource)]
     resource: Option<(Kind, String)>,
@@ -44,7 +44,7 @@ fn resource(text: &str) -> std::result::Result<(Kind, String), String> {
     Ok((*kind, name.to_owned()))
 }
 
-pub async fn run(connection: &ConnectionArguments, why: &Why) -> Result<Report> {
+pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<Report> {
     let arguments = connection.kubernetes()?;
     let namespace = arguments.namespace().await?;
     let (kind, object) = match &why.resource {
@@ -138,7 +138,7 @@ fn certificate(status: &Value, now: Timestamp) -> Option<String> {
 }
 
 /// How many whole days are left until a time, if it is one.
-pub fn days_left(ends: &Value, now: Timestamp) -> Option<i64> {
+pub(crate) fn days_left(ends: &Value, now: Timestamp) -> Option<i64> {
     let ends: Timestamp = ends.as_str()?.parse().ok()?;
     Some(((ends.as_second() - now.as_second()) / 86_400).max(0))
 }
@@ -187,7 +187,7 @@ fn blocked(metadata: &Metadata) -> Table {
 }
 
 /// The last Events, the newest first.
-pub fn last(events: Vec<Value>, max: usize) -> Table {
+pub(crate) fn last(events: Vec<Value>, max: usize) -> Table {
     // Which field has the time depends on who has written the Event.
     let time = |event: &Value| {
         let times = [&event["series"]["lastObservedTime"], &event["lastTimestamp"]];

@@ -10,7 +10,7 @@ const WORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y"
 const ESCAPED: [char; 3] = ['\u{feff}', '\u{fffe}', '\u{ffff}'];
 
 /// The lines of a value.
-pub fn text(value: &Value) -> String {
+pub(crate) fn text(value: &Value) -> String {
     lines(value).into_iter().map(|line| line + "\n").collect()
 }
 

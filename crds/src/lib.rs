@@ -5,6 +5,8 @@
 //! schema or by a CEL rule whose message says what to do. [`definitions`] is what gets installed;
 //! the `crdgen` binary writes it to `manifests/` and to the Helm chart.
 
+#![allow(unreachable_pub, reason = "KubeSchema derives a private copy of each public type")]
+
 pub mod cluster;
 pub mod condition;
 pub mod config;

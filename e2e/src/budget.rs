@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 /// What is done, and how many seconds it may take.
-pub type Budget = (&'static str, u64);
+pub(crate) type Budget = (&'static str, u64);
 
 /// Machines differ: a budget that is missed is shown, and fails nothing.
-pub fn beside_budget(took: Duration, (what, seconds): Budget) -> String {
+pub(crate) fn beside_budget(took: Duration, (what, seconds): Budget) -> String {
     let missed = if took > Duration::from_secs(seconds) { ": missed" } else { "" };
     format!("{what}: {:.1} s, budget {seconds} s{missed}", took.as_secs_f64())
 }

@@ -10,13 +10,13 @@ use crate::failure::Result;
 use crate::kafka::{self, Connection};
 
 /// The group.
-pub const GROUP: &str = "large";
+pub(crate) const GROUP: &str = "large";
 /// The first version in which a member without an id gets one, and is in.
 const JOIN_VERSION: i16 = 3;
 const SYNC_VERSION: i16 = 2;
 
 /// One of many in a group.
-pub struct Member {
+pub(crate) struct Member {
     connection: Connection,
     id: String,
 }
@@ -26,7 +26,7 @@ impl Member {
     ///
     /// # Errors
     /// When nobody listens at the address.
-    pub fn open(address: &str) -> Result<Self> {
+    pub(crate) fn open(address: &str) -> Result<Self> {
         Ok(Self { connection: Connection::open(address)?, id: String::new() })
     }
 
@@ -35,7 +35,7 @@ impl Member {
     ///
     /// # Errors
     /// When the connection has ended.
-    pub fn join(&mut self, round: u8) -> Result<()> {
+    pub(crate) fn join(&mut self, round: u8) -> Result<()> {
         // No topics, and something of the member's own behind them.
         let mut metadata = vec![0; 100];
         metadata.push(round);
@@ -59,7 +59,7 @@ impl Member {
 ///
 /// # Errors
 /// When one is refused.
-pub fn assign(members: &mut [Member]) -> Result<()> {
+pub(crate) fn assign(members: &mut [Member]) -> Result<()> {
     let mut joined = Vec::new();
     for member in &mut *members {
         let answer = member.connection.receive::<JoinGroupRequest>(JOIN_VERSION)?;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::failure::Result;
 
 /// How long a client waits, from the shortest to the longest time.
-pub struct Waits {
+pub(crate) struct Waits {
     what: &'static str,
     /// At the server with other clients.
     beside: Vec<Duration>,
@@ -20,7 +20,7 @@ impl Waits {
     ///
     /// # Errors
     /// When `work` fails.
-    pub fn by_turns(
+    pub(crate) fn by_turns(
         what: &'static str,
         times: usize,
         pause: Duration,
@@ -46,14 +46,14 @@ impl Waits {
     /// one in `part` of them. So 2 compares the median, and 100 the 99th percentile. Chance decides
     /// which server is asked while the machine does other work, so a higher percentile counts where
     /// the client is alone.
-    pub fn growth(&self, part: usize) -> f64 {
+    pub(crate) fn growth(&self, part: usize) -> f64 {
         let longer = self.beside.len() / part;
         all_but(longer, &self.beside).div_duration_f64(all_but(longer / 4, &self.alone))
     }
 
     /// Median and 99th percentile at both servers, and how many times as long they are beside
     /// others. [`Waits::growth`] is lower: it compares with a higher percentile.
-    pub fn figures(&self) -> String {
+    pub(crate) fn figures(&self) -> String {
         let figure = |(name, part): (&str, usize)| {
             let [alone, beside] =
                 [&self.alone, &self.beside].map(|waits| all_but(waits.len() / part, waits));

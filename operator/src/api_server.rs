@@ -31,7 +31,7 @@ const HERE_EVERY: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// There is none, or its address or credentials cannot be used.
-pub async fn client() -> Result<Client, Error> {
+pub(crate) async fn client() -> Result<Client, Error> {
     let config = Config::infer().await.map_err(Error::InferConfig)?;
     Client::try_from(patient(config))
 }
@@ -51,7 +51,7 @@ fn patient(mut config: Config) -> Config {
 ///
 /// # Errors
 /// It refuses this client, or is none.
-pub async fn answers(client: &Client) -> Result<(), Error> {
+pub(crate) async fn answers(client: &Client) -> Result<(), Error> {
     let mut is_logged = false;
     loop {
         match within(HERE_MAX, client.apiserver_version()).await {
@@ -73,7 +73,7 @@ pub async fn answers(client: &Client) -> Result<(), Error> {
 ///
 /// # Errors
 /// Those of the request, too.
-pub fn within<T>(
+pub(crate) fn within<T>(
     limit: Duration,
     answer: impl Future<Output = Result<T, Error>>,
 ) -> impl Future<Output = Result<T, Error>> {
@@ -82,7 +82,7 @@ pub fn within<T>(
 }
 
 /// An API in a namespace, or in all.
-pub fn api<K>(client: &Client, namespace: Option<&str>) -> Api<K>
+pub(crate) fn api<K>(client: &Client, namespace: Option<&str>) -> Api<K>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + DeserializeOwned,
 {
@@ -94,20 +94,20 @@ where
 
 /// How anything is watched.
 #[must_use]
-pub fn watching() -> watcher::Config {
+pub(crate) fn watching() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_SECONDS)
 }
 
 /// How long the API server wants to be left alone, if it says so.
 #[must_use]
-pub fn asked_to_wait(answer: &Status) -> Option<Duration> {
+pub(crate) fn asked_to_wait(answer: &Status) -> Option<Duration> {
     let seconds = answer.details.as_ref()?.retry_after_seconds;
     (seconds > 0).then(|| Duration::from_secs(seconds.into()).min(PAUSE_MAX))
 }
 
 /// Whether the same request may be taken later: the API server is busy, starts, or did not answer.
 #[must_use]
-pub fn may_pass(error: &Error) -> bool {
+pub(crate) fn may_pass(error: &Error) -> bool {
     match error {
         Error::Api(answer) => answer.code == 429 || answer.code >= 500,
         // Without credentials nothing is asked.

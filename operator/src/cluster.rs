@@ -19,7 +19,7 @@ mod addresses;
 mod admins;
 mod apply;
 mod ask;
-pub mod build;
+pub(crate) mod build;
 mod carry_out;
 mod certificates;
 mod claims;
@@ -65,12 +65,12 @@ mod validate;
 mod views;
 mod voters;
 
-pub use admins::Admins;
-pub use certificates::Certificates;
-pub use controller::run;
-pub use failures::Failures;
-pub use validate::Defaults;
-pub use views::Views;
+pub(crate) use admins::Admins;
+pub(crate) use certificates::Certificates;
+pub(crate) use controller::run;
+pub(crate) use failures::Failures;
+pub(crate) use validate::Defaults;
+pub(crate) use views::Views;
 
 /// How long after a pass everything is looked at again, in case an event was lost.
 const AGAIN: Duration = Duration::from_secs(300);
@@ -86,14 +86,14 @@ const CHANGING: Duration = Duration::from_millis(200);
 /// A pass failed and is repeated.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Error {
+pub(crate) enum Error {
     /// The API server refused or did not answer.
     #[error("kubernetes: {0}")]
     Kube(#[from] kube::Error),
 }
 
 /// What every pass needs.
-pub struct Context {
+pub(crate) struct Context {
     /// The API server.
     pub client: Client,
     /// Fills in what specs leave out.

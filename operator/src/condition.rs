@@ -9,14 +9,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 /// Longest message of a condition, in bytes: quotes from pods are cut.
 const MESSAGE_MAX: usize = 1024;
 /// How long `Ready` keeps its last value while nobody can see how the resource is.
-pub const UNSEEN_MAX: Duration = Duration::from_secs(60);
+pub(crate) const UNSEEN_MAX: Duration = Duration::from_secs(60);
 
 /// The reason of `Ready` while it keeps its last value.
 const LAST_KNOWN: &str = "LastKnown";
 
 /// How a resource stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Health {
+pub(crate) struct Health {
     /// Whether it does what its spec says, with the reason for programs.
     pub ready: (bool, &'static str),
     /// How it stands, in words.
@@ -32,7 +32,7 @@ pub struct Health {
 
 impl Health {
     /// Everything is as the spec says.
-    pub fn ready(reason: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn ready(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             ready: (true, reason),
             message: message.into(),
@@ -43,7 +43,7 @@ impl Health {
     }
 
     /// The operator works towards the spec, or waits for something that will come.
-    pub fn reconciling(reason: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn reconciling(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             ready: (false, reason),
             message: message.into(),
@@ -54,7 +54,7 @@ impl Health {
     }
 
     /// Somebody has to change something.
-    pub fn stalled(reason: impl Into<String>, message: impl Into<String>) -> Self {
+    pub(crate) fn stalled(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             ready: (false, "Stalled"),
             message: message.into(),
@@ -66,20 +66,20 @@ impl Health {
 
     /// How a resource stands that was not looked at: as it was, if it ever was.
     #[must_use]
-    pub fn last_known() -> Self {
+    pub(crate) fn last_known() -> Self {
         Self::reconciling(LAST_KNOWN, "").unseen_for(Duration::ZERO)
     }
 
     /// The same, but nobody has answered for so long whether it is ready.
     #[must_use]
-    pub fn unseen_for(self, lasting: Duration) -> Self {
+    pub(crate) fn unseen_for(self, lasting: Duration) -> Self {
         Self { unseen: Some(lasting), ..self }
     }
 
     /// The same, but the operator cannot do what it would, as `halted` says. That alone changes
     /// nothing for clients.
     #[must_use]
-    pub fn but_halted(self, halted: Self) -> Self {
+    pub(crate) fn but_halted(self, halted: Self) -> Self {
         let ready = if self.ready.0 { self.ready } else { (false, halted.ready.1) };
         Self { ready, unseen: self.unseen, ..halted }
     }
@@ -87,7 +87,7 @@ impl Health {
     /// The same, with one thing that somebody has to change before it can be done. What is being
     /// worked on meanwhile goes first.
     #[must_use]
-    pub fn but_stalled(mut self, reason: &str, message: String) -> Self {
+    pub(crate) fn but_stalled(mut self, reason: &str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
             self.stalled = Some(reason.to_owned());
             self.message = message;
@@ -97,7 +97,7 @@ impl Health {
 
     /// The same, with something that will come by itself, unless it is reconciling or stalled.
     #[must_use]
-    pub fn but_reconciling(mut self, reason: &'static str, message: String) -> Self {
+    pub(crate) fn but_reconciling(mut self, reason: &'static str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
             self.reconciling = Some(reason);
             self.message = message;
@@ -108,7 +108,7 @@ impl Health {
     /// The conditions that say so. A condition keeps the time of its last transition as long as
     /// its status stays.
     #[must_use]
-    pub fn conditions(
+    pub(crate) fn conditions(
         &self,
         before: &[Condition],
         generation: Option<i64>,
@@ -149,7 +149,7 @@ impl Health {
 /// The same conditions without the times at which they began: two resources stand alike if these
 /// are equal.
 #[must_use]
-pub fn timeless(conditions: &[Condition]) -> Vec<Condition> {
+pub(crate) fn timeless(conditions: &[Condition]) -> Vec<Condition> {
     let timeless = |condition: &Condition| Condition {
         last_transition_time: Time(Timestamp::UNIX_EPOCH),
         ..condition.clone()

@@ -13,20 +13,20 @@ const NOTE_MAX: usize = 1000;
 
 /// Publishes Events; one that cannot be published is logged and forgotten.
 #[derive(Clone)]
-pub struct Events {
+pub(crate) struct Events {
     recorder: Recorder,
 }
 
 impl Events {
     /// Events reported by `instance`, the operator's pod.
-    pub fn new(client: Client, instance: &str) -> Self {
+    pub(crate) fn new(client: Client, instance: &str) -> Self {
         let reporter =
             Reporter { controller: crate::MANAGER.into(), instance: Some(instance.to_owned()) };
         Self { recorder: Recorder::new(client, reporter) }
     }
 
     /// Publishes an Event about `resource`.
-    pub async fn publish<K>(&self, resource: &K, type_: EventType, reason: &str, note: &str)
+    pub(crate) async fn publish<K>(&self, resource: &K, type_: EventType, reason: &str, note: &str)
     where
         K: Resource<DynamicType = ()>,
     {
@@ -34,7 +34,7 @@ impl Events {
     }
 
     /// The same about a part of it. Events that differ in nothing but the note are one, counted.
-    pub async fn publish_about<K>(
+    pub(crate) async fn publish_about<K>(
         &self,
         resource: &K,
         part: Option<ObjectReference>,
@@ -60,7 +60,7 @@ impl Events {
     }
 
     /// Publishes a warning when a resource stalls, or stalls for another reason than before.
-    pub async fn stall<K>(&self, resource: &K, before: &[Condition], now: &[Condition])
+    pub(crate) async fn stall<K>(&self, resource: &K, before: &[Condition], now: &[Condition])
     where
         K: Resource<DynamicType = ()>,
     {
@@ -73,7 +73,7 @@ impl Events {
     }
 
     /// Publishes an Event when a resource becomes ready, or stalls for another reason than before.
-    pub async fn transition<K>(&self, resource: &K, before: &[Condition], health: &Health)
+    pub(crate) async fn transition<K>(&self, resource: &K, before: &[Condition], health: &Health)
     where
         K: Resource<DynamicType = ()>,
     {
@@ -95,7 +95,7 @@ fn stalls_anew(before: &[Condition], reason: &str) -> bool {
 
 /// Whether the API server takes nothing new because the namespace is being deleted: no news.
 #[must_use]
-pub fn namespace_ends(error: &kube::Error) -> bool {
+pub(crate) fn namespace_ends(error: &kube::Error) -> bool {
     let kube::Error::Api(status) = error else { return false };
     let causes = status.details.as_ref().map_or(&[][..], |details| &details.causes);
     status.code == 403 && causes.iter().any(|cause| cause.reason == "NamespaceTerminating")
@@ -104,7 +104,7 @@ pub fn namespace_ends(error: &kube::Error) -> bool {
 /// The API server's words without the whole of its answer. If there was none, the innermost cause,
 /// such as a refused connection, which kube's own text leaves out.
 #[must_use]
-pub fn error_text(error: &kube::Error) -> String {
+pub(crate) fn error_text(error: &kube::Error) -> String {
     if let kube::Error::Api(status) = error {
         return status.message.clone();
     }

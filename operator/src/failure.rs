@@ -8,7 +8,7 @@ use crate::kafka;
 /// Why a pass has to be repeated.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Failure {
+pub(crate) enum Failure {
     /// The API server.
     #[error("kubernetes: {0}")]
     Kube(#[from] kube::Error),
@@ -23,7 +23,7 @@ pub enum Failure {
 impl Failure {
     /// How long the API server wants to be left alone.
     #[must_use]
-    pub fn asked_to_wait(&self) -> Option<Duration> {
+    pub(crate) fn asked_to_wait(&self) -> Option<Duration> {
         let Self::Kube(kube::Error::Api(answer)) = self else { return None };
         asked_to_wait(answer)
     }

@@ -10,7 +10,7 @@ use warp::http::StatusCode;
 use crate::metrics::Metrics;
 
 /// Serves until the process ends. `ready` is set once the API server has answered.
-pub async fn serve(listener: TcpListener, metrics: Metrics, ready: Arc<AtomicBool>) {
+pub(crate) async fn serve(listener: TcpListener, metrics: Metrics, ready: Arc<AtomicBool>) {
     let livez = warp::path!("livez").map(|| StatusCode::OK);
     let readyz = warp::path!("readyz").map(move || {
         if ready.load(Ordering::Relaxed) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }

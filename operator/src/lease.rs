@@ -42,7 +42,7 @@ pub struct Held {
 }
 
 /// The lease, and who wants it.
-pub struct Election {
+pub(crate) struct Election {
     api: Api<Lease>,
     name: String,
     identity: String,
@@ -51,13 +51,13 @@ pub struct Election {
 impl Election {
     /// An election by the lease `name` in `namespace`.
     #[must_use]
-    pub fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
+    pub(crate) fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
         let api = Api::namespaced(client, namespace);
         Self { api, name: name.to_owned(), identity: identity.to_owned() }
     }
 
     /// Returns once this process holds the lease, with the time from which on it does.
-    pub async fn win(&self) -> Instant {
+    pub(crate) async fn win(&self) -> Instant {
         let mut sight = Sight::default();
         loop {
             if let (true, asked_at) = self.ask(&mut sight).await {
@@ -69,7 +69,7 @@ impl Election {
 
     /// Renews the lease, which was renewed `last`; returns when it is lost or others may soon take
     /// it, also while a request is under way.
-    pub async fn hold(&self, mut last: Instant) {
+    pub(crate) async fn hold(&self, mut last: Instant) {
         while let Ok((true, renewed)) =
             timeout_at(last + GIVE_UP_AFTER, self.renew(last + RENEW_EVERY)).await
         {
@@ -84,7 +84,7 @@ impl Election {
     }
 
     /// Gives the lease up, so that another process need not wait for it to run out.
-    pub async fn release(&self) {
+    pub(crate) async fn release(&self) {
         let result = async {
             if let Some(lease) = self.api.get_opt(&self.name).await?
                 && let Some(lease) = released(lease, &self.identity)
@@ -102,7 +102,7 @@ impl Election {
     ///
     /// # Errors
     /// They do not, or the API server does not say.
-    pub async fn ended(&self) -> kube::Result<Result<(), Held>> {
+    pub(crate) async fn ended(&self) -> kube::Result<Result<(), Held>> {
         let (begun, mut sight, mut free_since) = (Instant::now(), Sight::default(), None);
         loop {
             let found = self.api.get_opt(&self.name).await?;

@@ -21,10 +21,10 @@ use crate::resources::Reported;
 use crate::tenant::{Grants, Tenants};
 
 /// Namespace and name of a resource.
-pub type Name = (String, String);
+pub(crate) type Name = (String, String);
 
 /// A resource that belongs to a KafkaCluster.
-pub trait Member:
+pub(crate) trait Member:
     Reported
     + Resource<DynamicType = (), Scope = NamespaceResourceScope>
     + Clone
@@ -73,7 +73,7 @@ impl Member for KafkaUser {
 }
 
 /// What every worker needs.
-pub struct Context<K: Member> {
+pub(crate) struct Context<K: Member> {
     /// The API server.
     pub client: Client,
     /// Every resource of the kind, as the watch knows it.
@@ -92,7 +92,7 @@ pub struct Context<K: Member> {
 
 impl<K: Member> Context<K> {
     /// The resources of a cluster.
-    pub fn members_of(&self, key: &Key) -> Vec<Arc<K>> {
+    pub(crate) fn members_of(&self, key: &Key) -> Vec<Arc<K>> {
         self.members.state_filter(|member| {
             member.cluster_ref().name == key.cluster && member.cluster_namespace() == key.namespace
         })
@@ -101,7 +101,11 @@ impl<K: Member> Context<K> {
     /// The resources of a cluster that are in other namespaces. Those that a pass works on,
     /// `taken`, are as it sees them, whatever has become of them since: or they would be judged by
     /// what it does not do for them.
-    pub fn elsewhere<'a>(&self, key: &Key, taken: impl Iterator<Item = &'a Arc<K>>) -> Vec<Arc<K>> {
+    pub(crate) fn elsewhere<'a>(
+        &self,
+        key: &Key,
+        taken: impl Iterator<Item = &'a Arc<K>>,
+    ) -> Vec<Arc<K>> {
         let all = self.members_of(key).into_iter().chain(taken.cloned());
         let all = all.filter(|member| member.is_elsewhere());
         let all: BTreeMap<Option<String>, Arc<K>> =
@@ -111,30 +115,30 @@ impl<K: Member> Context<K> {
 
     /// A resource of a cluster by namespace and name. The one of this name may belong to another
     /// cluster by now: then it is nothing to this one.
-    pub fn member(&self, key: &Key, (namespace, name): &Name) -> Option<Arc<K>> {
+    pub(crate) fn member(&self, key: &Key, (namespace, name): &Name) -> Option<Arc<K>> {
         let found = self.members.get(&ObjectRef::new(name).within(namespace));
         found.filter(|member| member.key() == *key)
     }
 
     /// The API for a resource.
-    pub fn api_of(&self, member: &K) -> Api<K> {
+    pub(crate) fn api_of(&self, member: &K) -> Api<K> {
         Api::namespaced(self.client.clone(), &member.namespace().unwrap_or_default())
     }
 
     /// What the namespaces of these resources may have of their cluster.
-    pub async fn grants(&self, key: &Key, elsewhere: &[Arc<K>]) -> Grants {
+    pub(crate) async fn grants(&self, key: &Key, elsewhere: &[Arc<K>]) -> Grants {
         let namespaces: BTreeSet<String> =
             elsewhere.iter().filter_map(|member| member.namespace()).collect();
         self.tenants.grants(&self.client, key, namespaces).await
     }
 
     /// The KafkaCluster itself.
-    pub fn cluster(&self, key: &Key) -> Option<Arc<KafkaCluster>> {
+    pub(crate) fn cluster(&self, key: &Key) -> Option<Arc<KafkaCluster>> {
         self.clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace))
     }
 
     /// Whether the KafkaCluster exists and is not being deleted.
-    pub fn cluster_lives(&self, key: &Key) -> bool {
+    pub(crate) fn cluster_lives(&self, key: &Key) -> bool {
         self.cluster(key).is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_none())
     }
 
@@ -142,14 +146,14 @@ impl<K: Member> Context<K> {
     ///
     /// # Errors
     /// [`Failure::Early`]: it is not known yet how to talk to the nodes.
-    pub fn trust(&self, key: &Key) -> Result<Arc<Trust>, Failure> {
+    pub(crate) fn trust(&self, key: &Key) -> Result<Arc<Trust>, Failure> {
         let trust = self.cluster(key).and_then(|_| self.reach.trust(key));
         trust.ok_or(Failure::Early)
     }
 
     /// Whether some broker is ready, as far as the operator knows: a start takes seconds, in which
     /// nobody has to be asked.
-    pub fn cluster_serves(&self, key: &Key) -> bool {
+    pub(crate) fn cluster_serves(&self, key: &Key) -> bool {
         let serves = |cluster: Arc<KafkaCluster>| {
             cluster.status.as_ref().is_some_and(KafkaClusterStatus::serves)
         };

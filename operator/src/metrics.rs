@@ -11,7 +11,7 @@ use crate::resources::Resources;
 
 /// Counters of what the operator does. Cloning shares them.
 #[derive(Clone)]
-pub struct Metrics {
+pub(crate) struct Metrics {
     registry: Registry,
     /// Time of a pass over a KafkaCluster.
     pub cluster_pass: Histogram,
@@ -38,7 +38,7 @@ impl Metrics {
     ///
     /// # Errors
     /// Never: the names are valid and unique.
-    pub fn new() -> Result<Self, prometheus::Error> {
+    pub(crate) fn new() -> Result<Self, prometheus::Error> {
         let registry = Registry::new();
         let histogram = |name: &str, help: &str| {
             let buckets = prometheus::exponential_buckets(0.005, 3.0, 8)?;
@@ -87,7 +87,7 @@ impl Metrics {
     }
 
     /// Notes that this process no longer holds the lease. Whoever does shows the resources.
-    pub fn stand_down(&self) {
+    pub(crate) fn stand_down(&self) {
         self.leader.set(0);
         self.topics.set(0);
         self.users.set(0);
@@ -95,13 +95,13 @@ impl Metrics {
     }
 
     /// Notes when the certificate of a cluster's nodes ends, if they have one.
-    pub fn note_certificate(&self, key: &Key, expires: Option<Timestamp>) {
+    pub(crate) fn note_certificate(&self, key: &Key, expires: Option<Timestamp>) {
         self.resources.note_certificate(key, expires);
     }
 
     /// Everything as Prometheus reads it.
     #[must_use]
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut text = Vec::new();
         let encoded = TextEncoder::new().encode(&self.registry.gather(), &mut text);
         if let Err(error) = encoded {

@@ -13,7 +13,7 @@ const ITERATIONS: u32 = 1000;
 /// Why there is no store.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Error {
+pub(crate) enum Error {
     /// A certificate or a key cannot be read.
     #[error("malformed certificate or key: {0}")]
     Pem(#[from] pem::Error),
@@ -26,7 +26,7 @@ pub enum Error {
 ///
 /// # Errors
 /// [`Error`].
-pub fn trust_store(authorities: &str, password: &Secret) -> Result<Vec<u8>, Error> {
+pub(crate) fn trust_store(authorities: &str, password: &Secret) -> Result<Vec<u8>, Error> {
     let mut store = KeyStore::new();
     let authorities = CertificateDer::pem_slice_iter(authorities.as_bytes());
     for (number, authority) in (1..).zip(authorities) {
@@ -40,7 +40,7 @@ pub fn trust_store(authorities: &str, password: &Secret) -> Result<Vec<u8>, Erro
 ///
 /// # Errors
 /// [`Error`].
-pub fn key_store(own: &Identity, password: &Secret) -> Result<Vec<u8>, Error> {
+pub(crate) fn key_store(own: &Identity, password: &Secret) -> Result<Vec<u8>, Error> {
     let chain = CertificateDer::pem_slice_iter(own.certificate.as_bytes());
     let chain = chain.map(|certificate| Ok::<_, Error>(Certificate::from_der(&certificate?)?));
     let chain = chain.collect::<Result<Vec<Certificate>, Error>>()?;

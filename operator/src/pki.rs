@@ -8,8 +8,8 @@
 mod parent;
 mod replacement;
 
-pub use parent::{Parent, Unfit};
-pub use replacement::Replacement;
+pub(crate) use parent::{Parent, Unfit};
+pub(crate) use replacement::Replacement;
 
 use std::net::IpAddr;
 
@@ -26,7 +26,7 @@ use x509_parser::pem::parse_x509_pem;
 use x509_parser::x509::X509Name;
 
 /// In seconds.
-pub const DAY: i64 = 24 * 60 * 60;
+pub(crate) const DAY: i64 = 24 * 60 * 60;
 /// How long an authority lasts.
 const AUTHORITY: i64 = 5 * 365 * DAY;
 /// How long before its end it gets a successor.
@@ -44,7 +44,7 @@ const RENEWAL_LATEST: i64 = 30 * DAY;
 /// Why there is no certificate.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Error {
+pub(crate) enum Error {
     /// What was stored is none of what the operator stores.
     #[error("the certificates or keys of an authority are malformed")]
     Malformed,
@@ -58,7 +58,7 @@ pub enum Error {
 
 /// A certificate with its key, both as PEM.
 #[derive(Clone, Debug)]
-pub struct Identity {
+pub(crate) struct Identity {
     /// The certificate.
     pub certificate: String,
     /// The key.
@@ -67,7 +67,7 @@ pub struct Identity {
 
 /// Authorities for one purpose, the oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct Authorities {
+pub(crate) struct Authorities {
     all: Vec<Authority>,
     takeover: Option<Takeover>,
 }
@@ -107,7 +107,7 @@ struct Facts {
 impl Identity {
     /// Takes a text apart that has the key first, and the certificate after it.
     #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut blocks = blocks(text).into_iter();
         let key = Secret::new(blocks.next()?);
         Some(Self { certificate: blocks.collect(), key })
@@ -115,13 +115,13 @@ impl Identity {
 
     /// When the certificate ends.
     #[must_use]
-    pub fn expires(&self) -> Option<Timestamp> {
+    pub(crate) fn expires(&self) -> Option<Timestamp> {
         Timestamp::from_second(read(&self.certificate)?.ends).ok()
     }
 
     /// The hosts that the certificate is for.
     #[must_use]
-    pub fn hosts(&self) -> Vec<String> {
+    pub(crate) fn hosts(&self) -> Vec<String> {
         read(&self.certificate).map(|facts| facts.names).unwrap_or_default()
     }
 
@@ -136,7 +136,7 @@ impl Authorities {
     ///
     /// # Errors
     /// [`Error::Malformed`].
-    pub fn parse(certificates: &str, keys: &str) -> Result<Self, Error> {
+    pub(crate) fn parse(certificates: &str, keys: &str) -> Result<Self, Error> {
         let (certificates, keys) = (blocks(certificates), blocks(keys));
         let lost = certificates.len().checked_sub(keys.len()).ok_or(Error::Malformed)?;
         let keys = std::iter::repeat_n(None, lost).chain(keys.into_iter().map(Some));
@@ -155,7 +155,7 @@ impl Authorities {
     ///
     /// # Errors
     /// [`Error::Sign`].
-    pub fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
+    pub(crate) fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
         let count = self.all.len();
         self.all.retain(|authority| authority.facts.ends > now);
         let is_late = |last: &Authority| last.facts.ends - now < SUCCESSION;
@@ -170,7 +170,7 @@ impl Authorities {
     ///
     /// # Errors
     /// [`Error::Sign`].
-    pub fn add(&mut self, name: &str, now: i64) -> Result<(), Error> {
+    pub(crate) fn add(&mut self, name: &str, now: i64) -> Result<(), Error> {
         // Nobody must take it for another authority with other keys.
         let name = format!("{name}-{}", random_text(&rand::random::<[u8; 8]>()));
         self.all.push(Authority::new(&name, now)?);
@@ -179,13 +179,13 @@ impl Authorities {
 
     /// The certificates of all authorities: whom to trust.
     #[must_use]
-    pub fn certificates(&self) -> String {
+    pub(crate) fn certificates(&self) -> String {
         self.all.iter().map(|authority| authority.certificate.as_str()).collect()
     }
 
     /// Their keys.
     #[must_use]
-    pub fn keys(&self) -> Secret {
+    pub(crate) fn keys(&self) -> Secret {
         let keys = self.all.iter().filter_map(|authority| Some(authority.key.as_ref()?.reveal()));
         Secret::new(keys.collect::<String>())
     }
@@ -195,7 +195,12 @@ impl Authorities {
     ///
     /// # Errors
     /// There is no authority, or the library refuses.
-    pub fn issue(&self, subject: &str, hosts: &[String], now: i64) -> Result<Identity, Error> {
+    pub(crate) fn issue(
+        &self,
+        subject: &str,
+        hosts: &[String],
+        now: i64,
+    ) -> Result<Identity, Error> {
         let signer = self.signer(now).ok_or(Error::NoAuthority)?;
         let mut params = CertificateParams::new(hosts.to_vec())?;
         params.distinguished_name = common_name(subject);
@@ -215,7 +220,7 @@ impl Authorities {
     /// Whether nodes that run trust what is signed now. They do not yet if the keys of all other
     /// authorities have just been lost.
     #[must_use]
-    pub fn is_known(&self, now: i64) -> bool {
+    pub(crate) fn is_known(&self, now: i64) -> bool {
         match self.takeover {
             Some(Takeover::Begun { known_at, .. }) => now >= known_at || self.signers().count() > 1,
             Some(Takeover::Complete) | None => true,
@@ -225,7 +230,13 @@ impl Authorities {
     /// Whether a certificate is for this subject and these hosts, fits its key, need not be signed
     /// by another authority, and lasts for a while, or at least as long as a new one could.
     #[must_use]
-    pub fn vouch_for(&self, own: &Identity, subject: &str, hosts: &[String], now: i64) -> bool {
+    pub(crate) fn vouch_for(
+        &self,
+        own: &Identity,
+        subject: &str,
+        hosts: &[String],
+        now: i64,
+    ) -> bool {
         let is_good =
             |issuer: &str| self.in_use().iter().any(|authority| authority.facts.subject == issuer);
         let has_begun = matches!(self.takeover, Some(Takeover::Begun { .. }));
@@ -245,21 +256,21 @@ impl Authorities {
 
     /// Whether the newest authority signed a certificate.
     #[must_use]
-    pub fn is_of_newest(&self, own: &Identity) -> bool {
+    pub(crate) fn is_of_newest(&self, own: &Identity) -> bool {
         let issuer = read(&own.certificate).map(|facts| facts.issuer);
         self.all.last().is_some_and(|newest| Some(&newest.facts.subject) == issuer.as_ref())
     }
 
     /// When the authority ends that signs now. Another one signs half a year before.
     #[must_use]
-    pub fn ends(&self, now: i64) -> Option<Timestamp> {
+    pub(crate) fn ends(&self, now: i64) -> Option<Timestamp> {
         Timestamp::from_second(self.signer(now)?.facts.ends).ok()
     }
 
     /// When another authority begins to sign, if there is one that does not yet. Whoever is to
     /// accept what it signs has to trust it by then.
     #[must_use]
-    pub fn succession(&self, now: i64) -> Option<Timestamp> {
+    pub(crate) fn succession(&self, now: i64) -> Option<Timestamp> {
         let asked = match self.takeover {
             Some(Takeover::Begun { signs_at, .. }) => Some(signs_at),
             Some(Takeover::Complete) | None => None,
@@ -348,7 +359,7 @@ fn limit(params: &mut CertificateParams, from: i64, until: i64) {
 
 /// What programs look at in a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outline {
+pub(crate) struct Outline {
     /// The hosts that it is for.
     pub hosts: Vec<String>,
     /// When it begins.
@@ -361,7 +372,7 @@ impl Outline {
     /// Whether it ends within `notice` seconds. If it lasts for a short time only, it may be
     /// replaced later: until a quarter of its time is left.
     #[must_use]
-    pub fn ends_soon(&self, notice: i64, now: i64) -> bool {
+    pub(crate) fn ends_soon(&self, notice: i64, now: i64) -> bool {
         let notice = notice.min((self.ends - self.begins) / 4);
         (0..notice).contains(&(self.ends - now))
     }
@@ -369,7 +380,7 @@ impl Outline {
 
 /// Reads the first certificate of a PEM text, also one that names no owner.
 #[must_use]
-pub fn outline(text: &str) -> Option<Outline> {
+pub(crate) fn outline(text: &str) -> Option<Outline> {
     first(text, |certificate| {
         let validity = certificate.validity();
         let (begins, ends) = (validity.not_before.timestamp(), validity.not_after.timestamp());

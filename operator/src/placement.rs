@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kafka::{Assignment, Partition};
 
 /// Live brokers with their racks.
-pub type Brokers = BTreeMap<i32, Option<String>>;
+pub(crate) type Brokers = BTreeMap<i32, Option<String>>;
 
 /// The brokers that a topic may be on.
 #[derive(Clone, Debug, Default)]
-pub struct EligibleBrokers {
+pub(crate) struct EligibleBrokers {
     /// Those that serve, all of them.
     brokers: Brokers,
     /// Ids of brokers of the topic's node pools, whether they serve or not; `None` is any.
@@ -28,7 +28,7 @@ pub struct EligibleBrokers {
 impl EligibleBrokers {
     /// The eligible ones of the brokers that serve.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         brokers: &Brokers,
         members: Option<BTreeSet<i32>>,
         racks: &BTreeSet<String>,
@@ -39,12 +39,12 @@ impl EligibleBrokers {
 
     /// The same, but those that are to leave keep their replicas and get no new ones.
     #[must_use]
-    pub fn without_new_on(self, leaving: BTreeSet<i32>) -> Self {
+    pub(crate) fn without_new_on(self, leaving: BTreeSet<i32>) -> Self {
         Self { leaving, ..self }
     }
 
     /// The brokers that serve and may get replicas of the topic.
-    pub fn brokers(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn brokers(&self) -> impl Iterator<Item = i32> {
         let known = |rack: &Option<String>| self.racks.is_empty() || rack.is_some();
         let ids = self.brokers.iter().filter(move |(_, rack)| known(rack)).map(|(id, _)| *id);
         ids.filter(|id| !self.excludes(*id) && !self.leaving.contains(id))
@@ -52,7 +52,7 @@ impl EligibleBrokers {
 
     /// The brokers that serve and could have the topic if their rack is the right one: it is not
     /// known.
-    pub fn without_rack(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn without_rack(&self) -> impl Iterator<Item = i32> {
         let asks = !self.racks.is_empty();
         let ids = self.brokers.iter().filter(move |(_, rack)| asks && rack.is_none());
         ids.map(|(id, _)| *id).filter(|id| !self.excludes(*id) && !self.leaving.contains(id))
@@ -60,7 +60,7 @@ impl EligibleBrokers {
 
     /// How many brokers its pools have, if it has pools.
     #[must_use]
-    pub fn size(&self) -> Option<usize> {
+    pub(crate) fn size(&self) -> Option<usize> {
         self.members.as_ref().map(BTreeSet::len)
     }
 
@@ -116,7 +116,7 @@ impl Load {
 /// The partitions that do not have `wanted` replicas on eligible brokers, with the replicas that
 /// they should have. `None` if there are not enough brokers.
 #[must_use]
-pub fn settle(
+pub(crate) fn settle(
     partitions: &[Partition],
     wanted: usize,
     eligible: &EligibleBrokers,
@@ -154,7 +154,7 @@ pub fn settle(
 /// The replicas of `count` new partitions of a topic that has `partitions`. `None` if there are
 /// not enough brokers.
 #[must_use]
-pub fn added(
+pub(crate) fn added(
     partitions: &[Partition],
     count: usize,
     wanted: usize,

@@ -4,7 +4,7 @@ use std::sync::{LockResult, PoisonError};
 
 /// What a lock guards, whether or not a thread has panicked with it. A released operator ends with
 /// the first panic. Elsewhere, the panic is what a test has to show, not the locks that it left.
-pub trait Unpoisoned<T> {
+pub(crate) trait Unpoisoned<T> {
     /// What the lock gives.
     fn unpoisoned(self) -> T;
 }

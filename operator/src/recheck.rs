@@ -10,7 +10,7 @@ const LAST: Duration = Duration::from_secs(1);
 
 /// The pauses since the last news.
 #[derive(Debug)]
-pub struct Recheck {
+pub(crate) struct Recheck {
     next: Duration,
 }
 
@@ -22,7 +22,7 @@ impl Default for Recheck {
 
 impl Recheck {
     /// The next pause, half as long again as the one before; none once they have become too long.
-    pub fn pause(&mut self) -> Option<Duration> {
+    pub(crate) fn pause(&mut self) -> Option<Duration> {
         let pause = self.next;
         if pause > LAST {
             return None;

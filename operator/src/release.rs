@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// As [`release`].
-pub async fn leave(
+pub(crate) async fn leave(
     client: &Client,
     own: &str,
     namespaces: &[Option<String>],
@@ -53,7 +53,7 @@ pub async fn leave(
 ///
 /// # Errors
 /// The API server refused or did not answer; some resources may have been released.
-pub async fn release(client: &Client, namespaces: &[Option<String>]) -> kube::Result<usize> {
+pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> kube::Result<usize> {
     let mut released = 0;
     let mut failed = None;
     for namespace in namespaces {

@@ -21,10 +21,12 @@ const RESOURCES_MAX: usize = 10_000;
 const SECONDS_PER_DAY: f64 = 24.0 * 3600.0;
 
 /// When the authorities of a cluster end that sign now, by whom they sign for.
-pub type AuthorityEnds = BTreeMap<&'static str, Timestamp>;
+pub(crate) type AuthorityEnds = BTreeMap<&'static str, Timestamp>;
 
 /// A resource whose status is exported as metrics.
-pub trait Reported: Resource<DynamicType = ()> + Clone + Send + Sync + 'static {
+pub(crate) trait Reported:
+    Resource<DynamicType = ()> + Clone + Send + Sync + 'static
+{
     /// `status.conditions`.
     fn conditions(&self) -> &[Condition];
 
@@ -95,7 +97,7 @@ impl Reported for KafkaUser {
 /// The resources that the operator watches. Their series are made anew for each scrape, and go when
 /// a resource does. Clones share them.
 #[derive(Clone, Default)]
-pub struct Resources {
+pub(crate) struct Resources {
     kinds: Arc<Mutex<BTreeMap<String, Scrape>>>,
     /// What no status says.
     authorities: Arc<Mutex<BTreeMap<Key, AuthorityEnds>>>,
@@ -108,7 +110,7 @@ type Scrape = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
 
 impl Resources {
     /// Exports the resources that a watch knows from now on.
-    pub fn watch<K: Reported>(&self, store: Store<K>) {
+    pub(crate) fn watch<K: Reported>(&self, store: Store<K>) {
         let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
@@ -120,7 +122,7 @@ impl Resources {
     }
 
     /// Records when the authorities of a cluster end, if it has some.
-    pub fn note_authorities(&self, cluster: &Key, ends: AuthorityEnds) {
+    pub(crate) fn note_authorities(&self, cluster: &Key, ends: AuthorityEnds) {
         let mut authorities = self.authorities.lock().unpoisoned();
         if ends.is_empty() {
             authorities.remove(cluster);
@@ -130,7 +132,7 @@ impl Resources {
     }
 
     /// Records when the certificate of a cluster's nodes ends, if they have one.
-    pub fn note_certificate(&self, cluster: &Key, expires: Option<Timestamp>) {
+    pub(crate) fn note_certificate(&self, cluster: &Key, expires: Option<Timestamp>) {
         let mut certificates = self.certificates.lock().unpoisoned();
         if let Some(expires) = expires {
             certificates.insert(cluster.clone(), expires);
@@ -140,7 +142,7 @@ impl Resources {
     }
 
     /// Exports no resources until others are watched.
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         self.kinds.lock().unpoisoned().clear();
         self.authorities.lock().unpoisoned().clear();
         self.certificates.lock().unpoisoned().clear();

@@ -12,10 +12,10 @@ mod ruling;
 mod status;
 mod tenants;
 
-pub use controller::run;
+pub(crate) use controller::run;
 #[cfg(test)]
-pub use grant::tests::tenant;
-pub use grant::{Broken, Grant, Grants};
-pub use limits::{Amounts, ClaimState, Used};
-pub use ruling::{Asked, Rulings, rule};
-pub use tenants::{Kind, Tenants};
+pub(crate) use grant::tests::tenant;
+pub(crate) use grant::{Broken, Grant, Grants};
+pub(crate) use limits::{Amounts, ClaimState, Used};
+pub(crate) use ruling::{Asked, Rulings, rule};
+pub(crate) use tenants::{Kind, Tenants};

@@ -16,7 +16,7 @@ mod unclaimed;
 mod validate;
 mod worker;
 
-pub use controller::run;
+pub(crate) use controller::run;
 
 /// The finalizer of topics that are deleted with their resource.
-pub const FINALIZER: &str = "kafka.barnabas.dev/topic";
+pub(crate) const FINALIZER: &str = "kafka.barnabas.dev/topic";

@@ -23,8 +23,8 @@ mod tenancy;
 mod validate;
 mod worker;
 
-pub use controller::run;
+pub(crate) use controller::run;
 
 /// The finalizer of users. A resource that has it looks after its user: what the user may do is
 /// taken back before the resource goes.
-pub const FINALIZER: &str = "kafka.barnabas.dev/user";
+pub(crate) const FINALIZER: &str = "kafka.barnabas.dev/user";

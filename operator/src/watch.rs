@@ -15,11 +15,11 @@ use serde::de::DeserializeOwned;
 use crate::api_server::{api, watching};
 
 /// A namespace, or all of them.
-pub type Scope = Option<String>;
+pub(crate) type Scope = Option<String>;
 
 /// Watches a kind in each of the `scopes`, once the future beside it is done, without what nobody
 /// reads. Each event comes with the number of its scope, after the store has it.
-pub fn watch<K>(
+pub(crate) fn watch<K>(
     client: &Client,
     scopes: Vec<(Scope, BoxFuture<'static, ()>)>,
     store: &Store<K>,

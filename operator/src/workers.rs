@@ -53,7 +53,7 @@ impl Seen {
 }
 
 /// Looks after the resources of a cluster whose names come through the channel.
-pub type Work<K> =
+pub(crate) type Work<K> =
     fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
 
 /// Has `work` reconcile all resources of a kind until `stop` is done. `count` says how many there
@@ -61,7 +61,7 @@ pub type Work<K> =
 ///
 /// # Errors
 /// A watch ended, which it never does by itself.
-pub async fn run<K: Member>(
+pub(crate) async fn run<K: Member>(
     (work, count): (Work<K>, IntGauge),
     client: Client,
     namespaces: &[Option<String>],

@@ -23,7 +23,7 @@ const UNPROCESSABLE: u16 = 422;
 ///
 /// # Errors
 /// The API server refused. A resource that is gone, or was made again, needs nothing any more.
-pub async fn status<K, S>(api: &Api<K>, resource: &K, status: &S) -> kube::Result<()>
+pub(crate) async fn status<K, S>(api: &Api<K>, resource: &K, status: &S) -> kube::Result<()>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
     S: Serialize,
@@ -48,7 +48,7 @@ where
 ///
 /// # Errors
 /// The API server refused.
-pub async fn finalizer<K>(
+pub(crate) async fn finalizer<K>(
     api: &Api<K>,
     resource: &K,
     finalizer: &str,
@@ -78,7 +78,7 @@ where
 ///
 /// # Errors
 /// It is not about this resource, or may pass.
-pub fn lasting(error: kube::Error) -> kube::Result<String> {
+pub(crate) fn lasting(error: kube::Error) -> kube::Result<String> {
     match error {
         kube::Error::Api(status)
             if (400..500).contains(&status.code) && ![409, 429].contains(&status.code) =>

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-pub struct Broker {
+pub(crate) struct Broker {
     process: Child,
     pub address: SocketAddr,
     /// From the start of the process until it said that it serves.
@@ -16,7 +16,7 @@ pub struct Broker {
 impl Broker {
     /// Starts a broker on the directory and waits until it serves. `BARNABAS_BROKER` names another
     /// binary, such as a release build to measure.
-    pub fn start(dir: &Path) -> Self {
+    pub(crate) fn start(dir: &Path) -> Self {
         let begin = Instant::now();
         let built = env!("CARGO_BIN_EXE_barnabas-broker").to_owned();
         let binary = std::env::var("BARNABAS_BROKER").unwrap_or(built);
@@ -40,18 +40,18 @@ impl Broker {
         Self { process, address, started_in }
     }
 
-    pub fn pid(&self) -> u32 {
+    pub(crate) fn pid(&self) -> u32 {
         self.process.id()
     }
 
     /// As `kill -9` does.
-    pub fn kill(mut self) {
+    pub(crate) fn kill(mut self) {
         self.process.kill().unwrap();
         self.process.wait().unwrap();
     }
 
     /// Asks it to stop and waits until it has.
-    pub fn stop(mut self) {
+    pub(crate) fn stop(mut self) {
         let pid = rustix::process::Pid::from_child(&self.process);
         rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
         let status = self.process.wait().unwrap();

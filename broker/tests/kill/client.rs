@@ -23,19 +23,19 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// What a value is filled up to, so that segments roll in a short test.
 const VALUE_BYTES: usize = 1_500;
 
-pub struct Client {
+pub(crate) struct Client {
     stream: TcpStream,
 }
 
 impl Client {
-    pub fn connect(address: SocketAddr) -> Self {
+    pub(crate) fn connect(address: SocketAddr) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_nodelay(true).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         Self { stream }
     }
 
-    pub fn ask<R: Request>(&mut self, version: i16, request: &R) -> io::Result<R::Response> {
+    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> io::Result<R::Response> {
         let frame = encode_request(version, 1, Some("kill"), request).unwrap();
         self.stream.write_all(&frame.bytes)?;
         let mut size = [0; 4];
@@ -47,7 +47,7 @@ impl Client {
         Ok(R::Response::decode(&mut decoder, version).unwrap())
     }
 
-    pub fn create(&mut self, topics: &[String], partitions: i32) {
+    pub(crate) fn create(&mut self, topics: &[String], partitions: i32) {
         let topic = |name: &String| CreatableTopic {
             name: name.clone(),
             num_partitions: partitions,
@@ -63,7 +63,7 @@ impl Client {
         assert!(response.topics.iter().all(|topic| topic.error_code == ErrorCode::NONE));
     }
 
-    pub fn delete(&mut self, topic: &str) {
+    pub(crate) fn delete(&mut self, topic: &str) {
         let state = DeleteTopicState { name: Some(topic.into()), ..DeleteTopicState::default() };
         let request = DeleteTopicsRequest {
             topics: vec![state],
@@ -76,7 +76,7 @@ impl Client {
 
     /// Produces a record with acks=all; its offset once it is acknowledged, an error if the
     /// connection broke before.
-    pub fn produce(
+    pub(crate) fn produce(
         &mut self,
         topic: &str,
         partition: i32,
@@ -108,7 +108,7 @@ impl Client {
     }
 
     /// Every record of a partition, by offset.
-    pub fn read_all(&mut self, topic: &str, partition: i32) -> Vec<(i64, String)> {
+    pub(crate) fn read_all(&mut self, topic: &str, partition: i32) -> Vec<(i64, String)> {
         let begin = Instant::now();
         let mut found = Vec::new();
         let mut offset = 0;
@@ -147,7 +147,7 @@ impl Client {
     }
 
     /// Waits until groups have a coordinator: asking for it makes their topic.
-    pub fn find_coordinator(&mut self, group: &str) {
+    pub(crate) fn find_coordinator(&mut self, group: &str) {
         let begin = Instant::now();
         let request = FindCoordinatorRequest { key: group.into(), ..Default::default() };
         loop {
@@ -160,7 +160,12 @@ impl Client {
         }
     }
 
-    pub fn commit(&mut self, group: &str, topic: &str, offset: i64) -> io::Result<ErrorCode> {
+    pub(crate) fn commit(
+        &mut self,
+        group: &str,
+        topic: &str,
+        offset: i64,
+    ) -> io::Result<ErrorCode> {
         let request = OffsetCommitRequest {
             group_id: group.into(),
             generation_id_or_member_epoch: -1,
@@ -178,7 +183,7 @@ impl Client {
     }
 
     /// The committed offset, once the groups are loaded.
-    pub fn committed(&mut self, group: &str, topic: &str) -> i64 {
+    pub(crate) fn committed(&mut self, group: &str, topic: &str) -> i64 {
         let begin = Instant::now();
         loop {
             let request = OffsetFetchRequest {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 /// Stands for all values of a filter.
-pub const ANY: i8 = 1;
+pub(super) const ANY: i8 = 1;
 /// `PatternType`.
 const LITERAL: i8 = 3;
 const PREFIXED: i8 = 4;
@@ -22,7 +22,7 @@ const RESOURCES: [(&str, i8); 6] = [
 ];
 
 /// Operations with their numbers in requests.
-pub const OPERATIONS: [(&str, i8); 14] = [
+pub(super) const OPERATIONS: [(&str, i8); 14] = [
     ("all", 2),
     ("read", 3),
     ("write", 4),
@@ -41,7 +41,7 @@ pub const OPERATIONS: [(&str, i8); 14] = [
 
 /// What a rule is about: one resource, or all whose names begin alike.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pattern {
+pub(crate) struct Pattern {
     pub resource_type: i8,
     pub name: String,
     pub pattern_type: i8,
@@ -49,7 +49,7 @@ pub struct Pattern {
 
 impl Pattern {
     /// Reads `topic:orders`, `topic:orders-*` or `cluster`.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         if text == "cluster" {
             let name = CLUSTER_NAME.to_owned();
             return Ok(Self { resource_type: CLUSTER, name, pattern_type: LITERAL });
@@ -79,7 +79,7 @@ impl Display for Pattern {
 }
 
 /// The number of an operation.
-pub fn operation(name: &str) -> Result<i8, String> {
+pub(super) fn operation(name: &str) -> Result<i8, String> {
     number_of(&OPERATIONS, name)
 }
 
@@ -92,7 +92,7 @@ fn number_of(known: &[(&str, i8)], name: &str) -> Result<i8, String> {
 }
 
 /// The name of a number.
-pub fn name_of<'a>(known: &[(&'a str, i8)], number: i8) -> &'a str {
+pub(super) fn name_of<'a>(known: &[(&'a str, i8)], number: i8) -> &'a str {
     known.iter().find(|(_, known)| *known == number).map_or("unknown", |(name, _)| *name)
 }
 

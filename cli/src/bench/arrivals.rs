@@ -13,7 +13,7 @@ use crate::consume::Sink;
 use crate::error::Result;
 
 /// The consumer of a benchmark.
-pub struct Arrivals<'a> {
+pub(super) struct Arrivals<'a> {
     pub tally: &'a RefCell<Tally>,
     pub begun: Instant,
     /// Only records of the same benchmark as this one count; without it, all do.

@@ -5,7 +5,7 @@ const BITS: u32 = 6;
 
 /// Counts of values, in buckets that are as much wider as the values are larger.
 #[derive(Clone, Debug, Default)]
-pub struct Histogram {
+pub(super) struct Histogram {
     /// At most 3776, which is enough for all values.
     buckets: Vec<u64>,
     count: u64,
@@ -13,7 +13,7 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    pub fn add(&mut self, value: u64) {
+    pub(super) fn add(&mut self, value: u64) {
         let index = index(value);
         if index >= self.buckets.len() {
             self.buckets.resize(index + 1, 0);
@@ -24,7 +24,7 @@ impl Histogram {
     }
 
     /// The value that so many thousandths of all values do not exceed; none without values.
-    pub fn quantile(&self, thousandths: u64) -> Option<u64> {
+    pub(super) fn quantile(&self, thousandths: u64) -> Option<u64> {
         let wanted = (self.count * thousandths).div_ceil(1000).max(1);
         let mut seen = 0;
         let found = self.buckets.iter().position(|count| {

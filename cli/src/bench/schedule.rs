@@ -2,7 +2,7 @@
 
 /// What is still to be sent.
 #[derive(Clone, Debug)]
-pub struct Schedule {
+pub(super) struct Schedule {
     /// Records a second; none for as fast as possible.
     pub rate: Option<u32>,
     /// How many there are.
@@ -15,7 +15,7 @@ pub struct Schedule {
 
 impl Schedule {
     /// Takes the next record, if it is due at `latest_us`, and says when it is due.
-    pub fn take(&mut self, now_us: u64, latest_us: u64) -> Option<u64> {
+    pub(super) fn take(&mut self, now_us: u64, latest_us: u64) -> Option<u64> {
         let due_us = match self.rate {
             Some(rate) => self.taken.saturating_mul(1_000_000) / u64::from(rate),
             None => now_us,

@@ -9,7 +9,7 @@ use crate::output::{Report, Table};
 
 /// Records that arrived somewhere.
 #[derive(Clone, Debug, Default)]
-pub struct Tally {
+pub(super) struct Tally {
     pub records: u64,
     bytes: u64,
     /// How long they took, µs.
@@ -18,7 +18,7 @@ pub struct Tally {
 
 impl Tally {
     /// Counts a record, with the time that it took if that is known.
-    pub fn add(&mut self, bytes: usize, wait_us: Option<u64>) {
+    pub(super) fn add(&mut self, bytes: usize, wait_us: Option<u64>) {
         self.records += 1;
         self.bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
         if let Some(wait_us) = wait_us {
@@ -26,7 +26,7 @@ impl Tally {
         }
     }
 
-    pub fn report(&self, name: &str, elapsed: Duration) -> Report {
+    pub(super) fn report(&self, name: &str, elapsed: Duration) -> Report {
         let seconds = elapsed.as_secs_f64().max(0.001);
         let rounded = |value: f64| json!((value * 100.0).round() / 100.0);
         let ms = |thousandths| -> Value {

@@ -22,10 +22,10 @@ const BATCH_RECORDS: usize = 1000;
 /// Batches that may be on their way at the same time.
 const LANES: usize = 16;
 /// A record begins with the mark of its benchmark, and the time when it was due.
-pub const HEAD: usize = 16;
+pub(super) const HEAD: usize = 16;
 
 /// Load on a topic.
-pub struct Writer<'a> {
+pub(super) struct Writer<'a> {
     pub cluster: &'a Cluster,
     pub metadata: &'a Metadata,
     pub topic: &'a str,
@@ -38,17 +38,17 @@ pub struct Writer<'a> {
 }
 
 /// The content of records: no compression makes it smaller.
-pub fn value(size: usize) -> Vec<u8> {
+pub(super) fn value(size: usize) -> Vec<u8> {
     (0..size).map(|_| machine::random()).collect()
 }
 
 /// µs since a moment.
-pub fn since(begun: Instant) -> u64 {
+pub(super) fn since(begun: Instant) -> u64 {
     u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX)
 }
 
 /// When a record was due, if it belongs to the benchmark of `value`.
-pub fn due_us(record: &[u8], value: &[u8]) -> Option<u64> {
+pub(super) fn due_us(record: &[u8], value: &[u8]) -> Option<u64> {
     let (mark, rest) = record.split_first_chunk::<{ HEAD / 2 }>()?;
     let time = rest.first_chunk()?;
     value.starts_with(mark).then(|| u64::from_be_bytes(*time))
@@ -56,7 +56,7 @@ pub fn due_us(record: &[u8], value: &[u8]) -> Option<u64> {
 
 impl Writer<'_> {
     /// Sends all that the schedule has.
-    pub async fn run(&self) -> Result<()> {
+    pub(super) async fn run(&self) -> Result<()> {
         let partitions = self.metadata.topic(self.topic)?.partitions.iter();
         let partitions: Vec<i32> = partitions.map(|it| it.partition_index).collect();
         let lanes = partitions.len().min(LANES);

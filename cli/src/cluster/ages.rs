@@ -45,7 +45,12 @@ enum First {
 impl Cluster {
     /// The ages of the first records from these offsets on, s, as far as the leaders return them.
     /// Those that are too slow are not waited for again: `slow` has their ids.
-    pub async fn ages(&self, unread: Numbers, slow: &mut BTreeSet<i32>, now_ms: i64) -> Numbers {
+    pub(crate) async fn ages(
+        &self,
+        unread: Numbers,
+        slow: &mut BTreeSet<i32>,
+        now_ms: i64,
+    ) -> Numbers {
         let mut ages = Numbers::new();
         if unread.is_empty() {
             return ages;

@@ -18,7 +18,7 @@ const DELETE: i8 = 1;
 
 /// What can have configs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ResourceKind {
+pub(crate) enum ResourceKind {
     /// A topic.
     Topic,
     /// A broker, by its id; `default` stands for all brokers.
@@ -29,14 +29,14 @@ pub enum ResourceKind {
 
 /// Something with configs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Resource {
+pub(crate) struct Resource {
     pub kind: ResourceKind,
     pub name: String,
 }
 
 /// What to change about configs.
 #[derive(Clone, Debug, Default)]
-pub struct Change {
+pub(crate) struct Change {
     /// New values by name.
     pub set: Vec<(String, String)>,
     /// Configs that go back to their default.
@@ -84,7 +84,7 @@ impl Display for Resource {
 }
 
 impl Change {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.set.is_empty() && self.unset.is_empty()
     }
 
@@ -103,7 +103,10 @@ impl Change {
 
 impl Cluster {
     /// All configs of something, those with default values included.
-    pub async fn configs(&self, of: &Resource) -> Result<Vec<DescribeConfigsResourceResult>> {
+    pub(crate) async fn configs(
+        &self,
+        of: &Resource,
+    ) -> Result<Vec<DescribeConfigsResourceResult>> {
         let resource = DescribeConfigsResource {
             resource_type: of.kind.code(),
             resource_name: of.wire_name(),
@@ -127,7 +130,7 @@ impl Cluster {
     }
 
     /// Changes configs, or only checks whether they can be changed.
-    pub async fn change_configs(
+    pub(crate) async fn change_configs(
         &self,
         of: &Resource,
         change: &Change,

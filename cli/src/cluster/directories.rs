@@ -15,7 +15,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(3);
 impl Cluster {
     /// Asks all brokers. Each answer comes with the id of its broker. Some brokers are too old for
     /// the request, or answer only users who may describe the cluster.
-    pub async fn directories(
+    pub(crate) async fn directories(
         &self,
         metadata: &Metadata,
         request: &DescribeLogDirsRequest,

@@ -11,7 +11,7 @@ use crate::error::{Error, Refusal, Result};
 
 /// What a broker says about its cluster.
 #[derive(Clone, Debug, Default)]
-pub struct Metadata {
+pub(crate) struct Metadata {
     /// The brokers that serve, by id.
     pub brokers: BTreeMap<i32, PeerAddress>,
     /// The one that changes topics and users.
@@ -39,7 +39,7 @@ impl From<MetadataResponse> for Metadata {
 
 impl Metadata {
     /// A topic that has to exist.
-    pub fn topic(&self, name: &str) -> Result<&MetadataResponseTopic> {
+    pub(crate) fn topic(&self, name: &str) -> Result<&MetadataResponseTopic> {
         let Some(topic) = self.topics.get(name) else {
             let code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
             return Err(Refusal { what: name.to_owned(), code, message: String::new() }.into());
@@ -49,13 +49,13 @@ impl Metadata {
     }
 
     /// All partitions of a topic that has to exist.
-    pub fn partitions(&self, topic: &str) -> Result<Vec<(String, i32)>> {
+    pub(crate) fn partitions(&self, topic: &str) -> Result<Vec<(String, i32)>> {
         let partitions = self.topic(topic)?.partitions.iter();
         Ok(partitions.map(|it| (topic.to_owned(), it.partition_index)).collect())
     }
 
     /// The broker that leads a partition.
-    pub fn leader(&self, topic: &str, partition: i32) -> Result<&PeerAddress> {
+    pub(crate) fn leader(&self, topic: &str, partition: i32) -> Result<&PeerAddress> {
         let partitions = &self.topic(topic)?.partitions;
         let at = partitions.binary_search_by_key(&partition, |it| it.partition_index);
         let found = at.ok().and_then(|at| partitions.get(at)).ok_or_else(|| {
@@ -68,7 +68,7 @@ impl Metadata {
     }
 
     /// A broker that serves.
-    pub fn broker(&self, id: i32) -> Result<&PeerAddress> {
+    pub(crate) fn broker(&self, id: i32) -> Result<&PeerAddress> {
         let known = || self.brokers.keys().map(i32::to_string).collect::<Vec<_>>().join(", ");
         let missing =
             || Error::NotFound(format!("there is no broker {id}: the ids are {}", known()));
@@ -98,7 +98,7 @@ pub(super) mod tests {
 
     /// A topic `t` whose partitions have these leaders; there are the brokers 1 and 2, of which 2
     /// is the controller.
-    pub fn response(leaders: &[i32]) -> MetadataResponse {
+    pub(crate) fn response(leaders: &[i32]) -> MetadataResponse {
         let broker = |node_id| MetadataResponseBroker {
             node_id,
             host: format!("b{node_id}"),
@@ -123,7 +123,7 @@ pub(super) mod tests {
         }
     }
 
-    pub fn led_by(leaders: &[i32]) -> Metadata {
+    pub(crate) fn led_by(leaders: &[i32]) -> Metadata {
         response(leaders).into()
     }
 

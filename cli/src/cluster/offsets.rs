@@ -11,16 +11,16 @@ use super::{Cluster, Metadata, settle};
 use crate::error::{Refusal, Result};
 
 /// A partition, by its topic and number.
-pub type Partition = (String, i32);
+pub(crate) type Partition = (String, i32);
 
 /// The timestamp that stands for the end of a log.
-pub const LATEST: i64 = -1;
+pub(crate) const LATEST: i64 = -1;
 /// The timestamp that stands for the beginning of a log.
-pub const EARLIEST: i64 = -2;
+pub(crate) const EARLIEST: i64 = -2;
 
 /// Which records of transactions a reader gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Isolation {
+pub(crate) enum Isolation {
     /// All.
     Uncommitted,
     /// Those of committed transactions.
@@ -29,7 +29,7 @@ pub enum Isolation {
 
 impl Isolation {
     /// The number in requests.
-    pub fn code(self) -> i8 {
+    pub(crate) fn code(self) -> i8 {
         match self {
             Self::Uncommitted => 0,
             Self::Committed => 1,
@@ -40,7 +40,7 @@ impl Isolation {
 impl Cluster {
     /// The offsets of timestamps, ms, or of [`LATEST`] and [`EARLIEST`]. A time after the last
     /// record has the offset -1.
-    pub async fn offsets(
+    pub(crate) async fn offsets(
         &self,
         metadata: &Metadata,
         wanted: &BTreeMap<Partition, i64>,

@@ -7,7 +7,7 @@ use barnabas_wire::api::fetch::AbortedTransaction;
 
 /// The aborted transactions among the batches of one partition in a response.
 #[derive(Debug, Default)]
-pub struct Aborted {
+pub(super) struct Aborted {
     /// By their first offsets.
     upcoming: VecDeque<AbortedTransaction>,
     /// Producers whose transaction was aborted, and whose marker has not come yet.
@@ -15,13 +15,13 @@ pub struct Aborted {
 }
 
 impl Aborted {
-    pub fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
+    pub(super) fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| transaction.first_offset);
         Self { upcoming: transactions.into(), open: BTreeSet::new() }
     }
 
     /// Whether the next batch is hidden: a marker, or part of an aborted transaction.
-    pub fn hides(&mut self, batch: &BatchHeader) -> bool {
+    pub(super) fn hides(&mut self, batch: &BatchHeader) -> bool {
         while let Some(next) = self.upcoming.front()
             && next.first_offset <= batch.last_offset()
         {

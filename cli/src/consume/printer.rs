@@ -15,7 +15,7 @@ use crate::yaml;
 
 /// The form of a record.
 #[derive(Clone, Debug)]
-pub enum Form {
+pub(super) enum Form {
     Template(Template),
     /// An object on a line.
     Json,
@@ -24,7 +24,7 @@ pub enum Form {
 }
 
 /// Where records go, and which.
-pub struct Printer {
+pub(super) struct Printer {
     pub out: Box<dyn Write>,
     pub is_terminal: bool,
     pub form: Form,

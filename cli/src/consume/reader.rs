@@ -44,7 +44,7 @@ impl Progress {
 }
 
 /// Where records go.
-pub trait Sink {
+pub(crate) trait Sink {
     /// Takes a record of a batch with this codec. Breaks when no more are wanted.
     fn take(
         &mut self,
@@ -60,7 +60,7 @@ pub trait Sink {
 }
 
 /// Reads partitions of one topic.
-pub struct Reader<'a> {
+pub(crate) struct Reader<'a> {
     cluster: &'a Cluster,
     topic: &'a str,
     metadata: Metadata,
@@ -73,7 +73,7 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(
+    pub(crate) fn new(
         cluster: &'a Cluster,
         topic: &'a str,
         metadata: Metadata,
@@ -84,12 +84,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a partition from an offset on, up to another one if there is one.
-    pub fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
+    pub(crate) fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
         self.partitions.insert(partition, Progress { next, until });
     }
 
     /// Passes records on until no more are wanted, or all partitions are read to their ends.
-    pub async fn run(&mut self, sink: &mut impl Sink) -> Result<()> {
+    pub(crate) async fn run(&mut self, sink: &mut impl Sink) -> Result<()> {
         loop {
             let error = match self.read(sink).await {
                 Err(Error::Refused(refusal)) if refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE => {

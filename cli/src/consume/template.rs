@@ -6,7 +6,7 @@ use crate::text::printable_bytes;
 
 /// A text with places for parts of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Template(Vec<Piece>);
+pub(super) struct Template(Vec<Piece>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Piece {
@@ -24,12 +24,12 @@ enum Piece {
 
 impl Template {
     /// The value on a line.
-    pub fn value() -> Self {
+    pub(super) fn value() -> Self {
         Self(vec![Piece::Value, Piece::Bytes(b"\n".to_vec())])
     }
 
     /// Reads what people write.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
         let mut pieces = Vec::new();
         let mut bytes = Vec::new();
         let mut rest = text.chars();
@@ -68,7 +68,7 @@ impl Template {
     }
 
     /// A record in this form. What it holds is made harmless for a terminal.
-    pub fn fill(
+    pub(super) fn fill(
         &self,
         topic: &str,
         partition: i32,

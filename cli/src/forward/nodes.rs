@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 type Targets = Vec<(String, u16)>;
 
 /// The brokers with their ports here.
-pub struct Nodes {
+pub(super) struct Nodes {
     dialer: Arc<dyn Dialer>,
     known: Mutex<BTreeMap<i32, Known>>,
 }
@@ -35,12 +35,12 @@ struct Known {
 }
 
 impl Nodes {
-    pub fn new(dialer: Arc<dyn Dialer>) -> Self {
+    pub(super) fn new(dialer: Arc<dyn Dialer>) -> Self {
         Self { dialer, known: Mutex::default() }
     }
 
     /// Forwards a port, on which only this machine can connect. Returns the port.
-    pub fn listen(self: &Arc<Self>, port: u16, targets: Targets) -> io::Result<u16> {
+    pub(super) fn listen(self: &Arc<Self>, port: u16, targets: Targets) -> io::Result<u16> {
         self.forward(port, Arc::new(Mutex::new(targets)))
     }
 

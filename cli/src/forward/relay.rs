@@ -26,7 +26,7 @@ type Waiting = Mutex<BTreeMap<i32, (ApiKey, i16)>>;
 ///
 /// A broker that wants to hear again who the client is closes the connection in time; the client
 /// then opens another one.
-pub async fn relay(
+pub(super) async fn relay(
     client: TcpStream,
     broker: Box<dyn PeerStream>,
     local: Local<'_>,

@@ -30,10 +30,10 @@ const TRANSACTIONS: (&str, i16) = ("transaction.version", 1);
 const SHARES: [i16; 2] = [ApiKey::ShareFetch as i16, ApiKey::ShareAcknowledge as i16];
 
 /// The port on this machine of a broker, by its id, host and port.
-pub type Local<'a> = &'a (dyn Fn(i32, &str, i32) -> Result<u16, String> + Sync);
+pub(super) type Local<'a> = &'a (dyn Fn(i32, &str, i32) -> Result<u16, String> + Sync);
 
 /// Whether the answer of an API has to be changed.
-pub fn names_nodes(key: ApiKey) -> bool {
+pub(super) fn names_nodes(key: ApiKey) -> bool {
     use ApiKey::{
         ApiVersions, DescribeCluster, FindCoordinator, Metadata, ShareAcknowledge, ShareFetch,
     };
@@ -44,7 +44,12 @@ pub fn names_nodes(key: ApiKey) -> bool {
 }
 
 /// Changes the answer to a request of this API and version.
-pub fn rewrite(key: ApiKey, version: i16, frame: Bytes, local: Local<'_>) -> Result<Bytes, String> {
+pub(super) fn rewrite(
+    key: ApiKey,
+    version: i16,
+    frame: Bytes,
+    local: Local<'_>,
+) -> Result<Bytes, String> {
     match key {
         ApiKey::ApiVersions => Ok(api_versions(version, frame)),
         ApiKey::Metadata => changed(key, version, frame, |response: &mut MetadataResponse| {

@@ -9,7 +9,7 @@ use crate::error::{Error, Result};
 
 impl Cluster {
     /// Asks the coordinator for a group.
-    pub async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
+    pub(crate) async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
         settle(async || {
             let consumer = self.consumer_group(coordinator, name).await;
             if !is_missing(&consumer) {

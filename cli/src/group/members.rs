@@ -15,7 +15,7 @@ use crate::error::{Error, Refusal, Result};
 
 /// A group as its coordinator has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Group {
+pub(crate) struct Group {
     /// Its type, as brokers list it.
     pub kind: &'static str,
     pub state: String,
@@ -28,7 +28,7 @@ pub struct Group {
 
 /// A member of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reader {
+pub(crate) struct Reader {
     pub client: String,
     pub host: String,
     pub member: String,

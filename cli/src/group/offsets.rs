@@ -12,7 +12,7 @@ use crate::error::{Refusal, Result};
 
 impl Cluster {
     /// Where the group goes on, by partition.
-    pub async fn committed(
+    pub(crate) async fn committed(
         &self,
         coordinator: &PeerAddress,
         group: &str,
@@ -45,7 +45,7 @@ impl Cluster {
     }
 
     /// Sets where a group without members goes on.
-    pub async fn commit(
+    pub(crate) async fn commit(
         &self,
         coordinator: &PeerAddress,
         group: &str,

@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, Partition, settle};
 use crate::error::{Refusal, Result};
 
 /// This type of groups, as brokers list it.
-pub const KIND: &str = "share";
+pub(super) const KIND: &str = "share";
 
 /// The first offset that is not finished, and how many records are left.
 type Place = (i64, i64);
@@ -34,7 +34,7 @@ impl Cluster {
 
     /// How far a group of this type is, by partition. What a share group has finished counts as if
     /// it was the first records: then as many are left as there are up to the end.
-    pub async fn progress(
+    pub(crate) async fn progress(
         &self,
         coordinator: &PeerAddress,
         name: &str,

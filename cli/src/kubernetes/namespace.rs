@@ -15,12 +15,12 @@ use super::{failed, pods};
 use crate::error::Result;
 use crate::text::remark;
 
-pub const KAFKA_CLUSTER: Kind = ours("KafkaCluster", "kafkaclusters");
-pub const KAFKA_TOPIC: Kind = ours("KafkaTopic", "kafkatopics");
-pub const KAFKA_USER: Kind = ours("KafkaUser", "kafkausers");
-pub const KAFKA_TENANT: Kind = ours("KafkaTenant", "kafkatenants");
-pub const POD: Kind = of_kubernetes("Pod", "pods");
-pub const EVENT: Kind = of_kubernetes("Event", "events");
+pub(crate) const KAFKA_CLUSTER: Kind = ours("KafkaCluster", "kafkaclusters");
+pub(crate) const KAFKA_TOPIC: Kind = ours("KafkaTopic", "kafkatopics");
+pub(crate) const KAFKA_USER: Kind = ours("KafkaUser", "kafkausers");
+pub(crate) const KAFKA_TENANT: Kind = ours("KafkaTenant", "kafkatenants");
+pub(crate) const POD: Kind = of_kubernetes("Pod", "pods");
+pub(crate) const EVENT: Kind = of_kubernetes("Event", "events");
 pub(super) const SECRET: Kind = of_kubernetes("Secret", "secrets");
 
 /// Most objects of a kind that are looked at.
@@ -31,7 +31,7 @@ const LOG_MAX: i64 = 2 << 20;
 
 /// A kind of resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Kind {
+pub(crate) struct Kind {
     group: &'static str,
     version: &'static str,
     pub name: &'static str,
@@ -48,7 +48,7 @@ const fn of_kubernetes(name: &'static str, plural: &'static str) -> Kind {
 }
 
 impl Kind {
-    pub fn new(
+    pub(crate) fn new(
         group: &'static str,
         version: &'static str,
         name: &'static str,
@@ -57,26 +57,26 @@ impl Kind {
         Self { group, version, name, plural }
     }
 
-    pub fn resource(self) -> ApiResource {
+    pub(crate) fn resource(self) -> ApiResource {
         let kind = GroupVersionKind::gvk(self.group, self.version, self.name);
         ApiResource::from_gvk_with_plural(&kind, self.plural)
     }
 }
 
 /// A namespace of a Kubernetes.
-pub struct Namespace {
+pub(crate) struct Namespace {
     pub(super) client: Client,
     pub(super) name: String,
 }
 
 impl Namespace {
-    pub async fn get(&self, kind: Kind, name: &str) -> Result<DynamicObject> {
+    pub(crate) async fn get(&self, kind: Kind, name: &str) -> Result<DynamicObject> {
         let found = self.api(kind).get(name).await;
         found.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
     }
 
     /// Sets an annotation, or removes it. A dry run only asks whether that is allowed.
-    pub async fn annotate(
+    pub(crate) async fn annotate(
         &self,
         (kind, name): (Kind, &str),
         (annotation, value): (&str, Option<&str>),
@@ -90,7 +90,7 @@ impl Namespace {
     }
 
     /// The Events about an object. Whoever may read it need not be allowed to see them.
-    pub async fn events(&self, kind: Kind, name: &str) -> Vec<Value> {
+    pub(crate) async fn events(&self, kind: Kind, name: &str) -> Vec<Value> {
         let about = format!("involvedObject.kind={},involvedObject.name={name}", kind.name);
         match self.api(EVENT).list(&ListParams::default().fields(&about)).await {
             Ok(listed) => listed.items.into_iter().map(|event| event.data).collect(),
@@ -102,32 +102,40 @@ impl Namespace {
     }
 
     /// Its objects of a kind with these labels.
-    pub async fn list(&self, kind: Kind, labels: Option<&str>) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list(
+        &self,
+        kind: Kind,
+        labels: Option<&str>,
+    ) -> Result<Vec<DynamicObject>> {
         listed(&self.api(kind), kind, labels).await
     }
 
     /// All its objects of a kind, however many they are.
-    pub async fn list_whole(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_whole(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
         let (api, all) = (self.api(kind), ListParams::default());
         let found = Box::pin(api.list(&all)).await;
         Ok(found.map_err(|error| failed(&format!("the {}s", kind.name), &error))?.items)
     }
 
     /// Its objects of a kind that belong to this KafkaCluster in it.
-    pub async fn list_of(&self, kind: Kind, cluster: &str) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_of(&self, kind: Kind, cluster: &str) -> Result<Vec<DynamicObject>> {
         let mut found = self.list(kind, None).await?;
         found.retain(|it| belongs_to(&it.data, cluster, &self.name));
         Ok(found)
     }
 
     /// Those with these labels in all namespaces.
-    pub async fn list_everywhere(&self, kind: Kind, labels: &str) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_everywhere(
+        &self,
+        kind: Kind,
+        labels: &str,
+    ) -> Result<Vec<DynamicObject>> {
         let api: Api<DynamicObject> = Api::all_with(self.client.clone(), &kind.resource());
         listed(&api, kind, Some(labels)).await
     }
 
     /// The last lines that a container wrote, or the one before it in the same pod.
-    pub async fn log(
+    pub(crate) async fn log(
         &self,
         pod: &DynamicObject,
         container: &str,
@@ -145,7 +153,11 @@ impl Namespace {
     }
 
     /// A connection to a port of a pod.
-    pub async fn connect(&self, pod: &DynamicObject, port: u16) -> io::Result<Box<dyn PeerStream>> {
+    pub(crate) async fn connect(
+        &self,
+        pod: &DynamicObject,
+        port: u16,
+    ) -> io::Result<Box<dyn PeerStream>> {
         pods::connect(&self.pods(pod), &pod.name_any(), port).await
     }
 

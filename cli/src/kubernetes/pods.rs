@@ -11,12 +11,12 @@ use kube::{Api, Client};
 use super::tunnel::Tunnel;
 
 /// Connects to brokers by the names that they have in the cluster's DNS.
-pub struct PodDialer {
+pub(super) struct PodDialer {
     client: Client,
 }
 
 impl PodDialer {
-    pub fn new(client: Client) -> Self {
+    pub(super) fn new(client: Client) -> Self {
         Self { client }
     }
 }
@@ -41,7 +41,11 @@ impl Dialer for PodDialer {
 }
 
 /// Connects to a port of a pod.
-pub async fn connect(pods: &Api<Pod>, pod: &str, port: u16) -> io::Result<Box<dyn PeerStream>> {
+pub(super) async fn connect(
+    pods: &Api<Pod>,
+    pod: &str,
+    port: u16,
+) -> io::Result<Box<dyn PeerStream>> {
     let forwarded = pods.portforward(pod, &[port]).await;
     let mut forwarded = forwarded.map_err(|error| match error {
         kube::Error::Api(status) => io::Error::other(status.message),

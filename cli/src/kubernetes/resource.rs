@@ -10,7 +10,7 @@ use serde_json::Value;
 const INTERNAL: &str = "internal";
 
 /// The port of the first listener that everybody may use, without TLS.
-pub fn open_port(cluster: &Value) -> Option<u16> {
+pub(super) fn open_port(cluster: &Value) -> Option<u16> {
     let is_open = |listener: &&Value| {
         listener["authentication"].is_null() && listener["tls"].as_bool() != Some(true)
     };
@@ -19,7 +19,7 @@ pub fn open_port(cluster: &Value) -> Option<u16> {
 
 /// The port of the first listener that asks for this. One of the type `internal` goes before all
 /// others, which advertise addresses outside of Kubernetes.
-pub fn port_for(cluster: &Value, authentication: &str) -> Option<u16> {
+pub(super) fn port_for(cluster: &Value, authentication: &str) -> Option<u16> {
     let listeners = items(&cluster["spec"]["listeners"]);
     let meant = listeners.filter(|listener| listener["authentication"]["type"] == authentication);
     let is_outside = |listener: &Value| listener["type"].as_str().unwrap_or(INTERNAL) != INTERNAL;
@@ -31,21 +31,21 @@ fn port(listener: &Value) -> Option<u16> {
 }
 
 /// Whether a resource in this namespace is for the KafkaCluster with this name there.
-pub fn belongs_to(object: &Value, cluster: &str, namespace: &str) -> bool {
+pub(super) fn belongs_to(object: &Value, cluster: &str, namespace: &str) -> bool {
     let of = &object["spec"]["clusterRef"];
     of["name"] == cluster && of["namespace"].as_str().is_none_or(|named| named == namespace)
 }
 
 /// Whether the Secret of a KafkaUser has all that it takes to connect. Other users have a
 /// certificate that the operator does not know, or a token in a pod.
-pub fn has_credentials(user: &Value) -> bool {
+pub(super) fn has_credentials(user: &Value) -> bool {
     let kind = user["spec"]["authentication"]["type"].as_str();
     kind.is_some_and(|kind| !["tls-external", "service-account"].contains(&kind))
 }
 
 /// A node, as the status of its cluster shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Node<'a> {
+pub(crate) struct Node<'a> {
     pub id: i64,
     pub pod: &'a str,
     pub state: &'a str,
@@ -54,19 +54,19 @@ pub struct Node<'a> {
 }
 
 impl Node<'_> {
-    pub fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         ["Running", "CatchingUp"].contains(&self.state)
     }
 }
 
 /// The pods of the brokers that serve.
-pub fn broker_pods(cluster: &Value) -> Vec<String> {
+pub(super) fn broker_pods(cluster: &Value) -> Vec<String> {
     let brokers = nodes(cluster).into_iter().filter(|node| node.is_broker && node.serves());
     brokers.map(|node| node.pod.to_owned()).collect()
 }
 
 /// All nodes of a cluster.
-pub fn nodes(cluster: &Value) -> Vec<Node<'_>> {
+pub(crate) fn nodes(cluster: &Value) -> Vec<Node<'_>> {
     let (spec, status) = (&cluster["spec"], &cluster["status"]);
     let is_controller = |pool: &&Value| {
         let roles = &pool["roles"];
@@ -91,12 +91,12 @@ pub fn nodes(cluster: &Value) -> Vec<Node<'_>> {
 }
 
 /// A condition of an object, if it has it.
-pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
+pub(crate) fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     items(&object["status"]["conditions"]).find(|it| it["type"] == kind)
 }
 
 /// The items of a list, if it is one.
-pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 

@@ -16,7 +16,7 @@ const OWN_NAME: &str = "kubernetes.default.svc";
 
 /// An API server.
 #[derive(Clone)]
-pub struct Server {
+pub(super) struct Server {
     pub client: Client,
     /// Whether this program is in one of its pods, and reaches the others directly.
     pub is_own: bool,
@@ -24,7 +24,7 @@ pub struct Server {
 
 impl Server {
     /// Finds it as kubectl does with `--kubeconfig` and `--context`.
-    pub async fn find(kubeconfig: Option<&Path>, context: Option<String>) -> Result<Self> {
+    pub(super) async fn find(kubeconfig: Option<&Path>, context: Option<String>) -> Result<Self> {
         let mut config = load(kubeconfig, context).await.map_err(|error| {
             Error::Usage(format!("cannot tell which Kubernetes is meant: {error}"))
         })?;

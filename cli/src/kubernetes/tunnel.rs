@@ -10,13 +10,13 @@ use futures::future::{BoxFuture, Fuse};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Fails with the words of the kubelet, where the stream alone would only end.
-pub struct Tunnel<S> {
+pub(super) struct Tunnel<S> {
     stream: S,
     failure: Fuse<BoxFuture<'static, Option<String>>>,
 }
 
 impl<S> Tunnel<S> {
-    pub fn new(stream: S, failure: BoxFuture<'static, Option<String>>) -> Self {
+    pub(super) fn new(stream: S, failure: BoxFuture<'static, Option<String>>) -> Self {
         Self { stream, failure: failure.fuse() }
     }
 }

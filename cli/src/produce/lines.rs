@@ -25,7 +25,7 @@ struct Rules {
 }
 
 /// The records to send. They are read in a thread of their own: whoever types may take long.
-pub fn entries(produce: &Produce) -> Result<Receiver<Result<Entry>>> {
+pub(super) fn entries(produce: &Produce) -> Result<Receiver<Result<Entry>>> {
     let header = |(name, value): &(String, String)| {
         (name.clone().into_bytes(), Some(value.clone().into_bytes()))
     };

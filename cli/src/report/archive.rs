@@ -15,7 +15,7 @@ const FOLDER: &str = "barnabas-report";
 
 /// Files, and why others are missing.
 #[derive(Debug, Default)]
-pub struct Archive {
+pub(super) struct Archive {
     files: Vec<(String, String)>,
     /// Name, size if it is there, and what it is.
     entries: Vec<(String, Option<usize>, String)>,
@@ -23,7 +23,7 @@ pub struct Archive {
 
 impl Archive {
     /// Adds a file, or notes why there is none.
-    pub fn add(&mut self, name: &str, about: &str, found: Result<String>) {
+    pub(super) fn add(&mut self, name: &str, about: &str, found: Result<String>) {
         let (size, about) = match &found {
             Ok(text) => (Some(text.len()), about.to_owned()),
             Err(error) => {
@@ -35,12 +35,12 @@ impl Archive {
         self.files.extend(found.ok().map(|text| (name.to_owned(), text)));
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.files.is_empty()
     }
 
     /// The table of its files, to be printed.
-    pub fn list(&self) -> Report {
+    pub(super) fn list(&self) -> Report {
         let mut table = Table::new(&["name", "bytes", "content"]);
         for (name, size, about) in &self.entries {
             table.push([json!(name), json!(size), json!(about)]);
@@ -49,7 +49,7 @@ impl Archive {
     }
 
     /// The archive, as made at this time, s since 1970.
-    pub fn compressed(&self, seconds: u64) -> Vec<u8> {
+    pub(super) fn compressed(&self, seconds: u64) -> Vec<u8> {
         let mut compressed = Vec::new();
         let failed = |_| BatchError::Decompression;
         let done = compress_into(Codec::Gzip, Levels::default(), &mut compressed, |out| {

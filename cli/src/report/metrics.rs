@@ -21,7 +21,11 @@ const TIME_MAX: Duration = Duration::from_secs(10);
 const CUT_OFF: &str = "# The rest is cut off.\n";
 
 /// What a container of ours serves for Prometheus.
-pub async fn read(namespace: &Namespace, pod: &DynamicObject, container: &str) -> Result<String> {
+pub(super) async fn read(
+    namespace: &Namespace,
+    pod: &DynamicObject,
+    container: &str,
+) -> Result<String> {
     let read = Box::pin(async {
         let port = metrics_port(pod, container);
         let port = port.ok_or_else(|| io::Error::other("the pod has no port `http`"))?;

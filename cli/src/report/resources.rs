@@ -14,7 +14,7 @@ const HIDDEN: &str = "[hidden]";
 const SENSITIVE: [&str; 5] = ["password", "secret", "jaas", "token", "keystore.key"];
 
 /// A resource of ours, with spec and status.
-pub fn own(object: &DynamicObject) -> Value {
+pub(super) fn own(object: &DynamicObject) -> Value {
     let mut shown = json!({
         "metadata": metadata(object),
         "spec": object.data["spec"],
@@ -24,7 +24,7 @@ pub fn own(object: &DynamicObject) -> Value {
     shown
 }
 
-pub fn pod(pod: &DynamicObject) -> Value {
+pub(super) fn pod(pod: &DynamicObject) -> Value {
     let spec = &pod.data["spec"];
     let containers = items(&spec["containers"]).map(|it| only(it, &["name", "image", "resources"]));
     json!({
@@ -35,7 +35,7 @@ pub fn pod(pod: &DynamicObject) -> Value {
     })
 }
 
-pub fn event(event: &DynamicObject) -> Value {
+pub(super) fn event(event: &DynamicObject) -> Value {
     let fields = ["type", "reason", "message", "count", "firstTimestamp", "lastTimestamp"];
     let mut shown = only(&event.data, &fields);
     shown["eventTime"] = event.data["eventTime"].clone();
@@ -45,7 +45,7 @@ pub fn event(event: &DynamicObject) -> Value {
 }
 
 /// Whether an Event is about something that the operator has, or made for a KafkaCluster.
-pub fn is_about(event: &DynamicObject, cluster: &str) -> bool {
+pub(super) fn is_about(event: &DynamicObject, cluster: &str) -> bool {
     let object = &event.data["involvedObject"];
     let text = |field: &str| object[field].as_str().unwrap_or_default();
     let name = text("name");
@@ -55,7 +55,7 @@ pub fn is_about(event: &DynamicObject, cluster: &str) -> bool {
 }
 
 /// Those of a pod's containers that have one of these names, with how often they were restarted.
-pub fn containers<'a>(
+pub(super) fn containers<'a>(
     pod: &'a DynamicObject,
     names: &'a [&str],
 ) -> impl Iterator<Item = (&'a str, u64)> {
@@ -67,7 +67,7 @@ pub fn containers<'a>(
 }
 
 /// The port on which a container of ours serves metrics.
-pub fn metrics_port(pod: &DynamicObject, container: &str) -> Option<u16> {
+pub(super) fn metrics_port(pod: &DynamicObject, container: &str) -> Option<u16> {
     let container = items(&pod.data["spec"]["containers"]).find(|it| it["name"] == container)?;
     let port = items(&container["ports"]).find(|port| port["name"] == "http")?;
     u16::try_from(port["containerPort"].as_u64()?).ok()

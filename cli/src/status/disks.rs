@@ -8,23 +8,23 @@ const GIB: f64 = (1_u64 << 30) as f64;
 
 /// What is free in a log directory, bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Free {
+pub(super) struct Free {
     usable: i64,
     total: i64,
 }
 
 impl Free {
-    pub fn gib(self) -> f64 {
+    pub(super) fn gib(self) -> f64 {
         (self.usable as f64 / GIB * 10.0).round() / 10.0
     }
 
-    pub fn percent(self) -> i64 {
+    pub(super) fn percent(self) -> i64 {
         i64::try_from(i128::from(self.usable) * 100 / i128::from(self.total)).unwrap_or_default()
     }
 }
 
 /// The free space that each broker reports, with the broker's id.
-pub async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, Free)> {
+pub(super) async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, Free)> {
     // The directories alone, without what is in them.
     let request = DescribeLogDirsRequest { topics: Some(Vec::new()) };
     let answers = cluster.directories(metadata, &request).await;

@@ -16,7 +16,7 @@ use crate::why::{days_left, last};
 const WARNINGS_MAX: usize = 3;
 
 /// Adds to a report what Kubernetes knows of the KafkaCluster.
-pub async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
+pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
     let tables = detail("what Kubernetes says", Box::pin(look(kubernetes)));
     report.and_if_known(["cluster", "certificates", "warnings"], tables.await)
 }

@@ -15,7 +15,7 @@ use crate::output::Table;
 const TOPIC: &str = "__cluster_metadata";
 
 /// Asks who votes. A cluster with ZooKeeper has no quorum, and not every user may see it.
-pub async fn quorum(cluster: &Cluster) -> Table {
+pub(super) async fn quorum(cluster: &Cluster) -> Table {
     let partitions = vec![RequestPartitionData { partition_index: 0 }];
     let topics = vec![RequestTopicData { topic_name: TOPIC.to_owned(), partitions }];
     let asked = cluster.ask_any(DescribeQuorumRequest { topics });

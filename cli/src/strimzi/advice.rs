@@ -61,7 +61,7 @@ const LABELS: &str = "left out, since some may be of tools such as Helm: add you
 const AUTHORITIES: &str = "left out: the operator makes authorities. `authority` names your own";
 
 /// What to say about a field, such as `spec.kafka.listeners[0].tls`.
-pub fn advice(path: &str) -> Option<&'static str> {
+pub(super) fn advice(path: &str) -> Option<&'static str> {
     let plain: String = path.split(['[', ']']).step_by(2).collect();
     let parent = plain.rsplit_once('.').map(|(parent, _)| format!("{parent}.*"));
     let paths = [plain, parent.unwrap_or_default()];

@@ -10,7 +10,7 @@ use super::pools::node_pools;
 use super::user::principal;
 
 /// The principals that may do everything. `None` if all may, since there is no access control.
-pub fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<String>> {
+pub(super) fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<String>> {
     let path = "/spec/kafka/authorization";
     if !kafka.has(path) {
         return None;
@@ -31,7 +31,7 @@ pub fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<String>> 
 }
 
 /// The spec of ours, or why there is none.
-pub fn spec(
+pub(super) fn spec(
     kafka: &mut Object,
     pools: &mut [Object],
     is_authorized: bool,

@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 use super::object::Object;
 
 /// Names of the configs that a KafkaCluster can have (`crds/src/config/broker.rs`).
-pub const BROKER: &str = "
+pub(super) const BROKER: &str = "
     add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms
     alter.log.dirs.replication.quota.window.num
     alter.log.dirs.replication.quota.window.size.seconds auto.create.topics.enable
@@ -94,7 +94,7 @@ pub const BROKER: &str = "
     transactional.id.expiration.ms unclean.leader.election.enable
 ";
 /// Names of the configs that a KafkaTopic can have (`crds/src/config/topic.rs`).
-pub const TOPIC: &str = "
+pub(super) const TOPIC: &str = "
     cleanup.policy compression.gzip.level compression.lz4.level compression.type
     compression.zstd.level delete.retention.ms file.delete.delay.ms flush.messages flush.ms
     follower.replication.throttled.replicas index.interval.bytes
@@ -129,7 +129,7 @@ const LIMITED: [(&str, &[&str]); 12] = [
 const SEGMENT_MIN: i64 = 1 << 20;
 
 /// Takes the configs of a resource that are among the known ones, and reports the others.
-pub fn configs(object: &mut Object, path: &str, known: &str) -> Value {
+pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
     let mut taken = Map::new();
     for (name, value) in given {
@@ -158,7 +158,7 @@ fn text(value: &Value) -> String {
 }
 
 /// The whole number that a config says.
-pub fn whole(value: &Value) -> Option<i64> {
+pub(super) fn whole(value: &Value) -> Option<i64> {
     text(value).parse().ok()
 }
 

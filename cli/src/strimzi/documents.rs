@@ -4,7 +4,7 @@ use kube::config::{Kubeconfig, KubeconfigError};
 use serde_json::{Map, Value};
 
 /// The resources in all documents of a text. A list is what it lists.
-pub fn read(text: &str) -> Result<Vec<Value>, String> {
+pub(super) fn read(text: &str) -> Result<Vec<Value>, String> {
     if text.trim_start().starts_with('{')
         && let Ok(document) = serde_json::from_str(text)
     {

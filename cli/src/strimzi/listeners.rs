@@ -10,7 +10,7 @@ const RESERVED: [&str; 3] = ["controller", "http", "replication"];
 const NOWHERE: &str = "127.0.0.1/32";
 
 /// One for each listener of Strimzi.
-pub fn listeners(kafka: &mut Object, is_authorized: bool) -> Vec<Value> {
+pub(super) fn listeners(kafka: &mut Object, is_authorized: bool) -> Vec<Value> {
     let all = 0..kafka.count("/spec/kafka/listeners");
     let mut made = Vec::new();
     for index in all {

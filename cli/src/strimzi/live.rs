@@ -28,7 +28,7 @@ const LEFT_OUT: [(&str, &str); 5] = [
 ];
 
 /// All of them, as a file would have them.
-pub async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
+pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     let mut all = Vec::new();
     for kind in IMPORTED.into_iter().chain(LEFT_OUT) {
         match of_kind(namespace, kind).await {

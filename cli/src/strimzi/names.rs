@@ -8,13 +8,13 @@ const CLUSTER_MAX: usize = 40;
 const CHECKSUM: usize = 9;
 
 /// The KafkaCluster that a Kafka of Strimzi becomes.
-pub fn cluster_name(name: &str) -> String {
+pub(super) fn cluster_name(name: &str) -> String {
     fitted(name, CLUSTER_MAX)
 }
 
 /// A name without dots that has at most so many characters. One that is cut gets a checksum, so
 /// that two names stay different.
-pub fn fitted(name: &str, most: usize) -> String {
+pub(super) fn fitted(name: &str, most: usize) -> String {
     let plain = name.replace('.', "-");
     if plain.len() <= most {
         return plain;

@@ -22,17 +22,17 @@ const WRITTEN: [&str; 9] = [
 
 /// What people have to know: the resources that a text is about, by their kind and the text.
 #[derive(Default)]
-pub struct Notes(BTreeMap<(String, String), Vec<String>>);
+pub(super) struct Notes(BTreeMap<(String, String), Vec<String>>);
 
 impl Notes {
     /// Adds a text about a resource, or about all of them if `kind` is empty.
-    pub fn add(&mut self, kind: &str, name: &str, text: &str) {
+    pub(super) fn add(&mut self, kind: &str, name: &str, text: &str) {
         let names = self.0.entry((kind.to_owned(), text.to_owned())).or_default();
         names.push(name.to_owned());
     }
 
     /// One line for each text.
-    pub fn lines(self) -> Vec<String> {
+    pub(super) fn lines(self) -> Vec<String> {
         let line = |((kind, text), names): ((String, String), Vec<String>)| {
             if kind.is_empty() { text } else { format!("{kind} {}: {text}", names.join(", ")) }
         };
@@ -41,7 +41,7 @@ impl Notes {
 }
 
 /// A resource. Its fields have paths as in a JSON pointer.
-pub struct Object {
+pub(super) struct Object {
     pub version: String,
     pub kind: String,
     pub name: String,
@@ -54,7 +54,7 @@ pub struct Object {
 }
 
 impl Object {
-    pub fn read(mut fields: Value) -> Self {
+    pub(super) fn read(mut fields: Value) -> Self {
         let mut taken = |path: &str| match fields.pointer_mut(path).map(Value::take) {
             Some(Value::String(text)) => text,
             _ => String::new(),
@@ -72,12 +72,12 @@ impl Object {
     }
 
     /// Takes a field out: it is used.
-    pub fn take(&mut self, path: &str) -> Value {
+    pub(super) fn take(&mut self, path: &str) -> Value {
         self.fields.pointer_mut(path).map(Value::take).unwrap_or_default()
     }
 
     /// Takes a field that is a text.
-    pub fn text(&mut self, path: &str) -> Option<String> {
+    pub(super) fn text(&mut self, path: &str) -> Option<String> {
         match self.take(path) {
             Value::Null => None,
             Value::String(text) => Some(text),
@@ -86,7 +86,7 @@ impl Object {
     }
 
     /// Takes a number, and moves it into the bounds that it has here.
-    pub fn number(&mut self, path: &str, least: i64, most: i64) -> Value {
+    pub(super) fn number(&mut self, path: &str, least: i64, most: i64) -> Value {
         let given = self.take(path);
         if given.is_null() {
             return given;
@@ -103,12 +103,12 @@ impl Object {
     }
 
     /// Whether a field has this value.
-    pub fn is(&self, path: &str, expected: &str) -> bool {
+    pub(super) fn is(&self, path: &str, expected: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| value == expected)
     }
 
     /// Takes a field if it has this value. Any other one is left to be reported.
-    pub fn says(&mut self, path: &str, expected: &str) -> bool {
+    pub(super) fn says(&mut self, path: &str, expected: &str) -> bool {
         let is_so = self.is(path, expected);
         if is_so {
             self.take(path);
@@ -116,27 +116,27 @@ impl Object {
         is_so
     }
 
-    pub fn has(&self, path: &str) -> bool {
+    pub(super) fn has(&self, path: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| !value.is_null())
     }
 
     /// How many items a list has.
-    pub fn count(&self, path: &str) -> usize {
+    pub(super) fn count(&self, path: &str) -> usize {
         self.fields.pointer(path).and_then(Value::as_array).map_or(0, Vec::len)
     }
 
     /// Says what became of a field that was taken.
-    pub fn note(&mut self, path: &str, value: &Value, text: &str) {
+    pub(super) fn note(&mut self, path: &str, value: &Value, text: &str) {
         self.notes.push(line(&shown(path), value, text));
     }
 
     /// Says something about the whole resource.
-    pub fn remark(&mut self, text: &str) {
+    pub(super) fn remark(&mut self, text: &str) {
         self.notes.push(text.to_owned());
     }
 
     /// Reports all that has not been taken.
-    pub fn finish(self, notes: &mut Notes) {
+    pub(super) fn finish(self, notes: &mut Notes) {
         let mut texts = self.notes;
         report_left(&self.fields, "", &mut texts);
         for text in texts {
@@ -146,7 +146,7 @@ impl Object {
 }
 
 /// Sets a field if there is something to set.
-pub fn put(object: &mut Value, name: &str, value: Value) {
+pub(super) fn put(object: &mut Value, name: &str, value: Value) {
     if !value.is_null() {
         object[name] = value;
     }

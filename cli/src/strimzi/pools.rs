@@ -23,7 +23,7 @@ const RESERVED: [&str; 3] =
     ["app.kubernetes.io/", "kafka.barnabas.dev/", "statefulset.kubernetes.io/"];
 
 /// The pools for a cluster with this name, or why there can be none.
-pub fn node_pools(
+pub(super) fn node_pools(
     kafka: &mut Object,
     pools: &mut [Object],
     cluster: &str,

@@ -9,7 +9,7 @@ use super::object::{Object, put};
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
 /// The spec of ours, or why there is none.
-pub fn spec(topic: &mut Object) -> Result<Value, &'static str> {
+pub(super) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
     if topic.says("/metadata/annotations/strimzi.io~1managed", "false") {
         return Err("left out: Strimzi does not manage it, either");
     }

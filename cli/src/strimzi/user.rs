@@ -47,7 +47,7 @@ struct Rule {
 }
 
 /// What Strimzi calls a user in Kafka: with a certificate by its subject, else by the name alone.
-pub fn principal(user: &Object) -> String {
+pub(super) fn principal(user: &Object) -> String {
     let has_certificate =
         ["tls", "tls-external"].iter().any(|kind| user.is("/spec/authentication/type", kind));
     let start = if has_certificate { "CN=" } else { "" };
@@ -55,7 +55,7 @@ pub fn principal(user: &Object) -> String {
 }
 
 /// The spec of ours, or why there is none.
-pub fn spec(user: &mut Object, may_do_all: bool) -> Result<Value, String> {
+pub(super) fn spec(user: &mut Object, may_do_all: bool) -> Result<Value, String> {
     let mut spec = json!({
         "clusterRef": {"name": cluster_name(&user.cluster)},
         "authentication": authentication(user),

@@ -20,7 +20,7 @@ const AMOUNTS: [&str; 6] = [
 ];
 
 #[derive(Clone, Copy, Debug, Args)]
-pub struct Tenants {
+pub(crate) struct Tenants {
     /// How many lines are shown.
     #[arg(short, long, value_name = "COUNT", default_value_t = 10)]
     max: usize,
@@ -38,7 +38,7 @@ struct Use<'a> {
     limit: Option<i64>,
 }
 
-pub async fn run(kubernetes: &KubernetesArguments, tenants: Tenants) -> Result<Report> {
+pub(super) async fn run(kubernetes: &KubernetesArguments, tenants: Tenants) -> Result<Report> {
     let namespace = kubernetes.namespace().await?;
     let mut found = namespace.list(KAFKA_TENANT, None).await?;
     found.retain(|tenant| {

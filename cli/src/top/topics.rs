@@ -22,7 +22,7 @@ struct Extent {
     bytes: Numbers,
 }
 
-pub async fn run(cluster: &Cluster, look: Look) -> Result<Report> {
+pub(super) async fn run(cluster: &Cluster, look: Look) -> Result<Report> {
     let (before, after, time) = look.twice(async || extent(cluster).await).await?;
     let mut table = growth(&before, &after, time);
     table.keep_largest("records", look.max);

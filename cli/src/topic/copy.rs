@@ -22,7 +22,7 @@ use crate::produce::BATCH_BYTES;
 use crate::text::{records, remark};
 
 #[derive(Debug, Args)]
-pub struct CopyTopic {
+pub(crate) struct CopyTopic {
     /// The topic to read.
     from: String,
     /// The topic to write. If there is none, it is made with the partitions and configs of the
@@ -53,7 +53,7 @@ impl CopyTopic {
     }
 }
 
-pub async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
+pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     let (from, to) = (&copy.from, &copy.to);
     let other = copy.other_cluster().await?;
     let target = other.as_ref().unwrap_or(cluster);

@@ -12,7 +12,7 @@ const NAME_MAX: usize = 249;
 
 impl Create {
     /// The KafkaTopics to apply.
-    pub fn manifests(&self, home: Home<'_>) -> Result<Report> {
+    pub(crate) fn manifests(&self, home: Home<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
             if name.len() > NAME_MAX || name.starts_with("__") || matches!(&name[..], "." | "..") {
                 let text = "has to have at most 249 characters, and not to begin with __";

@@ -15,7 +15,7 @@ use crate::output::{Report, Table};
 use crate::position::{Place, Position, locate};
 
 #[derive(Debug, Args)]
-pub struct Trim {
+pub(crate) struct Trim {
     /// The topic.
     topic: String,
     /// Where it begins afterwards: end for an empty topic, an offset, -10 for the last 10 records
@@ -32,7 +32,7 @@ pub struct Trim {
 }
 
 /// Deletes the oldest records. Each partition succeeds or fails by itself.
-pub async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
+pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     let topic = &trim.topic;
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
     let mut all = metadata.partitions(topic)?;

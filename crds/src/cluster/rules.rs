@@ -28,21 +28,21 @@ macro_rules! stays {
 }
 
 /// A pool is not removed.
-pub const POOL_STAYS: &str = concat!(
+pub(super) const POOL_STAYS: &str = concat!(
     "oldSelf.spec.nodePools.all(o, self.spec.nodePools.exists(n, n.name == o.name) || !",
     holds_data!(),
     ")"
 );
 
 /// A pool keeps its roles.
-pub const ROLES_STAY: &str =
+pub(super) const ROLES_STAY: &str =
     stays!("(o.roles.all(r, r in n.roles) && n.roles.all(r, r in o.roles))");
 
 /// A pool keeps its node ids.
-pub const IDS_STAY: &str = stays!("o.firstNodeId == n.firstNodeId");
+pub(super) const IDS_STAY: &str = stays!("o.firstNodeId == n.firstNodeId");
 
 /// A pool keeps its storage class, unless a node of it still waits for a disk.
-pub const CLASS_STAYS: &str = "oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, \
+pub(super) const CLASS_STAYS: &str = "oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, \
     n.name != o.name || (has(o.storage.class) == has(n.storage.class) && \
     (!has(o.storage.class) || o.storage.class == n.storage.class))) || \
     (has(oldSelf.status) && has(oldSelf.status.nodePools) && \

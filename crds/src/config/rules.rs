@@ -17,7 +17,7 @@ const FEW: usize = 5;
 /// Rules that refuse names and values that a broker would refuse.
 ///
 /// `managed` holds names and prefixes that the operator sets itself.
-pub fn rules(what: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Vec<Value> {
+pub(super) fn rules(what: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Vec<Value> {
     let mut rules = Vec::new();
     if !managed.is_empty() {
         rules.push(managed_rule(managed));

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 /// The lines that a program answers with.
-pub fn answers(folder: &str, asked: &str) -> Vec<String> {
+pub(crate) fn answers(folder: &str, asked: &str) -> Vec<String> {
     let mut program = Command::new("go");
     program.args(["run", "."]).current_dir(format!("tests/{folder}"));
     let mut running = program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
@@ -18,7 +18,7 @@ pub fn answers(folder: &str, asked: &str) -> Vec<String> {
 /// Runs the check of a program, unless it has passed with the same texts: to build a program takes
 /// time, up to minutes. The file `accepted` in its folder has the fingerprint of what passed last.
 #[expect(clippy::print_stderr, reason = "for whoever changed the texts")]
-pub fn unless_accepted(folder: &str, texts: &str, check: impl FnOnce()) {
+pub(crate) fn unless_accepted(folder: &str, texts: &str, check: impl FnOnce()) {
     let source = |name: &str| fs::read_to_string(format!("tests/{folder}/{name}")).unwrap();
     let all = [texts, &source("main.go"), &source("go.sum")].concat();
     let fingerprint = format!("{:016x}", fnv(&all));

@@ -170,7 +170,7 @@ fn paths(value: &Value, at: &str) -> Vec<String> {
     paths.collect()
 }
 
-pub fn documents(text: &str) -> Vec<Value> {
+pub(crate) fn documents(text: &str) -> Vec<Value> {
     serde_yaml::Deserializer::from_str(text).map(|d| Value::deserialize(d).unwrap()).collect()
 }
 

@@ -7,7 +7,7 @@ use regex::Regex;
 use serde_json::Value;
 
 /// Why `object`, an update of `old` when there is one, would be refused; empty when it would not.
-pub fn refusals(
+pub(crate) fn refusals(
     crds: &[CustomResourceDefinition],
     object: &Value,
     old: Option<&Value>,

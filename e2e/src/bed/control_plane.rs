@@ -16,7 +16,7 @@ use crate::program::{self, Daemon};
 ///
 /// # Errors
 /// When a file cannot be written.
-pub fn certificates(layout: &Layout, authority: &Authority) -> Result<()> {
+pub(super) fn certificates(layout: &Layout, authority: &Authority) -> Result<()> {
     let slot = layout.slot;
     let serving = Subject {
         file: "apiserver",
@@ -59,7 +59,7 @@ pub fn certificates(layout: &Layout, authority: &Authority) -> Result<()> {
 ///
 /// # Errors
 /// When a program cannot be started, or the API server does not serve within a minute.
-pub fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
+pub(super) fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
     let mut etcd = first_inside_of(layout.slot, "etcd");
     etcd.arg("--data-dir").arg(layout.dir("etcd")?).args([
         "--unsafe-no-fsync",
@@ -80,7 +80,7 @@ pub fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
 ///
 /// # Errors
 /// When a program cannot be started.
-pub fn start_controllers(layout: &Layout) -> Result<Vec<Daemon>> {
+pub(super) fn start_controllers(layout: &Layout) -> Result<Vec<Daemon>> {
     let pki = layout.pki();
     let logs = layout.logs();
     let mut manager = layout.kubernetes("kube-controller-manager");

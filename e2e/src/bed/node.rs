@@ -18,29 +18,29 @@ use crate::program::{self, Daemon};
 
 /// A node (from 1) of a bed.
 #[derive(Clone, Copy)]
-pub struct Node<'a> {
+pub(super) struct Node<'a> {
     layout: &'a Layout,
     number: u8,
 }
 
 impl<'a> Node<'a> {
     /// The node of this number.
-    pub fn new(layout: &'a Layout, number: u8) -> Self {
+    pub(super) fn new(layout: &'a Layout, number: u8) -> Self {
         Self { layout, number }
     }
 
     /// Its name in Kubernetes.
-    pub fn name(self) -> String {
+    pub(super) fn name(self) -> String {
         format!("node{}", self.number)
     }
 
     /// What its containerd is called among the processes of the bed.
-    pub fn runtime_name(self) -> String {
+    pub(super) fn runtime_name(self) -> String {
         format!("containerd-{}", self.name())
     }
 
     /// What its kubelet is called among the processes of the bed.
-    pub fn kubelet_name(self) -> String {
+    pub(super) fn kubelet_name(self) -> String {
         format!("kubelet-{}", self.name())
     }
 
@@ -48,7 +48,7 @@ impl<'a> Node<'a> {
     ///
     /// # Errors
     /// When containerd does not come up within 20 s.
-    pub fn start_runtime(self) -> Result<Daemon> {
+    pub(super) fn start_runtime(self) -> Result<Daemon> {
         let config = self.containerd_config()?;
         let mut containerd = inside_of(self.layout.slot, "containerd");
         containerd.arg("--config").arg(config);
@@ -68,7 +68,7 @@ impl<'a> Node<'a> {
     ///
     /// # Errors
     /// When containerd refuses it.
-    pub fn load(self, archive: &Path) -> Result<()> {
+    pub(super) fn load(self, archive: &Path) -> Result<()> {
         program::output(self.ctr().args(["images", "import"]).arg(archive)).map(|_| ())
     }
 
@@ -76,7 +76,7 @@ impl<'a> Node<'a> {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn admit(self, authority: &Authority) -> Result<()> {
+    pub(super) fn admit(self, authority: &Authority) -> Result<()> {
         let name = self.name();
         let user = format!("system:node:{name}");
         authority.issue(&Subject {
@@ -93,7 +93,7 @@ impl<'a> Node<'a> {
     ///
     /// # Errors
     /// When its files or control groups cannot be made.
-    pub fn start_kubelet(self) -> Result<Daemon> {
+    pub(super) fn start_kubelet(self) -> Result<Daemon> {
         let name = self.name();
         let kubeconfig = self.layout.pki().join(format!("{name}.kubeconfig"));
         make_control_groups(&self.control_group())?;
@@ -115,7 +115,7 @@ impl<'a> Node<'a> {
 
     /// Kills what runs in the pods of the node and removes its control groups. The kubelet has
     /// ended before; containerd is still there or not.
-    pub fn sweep(self) {
+    pub(super) fn sweep(self) {
         let namespaces = network_namespaces(&processes_in(&self.control_group()));
         let deadline = Instant::now() + Duration::from_secs(10);
         loop {
@@ -140,12 +140,12 @@ impl<'a> Node<'a> {
     }
 
     /// The processes of its pods.
-    pub fn processes(self) -> Vec<u32> {
+    pub(super) fn processes(self) -> Vec<u32> {
         processes_in(&self.control_group())
     }
 
     /// `ctr` for this node's containerd.
-    pub fn ctr(self) -> Command {
+    pub(super) fn ctr(self) -> Command {
         let mut ctr = Command::new("ctr");
         ctr.arg("-a").arg(self.socket()).args(["-n", "k8s.io"]);
         ctr

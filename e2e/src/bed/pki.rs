@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use rcgen::KeyPair;
 
 use crate::failure::Result;
-pub use crate::pki::{Authority, Subject};
+pub(super) use crate::pki::{Authority, Subject};
 
 impl Authority {
     /// Writes the key pair that signs the tokens of service accounts, `accounts.key` and

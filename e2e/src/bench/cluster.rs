@@ -21,7 +21,7 @@ const IN_SYNC_MAX: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// When the cluster cannot be started or fails under load.
-pub fn throughput(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn throughput(system: &System, times: Times) -> Result<Figures> {
     let cluster = Cluster::start(&Plan::three(system))?;
     let routes = ready_topic(&cluster)?;
     load::produce_at_will(&routes, TOPIC, LARGE, 2, WARM_UP_TIMES * times.warm_up)?;
@@ -48,7 +48,7 @@ pub fn throughput(system: &System, times: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// When the cluster cannot be started or fails under load.
-pub fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figures> {
+pub(super) fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figures> {
     let cluster = Cluster::start(&Plan::three(system))?;
     let routes = ready_topic(&cluster)?;
     let rate = mb_per_second * 1e6 / PACED.bytes(1);

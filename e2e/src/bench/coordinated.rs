@@ -57,7 +57,7 @@ const SESSIONS: &[(&str, &str)] = &[
 ///
 /// # Errors
 /// When the broker cannot be started, or refuses one.
-pub fn transactions(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn transactions(system: &System, times: Times) -> Result<Figures> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
     ready_topic(&mut Connection::open(&address)?, TOPIC)?;
@@ -76,7 +76,7 @@ pub fn transactions(system: &System, times: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// When the broker cannot be started, or refuses a member.
-pub fn rebalance(system: &System, _: Times) -> Result<Figures> {
+pub(super) fn rebalance(system: &System, _: Times) -> Result<Figures> {
     // All are to be in the first generation.
     let server = Server::start(system, &[("group.initial.rebalance.delay.ms", "3000")])?;
     let address = server.bootstrap();
@@ -102,7 +102,7 @@ pub fn rebalance(system: &System, _: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// When the broker cannot be started, or the consumer fails.
-pub fn share(system: &System, _: Times) -> Result<Figures> {
+pub(super) fn share(system: &System, _: Times) -> Result<Figures> {
     let of_state = [
         ("share.coordinator.state.topic.replication.factor", "1"),
         ("share.coordinator.state.topic.min.isr", "1"),
@@ -132,7 +132,7 @@ pub fn share(system: &System, _: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// When the broker cannot be started, or refuses a member or an offset.
-pub fn groups(system: &System, _: Times) -> Result<Figures> {
+pub(super) fn groups(system: &System, _: Times) -> Result<Figures> {
     let server = Server::start(system, SESSIONS)?;
     let mut connection = Connection::open(&server.bootstrap())?;
     connection.create_topic(TOPIC, 1, &[])?;

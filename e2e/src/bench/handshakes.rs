@@ -27,7 +27,7 @@ const API_VERSIONS_VERSION: i16 = 2;
 ///
 /// # Errors
 /// When the broker cannot be started or refuses a connection.
-pub fn handshakes(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn handshakes(system: &System, times: Times) -> Result<Figures> {
     let listener = Listener::start(system, "SSL", &CIPHER)?;
     let Route { address, access, .. } = listener.route();
     let usual = access.tls.context("a listener without TLS")?;

@@ -14,7 +14,7 @@ use crate::kafka::{self, Access, Connection, PRODUCE_VERSION};
 use crate::{ensure, fail};
 
 /// Partitions of the topics under load.
-pub const PARTITIONS: i32 = 12;
+pub(super) const PARTITIONS: i32 = 12;
 
 /// Whatever takes longer counts as this.
 const LATENCY_MAX_MICROS: u64 = 120_000_000;
@@ -24,7 +24,7 @@ const IN_FLIGHT: usize = 5;
 
 /// What is produced: the size of a record, and how many are sent together.
 #[derive(Clone, Copy, Debug)]
-pub struct Shape {
+pub(super) struct Shape {
     /// Bytes of a record's value.
     pub record_bytes: usize,
     /// Records of a batch.
@@ -33,7 +33,7 @@ pub struct Shape {
 
 impl Shape {
     /// User bytes of so many batches.
-    pub fn bytes(self, batches: u64) -> f64 {
+    pub(super) fn bytes(self, batches: u64) -> f64 {
         as_f64(batches) * as_f64((self.record_bytes * self.batch_records) as u64)
     }
 
@@ -62,7 +62,7 @@ impl Shape {
 
 /// A broker and the partitions that it leads.
 #[derive(Clone, Debug)]
-pub struct Route {
+pub(super) struct Route {
     /// Where it is.
     pub address: String,
     /// How it lets clients in.
@@ -73,7 +73,7 @@ pub struct Route {
 
 impl Route {
     /// To the one broker that leads everything.
-    pub fn alone(address: &str, access: &Access) -> Self {
+    pub(super) fn alone(address: &str, access: &Access) -> Self {
         let partitions = (0..PARTITIONS).collect();
         Self { address: address.to_owned(), access: access.clone(), partitions }
     }
@@ -84,7 +84,7 @@ impl Route {
 }
 
 /// The one broker that leads everything, and lets everybody in.
-pub fn all_at(address: &str) -> Vec<Route> {
+pub(super) fn all_at(address: &str) -> Vec<Route> {
     vec![Route::alone(address, &Access::default())]
 }
 
@@ -93,7 +93,7 @@ pub fn all_at(address: &str) -> Vec<Route> {
 ///
 /// # Errors
 /// When a broker refuses a batch or closes a connection.
-pub fn produce_at_will(
+pub(super) fn produce_at_will(
     routes: &[Route],
     topic: &str,
     shape: Shape,
@@ -135,7 +135,7 @@ pub fn produce_at_will(
 }
 
 /// What came of an open-loop run.
-pub struct Latencies {
+pub(super) struct Latencies {
     /// Microseconds from when a batch was due to when it was acknowledged.
     pub histogram: Histogram<u64>,
     /// Batches that were acknowledged.
@@ -147,7 +147,7 @@ impl Latencies {
     ///
     /// # Errors
     /// When there can be no histogram.
-    pub fn none() -> Result<Self> {
+    pub(super) fn none() -> Result<Self> {
         let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_MICROS, 3);
         let histogram = histogram.map_err(|error| Failure::new(format!("{error:?}")))?;
         Ok(Self { histogram, batches: 0 })
@@ -157,7 +157,9 @@ impl Latencies {
     ///
     /// # Errors
     /// When one of them has failed.
-    pub fn of_all(workers: Vec<std::thread::ScopedJoinHandle<'_, Result<Self>>>) -> Result<Self> {
+    pub(super) fn of_all(
+        workers: Vec<std::thread::ScopedJoinHandle<'_, Result<Self>>>,
+    ) -> Result<Self> {
         let mut all = Self::none()?;
         for worker in workers {
             let one = worker.join().map_err(|_| Failure::new("a worker panicked"))??;
@@ -174,7 +176,7 @@ impl Latencies {
 ///
 /// # Errors
 /// When a broker refuses a batch or closes the connection.
-pub fn produce_at_rate(
+pub(super) fn produce_at_rate(
     routes: &[Route],
     topic: &str,
     shape: Shape,
@@ -246,7 +248,7 @@ fn to_one_at_rate(
 
 /// How much a consumer asks for at once.
 #[derive(Clone, Copy, Debug)]
-pub struct Appetite {
+pub(super) struct Appetite {
     /// Partitions in a request.
     pub partitions: usize,
     /// Bytes of each (`max.partition.fetch.bytes`); a whole batch at least.
@@ -258,7 +260,7 @@ pub struct Appetite {
 ///
 /// # Errors
 /// When the broker refuses a fetch or closes a connection.
-pub fn consume(
+pub(super) fn consume(
     route: &Route,
     topic: &str,
     connections: i32,

@@ -22,7 +22,7 @@ const SINGLE_RATES: [f64; 2] = [4_000.0, 10_000.0];
 
 /// How long the measures take.
 #[derive(Clone, Copy)]
-pub struct Times {
+pub(super) struct Times {
     /// Before a figure counts.
     pub warm_up: Duration,
     /// While it counts.
@@ -34,7 +34,7 @@ pub struct Times {
 ///
 /// # Errors
 /// When the broker cannot be started or fails under load.
-pub fn throughput(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn throughput(system: &System, times: Times) -> Result<Figures> {
     let server = Server::start(system, &[])?;
     let peak = Peak::watch(server.pid());
     let address = server.bootstrap();
@@ -75,7 +75,7 @@ pub fn throughput(system: &System, times: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// When the broker cannot be started or fails under load.
-pub fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figures> {
+pub(super) fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figures> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
     let routes = load::all_at(&address);
@@ -93,7 +93,7 @@ pub fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figu
 ///
 /// # Errors
 /// When the broker cannot be started.
-pub fn start(system: &System) -> Result<Figures> {
+pub(super) fn start(system: &System) -> Result<Figures> {
     // What formats the storage of Apache Kafka is not counted: it is a command of its own.
     let server = Server::start_without_waiting(system, &[])?;
     let mut connection = Connection::open_within(&server.bootstrap(), Duration::from_secs(60))?;
@@ -112,7 +112,7 @@ pub fn start(system: &System) -> Result<Figures> {
 ///
 /// # Errors
 /// When the broker cannot be started.
-pub fn restart(system: &System) -> Result<Figures> {
+pub(super) fn restart(system: &System) -> Result<Figures> {
     let mut server = Server::start(system, &[])?;
     let address = server.bootstrap();
     let mut connection = Connection::open(&address)?;
@@ -139,7 +139,7 @@ pub fn restart(system: &System) -> Result<Figures> {
 ///
 /// # Errors
 /// When a tool fails.
-pub fn java_tools(system: &System, records: u32) -> Result<Figures> {
+pub(super) fn java_tools(system: &System, records: u32) -> Result<Figures> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
     ready_topic(&mut Connection::open(&address)?, "java")?;

@@ -48,7 +48,7 @@ const ALLOW_ALL: [i8; 4] = [2, 3, 2, 3];
 ///
 /// # Errors
 /// When the broker cannot be started or fails under load.
-pub fn tls(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn tls(system: &System, times: Times) -> Result<Figures> {
     let names = [name::TLS_PRODUCE_CPU, name::TLS_PRODUCE_PEAK, name::TLS_CONSUME_CPU];
     loads(&Listener::start(system, "SSL", &CIPHER)?, names, times)
 }
@@ -57,7 +57,7 @@ pub fn tls(system: &System, times: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// As [`tls`].
-pub fn scram(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn scram(system: &System, times: Times) -> Result<Figures> {
     let names = [name::SASL_PRODUCE_CPU, name::SASL_PRODUCE_PEAK, name::SASL_CONSUME_CPU];
     loads(&Listener::start(system, "SASL_SSL", &CIPHER)?, names, times)
 }
@@ -66,7 +66,7 @@ pub fn scram(system: &System, times: Times) -> Result<Figures> {
 ///
 /// # Errors
 /// As [`tls`].
-pub fn acls(system: &System, times: Times) -> Result<Figures> {
+pub(super) fn acls(system: &System, times: Times) -> Result<Figures> {
     let without = Listener::start(system, "SASL_PLAINTEXT", &[])?;
     let with = Listener::start(system, "SASL_PLAINTEXT", &AUTHORIZER)?;
     create_acls(&mut with.admin()?)?;

@@ -17,7 +17,7 @@ use crate::{ports, program};
 const CLUSTER_ID: &str = "Tu5XtZ2hQlWq0b1bq1bJ6g";
 
 /// A broker with its own folder, which is removed with it.
-pub struct Server {
+pub(super) struct Server {
     system: System,
     child: Child,
     folder: TempDir,
@@ -30,7 +30,7 @@ impl Server {
     ///
     /// # Errors
     /// When it cannot be started or ends by itself.
-    pub fn start(system: &System, settings: &[(&str, &str)]) -> Result<Self> {
+    pub(super) fn start(system: &System, settings: &[(&str, &str)]) -> Result<Self> {
         let server = Self::start_without_waiting(system, settings)?;
         server.wait(Duration::from_secs(60))?;
         Ok(server)
@@ -40,7 +40,10 @@ impl Server {
     ///
     /// # Errors
     /// When its files cannot be written or the program cannot be started.
-    pub fn start_without_waiting(system: &System, settings: &[(&str, &str)]) -> Result<Self> {
+    pub(super) fn start_without_waiting(
+        system: &System,
+        settings: &[(&str, &str)],
+    ) -> Result<Self> {
         let folder = TempDir::with_prefix("barnabas-e2e-")?;
         let (bootstrap, controller) = free_addresses()?;
         let mut content = properties(bootstrap, controller, folder.path());
@@ -64,17 +67,17 @@ impl Server {
     }
 
     /// Where clients connect.
-    pub fn bootstrap(&self) -> String {
+    pub(super) fn bootstrap(&self) -> String {
         self.bootstrap.to_string()
     }
 
     /// When its process was started.
-    pub fn started(&self) -> Instant {
+    pub(super) fn started(&self) -> Instant {
         self.started
     }
 
     /// The process of the broker.
-    pub fn pid(&self) -> u32 {
+    pub(super) fn pid(&self) -> u32 {
         self.child.id()
     }
 
@@ -82,7 +85,7 @@ impl Server {
     ///
     /// # Errors
     /// When it ends, or does not accept any within `limit`.
-    pub fn wait(&self, limit: Duration) -> Result<()> {
+    pub(super) fn wait(&self, limit: Duration) -> Result<()> {
         let deadline = Instant::now() + limit;
         while TcpStream::connect(self.bootstrap).is_err() {
             let alive = fs::read_link(format!("/proc/{}/exe", self.pid())).is_ok();
@@ -98,7 +101,7 @@ impl Server {
     ///
     /// # Errors
     /// When its end cannot be waited for.
-    pub fn kill(&mut self) -> Result<()> {
+    pub(super) fn kill(&mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
@@ -108,7 +111,7 @@ impl Server {
     ///
     /// # Errors
     /// When the program cannot be started.
-    pub fn start_again(&mut self) -> Result<()> {
+    pub(super) fn start_again(&mut self) -> Result<()> {
         self.child = command(&self.system, self.folder.path())?.spawn()?;
         Ok(())
     }

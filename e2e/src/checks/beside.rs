@@ -13,7 +13,7 @@ const OUTPUT: &str = "output";
 const REPORT: &str = "report.json";
 
 /// Stages that run, or have ended.
-pub struct Beside {
+pub(super) struct Beside {
     names: String,
     process: Running,
     folder: TempDir,
@@ -25,7 +25,7 @@ impl Beside {
     ///
     /// # Errors
     /// When there is no `nice`, or no room for a file.
-    pub fn start(names: &[&str], niceness: u8) -> Result<Self> {
+    pub(super) fn start(names: &[&str], niceness: u8) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let output = File::create(folder.path().join(OUTPUT))?;
         let mut nice = Command::new("nice");
@@ -39,7 +39,7 @@ impl Beside {
     }
 
     /// Waits until the last one has ended.
-    pub fn wait(&mut self) {
+    pub(super) fn wait(&mut self) {
         // Whoever asks for the report hears of a failure.
         let _status = self.process.0.wait();
     }
@@ -48,7 +48,7 @@ impl Beside {
     ///
     /// # Errors
     /// When the process ended before all was done.
-    pub fn finish(mut self) -> Result<Report> {
+    pub(super) fn finish(mut self) -> Result<Report> {
         let status = self.process.0.wait()?;
         let output = std::fs::read(self.folder.path().join(OUTPUT))?;
         print!("{}", String::from_utf8_lossy(&output));

@@ -13,7 +13,7 @@ const CAUSES_MAX: usize = 100;
 
 /// What came of some stages.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Report {
+pub(super) struct Report {
     stages: Vec<Outcome>,
 }
 
@@ -37,7 +37,7 @@ impl Outcome {
 
 impl Report {
     /// Adds what came of the stage of this name. One that could not do its work has failed.
-    pub fn add(&mut self, name: &str, heading: &str, outcome: Result<Tally>, spent: Spent) {
+    pub(super) fn add(&mut self, name: &str, heading: &str, outcome: Result<Tally>, spent: Spent) {
         let mut tally = outcome.unwrap_or_else(|error| {
             println!("{error}");
             Tally::failure(&error.to_string())
@@ -54,7 +54,7 @@ impl Report {
     }
 
     /// Adds what came of other stages.
-    pub fn append(&mut self, other: Self) {
+    pub(super) fn append(&mut self, other: Self) {
         self.stages.extend(other.stages);
     }
 
@@ -62,7 +62,7 @@ impl Report {
     ///
     /// # Errors
     /// When the file cannot be written.
-    pub fn write(&self, file: &Path) -> Result<()> {
+    pub(super) fn write(&self, file: &Path) -> Result<()> {
         std::fs::write(file, serde_json::to_vec(self)?).context(file.display())
     }
 
@@ -70,7 +70,7 @@ impl Report {
     ///
     /// # Errors
     /// When it wrote nothing.
-    pub fn read(file: &Path) -> Result<Self> {
+    pub(super) fn read(file: &Path) -> Result<Self> {
         let text = std::fs::read(file).context(file.display())?;
         Ok(serde_json::from_slice(&text)?)
     }
@@ -79,7 +79,7 @@ impl Report {
     ///
     /// # Errors
     /// When something failed.
-    pub fn print_summary(&self, spent: Spent) -> Result<()> {
+    pub(super) fn print_summary(&self, spent: Spent) -> Result<()> {
         println!();
         let mut total = Tally::default();
         for stage in &self.stages {

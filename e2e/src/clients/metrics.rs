@@ -15,7 +15,7 @@ use crate::program::Running;
 use crate::{ensure, fail};
 
 /// What the check is called.
-pub const NAME: &str = "java metrics";
+pub(super) const NAME: &str = "java metrics";
 
 /// How long the first metrics may take: a JVM starts slowly.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -25,7 +25,7 @@ const ASKED_FOR: &str = "org.apache.kafka.producer.";
 const LABELS: [&str; 4] = ["client_software_name", "apache-kafka-java", "client_id", "producer-1"];
 
 /// Starts a broker, a producer and a collector, and waits until metrics have come all the way.
-pub fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
+pub(super) fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
     let collector = TcpListener::bind("127.0.0.1:0")?;
     collector.set_nonblocking(true)?;
     let endpoint = format!("barnabas.telemetry.otlp.endpoint=http://{}", collector.local_addr()?);

@@ -12,7 +12,7 @@ use crate::{cache, pip, program, progress};
 pub const OPENSSL: (&str, &str) = ("/usr/include/openssl/ssl.h", "libssl-dev");
 
 /// kcat, from Debian.
-pub fn kcat(sources: &Path) -> Result<Command> {
+pub(super) fn kcat(sources: &Path) -> Result<Command> {
     packages::ensure(&[("kcat", "kcat")])?;
     Ok(Command::new(sources.join("kcat/kcat.sh")))
 }
@@ -26,7 +26,7 @@ pub fn java(sources: &Path) -> Result<Command> {
 }
 
 /// The same tools against a broker with security.
-pub fn java_security(sources: &Path) -> Result<Command> {
+pub(super) fn java_security(sources: &Path) -> Result<Command> {
     jvm(sources, "Security")
 }
 
@@ -124,12 +124,12 @@ fn fetch(pom: &Path, libs: &Path) -> Result<()> {
 }
 
 /// confluent-kafka: Python over librdkafka.
-pub fn confluent_kafka(sources: &Path) -> Result<Command> {
+pub(super) fn confluent_kafka(sources: &Path) -> Result<Command> {
     python(sources, "confluent.py")
 }
 
 /// aiokafka: pure Python.
-pub fn aiokafka(sources: &Path) -> Result<Command> {
+pub(super) fn aiokafka(sources: &Path) -> Result<Command> {
     python(sources, "aio.py")
 }
 
@@ -154,7 +154,7 @@ fn python(sources: &Path, script: &str) -> Result<Command> {
 }
 
 /// KafkaJS.
-pub fn kafkajs(sources: &Path) -> Result<Command> {
+pub(super) fn kafkajs(sources: &Path) -> Result<Command> {
     let mut command = node(sources)?;
     command.arg(sources.join("node/kafkajs.js"));
     Ok(command)
@@ -184,12 +184,12 @@ pub fn node(sources: &Path) -> Result<Command> {
 }
 
 /// IBM/sarama, in Go.
-pub fn sarama(sources: &Path) -> Result<Command> {
+pub(super) fn sarama(sources: &Path) -> Result<Command> {
     go(sources, "sarama")
 }
 
 /// segmentio/kafka-go, in Go.
-pub fn segmentio(sources: &Path) -> Result<Command> {
+pub(super) fn segmentio(sources: &Path) -> Result<Command> {
     go(sources, "segmentio")
 }
 
@@ -219,7 +219,7 @@ fn go(sources: &Path, client: &str) -> Result<Command> {
 }
 
 /// The rdkafka crate: Rust over librdkafka.
-pub fn rdkafka(sources: &Path) -> Result<Command> {
+pub(super) fn rdkafka(sources: &Path) -> Result<Command> {
     packages::ensure(&[("make", "make"), ("g++", "g++"), OPENSSL, ("pkg-config", "pkg-config")])?;
     let sources = sources.join("rdkafka");
     let names = ["Cargo.toml", "Cargo.lock", "src/main.rs", "src/security.rs"];

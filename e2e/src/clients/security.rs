@@ -17,13 +17,14 @@ const NODE: &str = "node";
 const SECRET: &str = "only-clients-know";
 const MODULES: &str = "org.apache.kafka.common.security";
 /// What `authorizer.class.name` says where there are ACLs.
-pub const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub(crate) const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// How a `sasl.jaas.config` for SCRAM begins. A user may follow, and a semicolon ends it.
-pub const SCRAM_LOGIN: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+pub(crate) const SCRAM_LOGIN: &str =
+    "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
 /// A way for a client to connect. Its name is that of the settings file, and of the user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub(crate) enum Way {
     /// TLS, without a certificate: the user is ANONYMOUS.
     Tls,
     /// TLS with a certificate.
@@ -40,7 +41,7 @@ pub enum Way {
 
 impl Way {
     /// All of them.
-    pub const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Tls,
         Self::Mtls,
         Self::Plain,
@@ -50,7 +51,7 @@ impl Way {
     ];
 
     /// What it is called.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Tls => "tls",
             Self::Mtls => "mtls",
@@ -68,7 +69,7 @@ impl Way {
 }
 
 /// Certificates, keys and ports of one broker.
-pub struct Security {
+pub(crate) struct Security {
     authority: Authority,
     /// The port for clients without security.
     pub plaintext: u16,
@@ -85,7 +86,7 @@ impl Security {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn create(folder: &Path) -> Result<Self> {
+    pub(crate) fn create(folder: &Path) -> Result<Self> {
         let authority = Authority::create(folder)?;
         authority.issue(&subject(NODE, &[Ipv4Addr::LOCALHOST]))?;
         authority.issue(&subject(Way::Mtls.name(), &[]))?;
@@ -99,7 +100,7 @@ impl Security {
     }
 
     /// What the broker needs, one `name=value` each.
-    pub fn properties(&self) -> Vec<String> {
+    pub(crate) fn properties(&self) -> Vec<String> {
         let Self { plaintext, tls, mtls, sasl, controller, .. } = self;
         let clients = format!(
             "PLAINTEXT://127.0.0.1:{plaintext},TLS://127.0.0.1:{tls},MTLS://127.0.0.1:{mtls},\
@@ -136,7 +137,7 @@ impl Security {
     ///
     /// # Errors
     /// When the file cannot be written.
-    pub fn admin_file(&self) -> Result<PathBuf> {
+    pub(crate) fn admin_file(&self) -> Result<PathBuf> {
         self.write(ADMIN, &self.password(Way::Plain, ADMIN, ""))
     }
 
@@ -145,7 +146,7 @@ impl Security {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn files(&self, ways: &[Way]) -> Result<Vec<PathBuf>> {
+    pub(crate) fn files(&self, ways: &[Way]) -> Result<Vec<PathBuf>> {
         let mut files = Vec::new();
         for way in ways {
             files.push(self.write(way.name(), &self.settings(*way, ""))?);
@@ -162,7 +163,7 @@ impl Security {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn impostor_file(&self) -> Result<PathBuf> {
+    pub(crate) fn impostor_file(&self) -> Result<PathBuf> {
         let user = Way::Mtls.name();
         let unknown = Authority::create(&self.folder().join("unknown"))?;
         unknown.issue(&subject(user, &[]))?;
@@ -171,7 +172,7 @@ impl Security {
     }
 
     /// The settings of a client, with the names of librdkafka. `flaw` spoils its secret.
-    pub fn settings(&self, way: Way, flaw: &str) -> String {
+    pub(crate) fn settings(&self, way: Way, flaw: &str) -> String {
         let folder = self.folder().display();
         let name = way.name();
         match way {
@@ -188,17 +189,17 @@ impl Security {
     }
 
     /// Where certificates and keys are.
-    pub fn folder(&self) -> &Path {
+    pub(crate) fn folder(&self) -> &Path {
         self.authority.folder()
     }
 
     /// The file with the key and the certificate of a broker.
-    pub fn keystore(&self) -> String {
+    pub(crate) fn keystore(&self) -> String {
         format!("{}/{NODE}.pem", self.folder().display())
     }
 
     /// The file with the authority that everybody trusts.
-    pub fn authorities(&self) -> String {
+    pub(crate) fn authorities(&self) -> String {
         format!("{}/ca.crt", self.folder().display())
     }
 
@@ -237,7 +238,7 @@ fn certificate_in(folder: &Path) -> String {
 }
 
 /// The users of PLAIN, as a broker wants them. It is the administrator itself where it is a client.
-pub fn plain_users() -> String {
+pub(crate) fn plain_users() -> String {
     let plain = Way::Plain.name();
     format!(
         "{MODULES}.plain.PlainLoginModule required username=\"{ADMIN}\" \
@@ -247,7 +248,7 @@ pub fn plain_users() -> String {
 }
 
 /// The password of the user that is named after a way.
-pub fn password(way: Way) -> String {
+pub(crate) fn password(way: Way) -> String {
     format!("{SECRET}-{}", way.name())
 }
 
@@ -259,7 +260,7 @@ fn scram_module(mechanism: &str) -> String {
 ///
 /// # Errors
 /// When there is one, or the log cannot be read.
-pub fn check_log(log: &Path) -> Result<usize> {
+pub(crate) fn check_log(log: &Path) -> Result<usize> {
     let text = fs::read_to_string(log).context(log.display())?;
     // All tokens begin with the same header.
     let secrets = [SECRET, "eyJhbGciOi"];

@@ -22,7 +22,7 @@ const CLASSES: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearer"
 
 /// What has a listener accept the tokens of an issuer, whose keys are in a file: one `name=value`
 /// each.
-pub fn properties(listener: &str, keys: &Path) -> [String; 5] {
+pub(crate) fn properties(listener: &str, keys: &Path) -> [String; 5] {
     let own = format!("listener.name.{listener}.oauthbearer.sasl");
     [
         format!("{own}.jaas.config={CLASSES}LoginModule required;"),
@@ -34,19 +34,19 @@ pub fn properties(listener: &str, keys: &Path) -> [String; 5] {
 }
 
 /// The key of an issuer.
-pub struct Issuer(EcdsaKeyPair);
+pub(crate) struct Issuer(EcdsaKeyPair);
 
 impl Issuer {
     /// An issuer with a new key.
     ///
     /// # Errors
     /// When there is no randomness.
-    pub fn new() -> Result<Self> {
+    pub(crate) fn new() -> Result<Self> {
         EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).map(Self).map_err(failed)
     }
 
     /// The public key as a JSON Web Key Set.
-    pub fn keys(&self) -> String {
+    pub(crate) fn keys(&self) -> String {
         // An uncompressed point: a byte that says so, then both coordinates.
         let (x, y) = self.0.public_key().as_ref()[1..].split_at(32);
         let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
@@ -60,7 +60,7 @@ impl Issuer {
     ///
     /// # Errors
     /// When it cannot be signed.
-    pub fn token(&self, user: &str) -> Result<String> {
+    pub(crate) fn token(&self, user: &str) -> Result<String> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
         let claims = json!({
             "iss": ISSUER, "aud": AUDIENCE, "sub": user, "scope": "kafka",

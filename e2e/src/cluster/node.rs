@@ -36,7 +36,7 @@ pub struct Node {
 }
 
 /// The nodes of a cluster: their folders and settings are written, nothing runs.
-pub fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
+pub(super) fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
     let separate = match plan.controllers {
         Controllers::Combined => 0,
         Controllers::Separate(count) => count,
@@ -77,7 +77,7 @@ pub fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
 }
 
 /// Formats the storage of Apache Kafka's nodes; ours format theirs when they start.
-pub fn format(nodes: &mut [Node]) -> Result<()> {
+pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
     let formats: Vec<_> = nodes
         .iter()
         .filter(|node| !node.system.is_ours())

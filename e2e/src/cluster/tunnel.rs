@@ -17,21 +17,21 @@ use crate::kafka::Connection;
 const DIAL_MAX: Duration = Duration::from_secs(5);
 
 /// Opens connections in another way than by TCP alone.
-pub struct Tunnel {
+pub(super) struct Tunnel {
     dialer: Arc<dyn Dialer>,
     runtime: Runtime,
 }
 
 impl Tunnel {
     /// Nothing is open yet.
-    pub fn new(dialer: Arc<dyn Dialer>) -> Result<Self> {
+    pub(super) fn new(dialer: Arc<dyn Dialer>) -> Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).enable_all().build()?;
         Ok(Self { dialer, runtime })
     }
 
     /// Connects to a broker.
-    pub fn open(&self, address: &str) -> Result<Connection> {
+    pub(super) fn open(&self, address: &str) -> Result<Connection> {
         let (host, port) = address.rsplit_once(':').context(address)?;
         let port = port.parse().context(address)?;
         let dialed = async { timeout(DIAL_MAX, self.dialer.dial(host, port)).await };

@@ -15,7 +15,7 @@ use crate::failure::{Context, Result};
 use crate::program::{self, Running, signal_process};
 
 /// Read by somebody else's parser, YAML says the same as JSON.
-pub fn yaml(person: &Person<'_>) -> Result<()> {
+pub(super) fn yaml(person: &Person<'_>) -> Result<()> {
     person.types("topic create yaml --partitions 2 --set retention.ms=3600000")?;
     for line in ["topic describe yaml", "config describe topic yaml --all"] {
         let text = person.types(&format!("{line} --output yaml"))?;
@@ -38,7 +38,7 @@ pub fn yaml(person: &Person<'_>) -> Result<()> {
 }
 
 /// The operator's types take what is printed, and nothing is created.
-pub fn manifests(person: &Person<'_>) -> Result<()> {
+pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
     let print = |line: &str| {
         let mut command = Command::new(person.program);
         program::output(command.args(["-c", "events"]).args(line.split(' ')).arg("--yaml"))
@@ -58,7 +58,7 @@ pub fn manifests(person: &Person<'_>) -> Result<()> {
 }
 
 /// What is printed for Java is a file for this program.
-pub fn settings(person: &Person<'_>) -> Result<()> {
+pub(super) fn settings(person: &Person<'_>) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-settings-")?;
     let file = folder.path().join("client.properties");
     std::fs::write(&file, person.types("user config")?)?;
@@ -72,7 +72,7 @@ pub fn settings(person: &Person<'_>) -> Result<()> {
 }
 
 /// A shell gets the topics and groups of the cluster that the words before name.
-pub fn names(person: &Person<'_>) -> Result<()> {
+pub(super) fn names(person: &Person<'_>) -> Result<()> {
     person.types("topic create completed --partitions 1")?;
     person.types("group reset completers --topic completed --to start")?;
     let lines = [("topic describe compl", "completed"), ("group delete compl", "completers")];
@@ -89,7 +89,7 @@ pub fn names(person: &Person<'_>) -> Result<()> {
 }
 
 /// On a terminal, and in a pipe.
-pub fn watch(person: &Person<'_>) -> Result<()> {
+pub(super) fn watch(person: &Person<'_>) -> Result<()> {
     let (program, bootstrap) = (person.program.display(), &person.bootstrap);
     // A shell that stays would get Ctrl-C, too, and some fail then.
     let line = format!("exec '{program}' -b {bootstrap} status --watch");

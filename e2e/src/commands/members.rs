@@ -10,7 +10,7 @@ use crate::failure::{Context, Result};
 use crate::program::Running;
 
 /// A member would not notice that its group was moved, and go on from where it is.
-pub fn keep_their_place(person: &Person<'_>) -> Result<()> {
+pub(super) fn keep_their_place(person: &Person<'_>) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
     person.types("topic create followed --partitions 1")?;
     let mut kcat = Command::new("kcat");

@@ -32,7 +32,7 @@ const RECORD_SHOWN: Budget = ("a record is on its page", 5);
 const TRIES: usize = 3;
 
 /// The first commands of the README: a broker that needs no configuration, and a topic.
-pub fn begin(program: &Path, broker: &Path) -> Result<()> {
+pub(super) fn begin(program: &Path, broker: &Path) -> Result<()> {
     let mut shortest = [Duration::MAX; 2];
     for _ in 0..TRIES {
         let times = follow_readme(program, broker)?;
@@ -80,7 +80,7 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
 }
 
 /// Those of `docs/cli.md`.
-pub fn examples(person: &Person<'_>) -> Result<()> {
+pub(super) fn examples(person: &Person<'_>) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-manual-")?;
     let desk = Desk::new(folder.path(), Vec::new());
     let mut program = Command::new(std::path::absolute(person.program)?);

@@ -35,7 +35,7 @@ const LISTS: &str = "
         .catch((error) => { console.error(error); process.exit(1); });";
 
 /// By TLS and with a password, each client finds the topic of a broker.
-pub fn are_taken(program: &Path, broker: &Path) -> Result<()> {
+pub(super) fn are_taken(program: &Path, broker: &Path) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
     let folder = TempDir::with_prefix("barnabas-settings-")?;
     let secured = Secured::create(folder.path(), PASSWORD)?.lines(PROTOCOL);

@@ -17,7 +17,7 @@ const GROUP: &str = "sharers";
 const TOPIC: &str = "shared";
 
 /// A group that begins at the second of three records has two left.
-pub fn lags(person: &Person<'_>) -> Result<()> {
+pub(super) fn lags(person: &Person<'_>) -> Result<()> {
     person.types(&format!("topic create {TOPIC} --partitions 1"))?;
     person.pipes(&format!("produce {TOPIC}"), "a\nb\nc\n")?;
     until("the group begins", SHOWN_MAX, || {

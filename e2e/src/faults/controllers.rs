@@ -11,7 +11,7 @@ use crate::load::{Load, Patience};
 const WATCHED: Duration = Duration::from_secs(3);
 
 /// Topics can be created again soon, and records flow as if nothing had happened.
-pub fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let kills = if setting.is_short { 3 } else { 12 };
     let plan = Plan { controllers: Controllers::Separate(3), ..Plan::three(setting.system) };
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
@@ -44,7 +44,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duratio
 }
 
 /// Waits until a node that was started has the metadata, as a voter or not.
-pub fn await_follower(cluster: &Cluster, node: i32) -> Result<()> {
+pub(super) fn await_follower(cluster: &Cluster, node: i32) -> Result<()> {
     until("the node follows the metadata", WHOLE_MAX, || {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();

@@ -9,7 +9,7 @@ use crate::load::{Load, Patience};
 
 /// kill -9 of the leader of one partition after the other, to the next acknowledged send of every
 /// partition that it led, with a default client.
-pub fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let kills = if setting.is_short { 6 } else { 36 };
     let plan = Plan::three(setting.system);
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
@@ -52,7 +52,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
 }
 
 /// SIGSTOP of a leader: its connections stay open and say nothing.
-pub fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let stops = if setting.is_short { 3 } else { 12 };
     let plan = Plan::three(setting.system);
     let (times, outcome) = under_load(&plan, Patience::SHORT, |cluster, load| {
@@ -78,7 +78,7 @@ fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
 }
 
 /// SIGSTOP of a broker: how long it holds up the partitions that it only follows.
-pub fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let stops = if setting.is_short { 2 } else { 9 };
     let plan = Plan::three(setting.system);
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {

@@ -26,7 +26,7 @@ const GROWTH_GOAL: f64 = 5.0;
 const COMPARABLE: f64 = 0.5;
 
 /// Idle, then a kill -9 of one broker and its restart.
-pub fn run(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn run(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let mut cluster = Cluster::start(&Plan::three(setting.system))?;
     let figures = measure(&mut cluster, setting);
     figures.map_err(|error| cluster.explain(&error))

@@ -10,7 +10,7 @@ use crate::load::{Load, Patience};
 
 /// SIGTERM and start of all brokers, each when the one before is in sync again. A default client
 /// sees no failed send.
-pub fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let rounds = if setting.is_short { 1 } else { 4 };
     let plan = Plan::three(setting.system);
     let (ends, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
@@ -29,7 +29,7 @@ pub fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
 }
 
 /// SIGTERM and start of a broker; how long its end took.
-pub fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result<Duration> {
+pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result<Duration> {
     let end = cluster.node_mut(broker)?.terminate()?;
     let state = cluster.topic(TOPIC)?;
     let still_leads = state.iter().any(|partition| partition.leader == broker);
@@ -42,7 +42,7 @@ pub fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result<Durati
 }
 
 /// All brokers killed at the same moment, with every append flushed before it is acknowledged.
-pub fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let rounds = if setting.is_short { 2 } else { 10 };
     let plan = Plan::three(setting.system).with(&[("log.flush.interval.messages", "1")]);
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {

@@ -54,7 +54,7 @@ const RENEWED: &str = "new certificates or TLS settings are in use";
 /// Every client and every node goes from no security to TLS and passwords, then all certificates
 /// and their authority are replaced. No send fails, nobody is refused, nothing restarts for new
 /// certificates.
-pub fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
     ensure!(setting.system.is_ours(), "no listener of Apache Kafka takes two protocols");
     let combined = Plan::three(setting.system);
     let mut figures = turn_on_in(&combined)?;

@@ -27,7 +27,7 @@ const BEGUN: usize = 300;
 const WORD: &str = "line ";
 
 /// One kill, or four.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let cluster = alone(setting.system)?;
     copy(&cluster, kills).map_err(|error| cluster.explain(&error))

@@ -26,7 +26,7 @@ const SETTINGS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
 /// Each broker is killed once, or three times.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let rounds = if setting.is_short { 1 } else { 3 };
     let mut cluster = Cluster::start(&Plan::three(setting.system).with(SETTINGS))?;
     let outcome = copy(&mut cluster, rounds);

@@ -22,12 +22,12 @@ const PORTION: usize = 100;
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// Each transaction has a new id. After a kill, the job tries the ids that may have been used.
-pub fn run_incrementing(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_incrementing(setting: Setting<'_>) -> Result<()> {
     run(setting, "INCREMENTING")
 }
 
 /// A few ids are used again and again. After a kill, the job asks which transactions are open.
-pub fn run_pooling(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_pooling(setting: Setting<'_>) -> Result<()> {
     run(setting, "POOLING")
 }
 

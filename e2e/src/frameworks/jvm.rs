@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 type Java = fn(&Path, &str) -> Result<Command>;
 
 /// The program and its process, which ends with its owner.
-pub struct Jvm {
+pub(super) struct Jvm {
     java: Java,
     name: String,
     class: String,
@@ -37,7 +37,12 @@ impl Jvm {
     ///
     /// # Errors
     /// When it cannot be started.
-    pub fn start(folder: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
+    pub(super) fn start(
+        folder: &Path,
+        name: &str,
+        class: &str,
+        arguments: &[&str],
+    ) -> Result<Self> {
         Self::start_by(clients::jvm, folder, name, class, arguments)
     }
 
@@ -45,7 +50,7 @@ impl Jvm {
     ///
     /// # Errors
     /// As [`Jvm::start`].
-    pub fn start_by(
+    pub(super) fn start_by(
         java: Java,
         folder: &Path,
         name: &str,
@@ -71,7 +76,7 @@ impl Jvm {
     ///
     /// # Errors
     /// As [`Jvm::start`].
-    pub fn restart(&mut self) -> Result<()> {
+    pub(super) fn restart(&mut self) -> Result<()> {
         self.kill();
         let open = |path: &Path| File::options().create(true).append(true).open(path);
         let mut java = (self.java)(&crate::repository().join("e2e/clients"), &self.class)?;
@@ -88,13 +93,13 @@ impl Jvm {
 
     /// It ends when it has done what there was to do, or has failed: [`Jvm::must_be_alive`] starts
     /// it again from now on.
-    pub fn repeated(mut self) -> Self {
+    pub(super) fn repeated(mut self) -> Self {
         self.is_repeated = true;
         self
     }
 
     /// SIGKILL.
-    pub fn kill(&mut self) {
+    pub(super) fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
             // It may have ended by itself in the meantime: that is what is wanted.
             let _ended = child.kill();
@@ -106,7 +111,7 @@ impl Jvm {
     ///
     /// # Errors
     /// When it has ended before, or does not end in time.
-    pub fn terminate(&mut self) -> Result<()> {
+    pub(super) fn terminate(&mut self) -> Result<()> {
         self.must_be_alive()?;
         if let Some(child) = &self.process {
             program::signal_process(child.id(), Signal::TERM);
@@ -122,7 +127,7 @@ impl Jvm {
     ///
     /// # Errors
     /// When it fails, or takes too long.
-    pub fn wait(&mut self) -> Result<()> {
+    pub(super) fn wait(&mut self) -> Result<()> {
         match self.ended_within(PATIENCE)? {
             Some(0) => Ok(()),
             status => Err(self.explain(&format!("ended with {status:?}"))),
@@ -133,7 +138,7 @@ impl Jvm {
     ///
     /// # Errors
     /// When it has, with the end of its log.
-    pub fn must_be_alive(&mut self) -> Result<()> {
+    pub(super) fn must_be_alive(&mut self) -> Result<()> {
         let Some(child) = &mut self.process else { fail!("{} does not run", self.name) };
         match child.try_wait()? {
             None => Ok(()),
@@ -147,12 +152,12 @@ impl Jvm {
     ///
     /// # Errors
     /// When that cannot be read.
-    pub fn printed(&self) -> Result<String> {
+    pub(super) fn printed(&self) -> Result<String> {
         Ok(fs::read_to_string(&self.output)?)
     }
 
     /// Its name and the end of its log.
-    pub fn tail(&self) -> String {
+    pub(super) fn tail(&self) -> String {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<&str> = log.lines().rev().take(LOG_LINES_SHOWN).collect();
         let name = format!("{}:", self.name);

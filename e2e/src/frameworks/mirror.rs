@@ -37,7 +37,7 @@ impl Way<'_> {
 }
 
 /// Apache Kafka is always one side.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let (apache, tested) = (alone(&System::Apache)?, alone(setting.system)?);
     let there = Way { alias: "apache", from: &apache, to: &tested, topic: "orders" };
     let back = Way { alias: "tested", from: &tested, to: &apache, topic: "invoices" };

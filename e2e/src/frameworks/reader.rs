@@ -10,11 +10,11 @@ use crate::fail;
 use crate::failure::{Context, Result};
 
 /// The last value of each partition.
-pub const END: &str = "end";
+pub(super) const END: &str = "end";
 
 /// A record without its offset, which nobody promises.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
+pub(super) struct Record {
     /// Its partition.
     pub partition: i32,
     /// Its key, `null` if it has none.
@@ -24,7 +24,7 @@ pub struct Record {
 }
 
 /// `Committed.java` with one topic.
-pub struct Reader {
+pub(super) struct Reader {
     jvm: Jvm,
     topic: String,
 }
@@ -34,7 +34,7 @@ impl Reader {
     ///
     /// # Errors
     /// When there is no Java.
-    pub fn start(cluster: &Cluster, folder: &Path, topic: &str) -> Result<Self> {
+    pub(super) fn start(cluster: &Cluster, folder: &Path, topic: &str) -> Result<Self> {
         let bootstrap = cluster.bootstrap().join(",");
         let name = format!("reader-of-{topic}");
         let jvm = Jvm::start(folder, &name, "Committed", &[&bootstrap, topic])?;
@@ -45,7 +45,7 @@ impl Reader {
     ///
     /// # Errors
     /// When it has ended too soon.
-    pub fn count(&mut self) -> Result<usize> {
+    pub(super) fn count(&mut self) -> Result<usize> {
         self.jvm.must_be_alive()?;
         Ok(self.jvm.printed()?.bytes().filter(|byte| *byte == b'\n').count())
     }
@@ -54,7 +54,7 @@ impl Reader {
     ///
     /// # Errors
     /// When one of them ends, or it takes too long: the failure holds the ends of their logs.
-    pub fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
+    pub(super) fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let count = self.count()?;
@@ -75,7 +75,7 @@ impl Reader {
     ///
     /// # Errors
     /// When the reader does not get to the end: an open transaction is in its way.
-    pub fn end(self, cluster: &Cluster) -> Result<Vec<Record>> {
+    pub(super) fn end(self, cluster: &Cluster) -> Result<Vec<Record>> {
         for partition in cluster.topic(&self.topic)? {
             write(cluster, &self.topic, partition.index, &[END.to_owned()])?;
         }
@@ -86,7 +86,7 @@ impl Reader {
     ///
     /// # Errors
     /// As [`Reader::end`].
-    pub fn records(mut self) -> Result<Vec<Record>> {
+    pub(super) fn records(mut self) -> Result<Vec<Record>> {
         self.jvm.wait()?;
         self.jvm.printed()?.lines().map(parse).collect()
     }

@@ -51,12 +51,12 @@ impl Protocol {
 }
 
 /// The instances share their tasks themselves.
-pub fn run_classic(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_classic(setting: Setting<'_>) -> Result<()> {
     run(setting, Protocol::Classic)
 }
 
 /// A broker shares the tasks (KIP-1071). One of three is killed, too.
-pub fn run_streams(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_streams(setting: Setting<'_>) -> Result<()> {
     run(setting, Protocol::Streams)
 }
 

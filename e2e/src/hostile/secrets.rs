@@ -55,7 +55,7 @@ const UNUSABLE: [&str; 3] = [
 ];
 
 /// Gives a broker passwords in every way, right and wrong ones.
-pub fn run(binary: &Path, tally: &mut Tally) {
+pub(super) fn run(binary: &Path, tally: &mut Tally) {
     tally.check("no password is shown", || play(binary));
     tally.check("no password is shown by a broker that cannot start", || start_in_vain(binary));
 }

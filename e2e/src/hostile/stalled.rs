@@ -57,7 +57,7 @@ const STALLS: &[(&str, Stall)] = &[
 ];
 
 /// Plays each kind of client to a fresh broker.
-pub fn run(binary: &Path, tally: &mut Tally) {
+pub(super) fn run(binary: &Path, tally: &mut Tally) {
     for (name, stall) in STALLS {
         tally.check(name, || play(binary, *stall));
     }

@@ -19,7 +19,7 @@ const INIT_PRODUCER_ID_VERSION: i16 = 4;
 
 /// A leader in its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Leader {
+pub(super) struct Leader {
     /// The broker.
     pub id: i32,
     /// The epoch.
@@ -28,20 +28,20 @@ pub struct Leader {
 
 /// What the client knows of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct View {
+pub(super) struct View {
     brokers: BTreeMap<i32, String>,
     leaders: BTreeMap<i32, Leader>,
 }
 
 impl View {
     /// The leader of a partition, if it has one.
-    pub fn leader(&self, partition: i32) -> Option<Leader> {
+    pub(super) fn leader(&self, partition: i32) -> Option<Leader> {
         self.leaders.get(&partition).copied()
     }
 }
 
 /// A client of one topic.
-pub struct Client {
+pub(super) struct Client {
     topic: String,
     bootstrap: Vec<String>,
     patience: Patience,
@@ -52,7 +52,7 @@ pub struct Client {
 
 impl Client {
     /// A client that knows nothing but where to ask.
-    pub fn new(options: &Options) -> Self {
+    pub(super) fn new(options: &Options) -> Self {
         Self {
             topic: options.topic.clone(),
             bootstrap: options.bootstrap.clone(),
@@ -64,37 +64,37 @@ impl Client {
     }
 
     /// Goes on over new connections, opened in another way, when all that it asked is answered.
-    pub fn reconnect(&self, dialer: Arc<dyn Dialer>) {
+    pub(super) fn reconnect(&self, dialer: Arc<dyn Dialer>) {
         self.links.reopen(dialer);
     }
 
     /// Its topic.
-    pub fn topic(&self) -> &str {
+    pub(super) fn topic(&self) -> &str {
         &self.topic
     }
 
     /// How long it waits for what.
-    pub fn patience(&self) -> &Patience {
+    pub(super) fn patience(&self) -> &Patience {
         &self.patience
     }
 
     /// What it knows, now and whenever it changes.
-    pub fn view(&self) -> watch::Receiver<View> {
+    pub(super) fn view(&self) -> watch::Receiver<View> {
         self.view.subscribe()
     }
 
     /// The leader of a partition, if it has one.
-    pub fn leader(&self, partition: i32) -> Option<Leader> {
+    pub(super) fn leader(&self, partition: i32) -> Option<Leader> {
         self.view.borrow().leader(partition)
     }
 
     /// What is known is out of date.
-    pub fn renew(&self) {
+    pub(super) fn renew(&self) {
         self.wanted.notify_one();
     }
 
     /// A broker said who leads a partition.
-    pub fn learn(&self, partition: i32, leader: Leader) {
+    pub(super) fn learn(&self, partition: i32, leader: Leader) {
         self.view.send_if_modified(|view| {
             let is_known = view.brokers.contains_key(&leader.id);
             let is_newer = view.leader(partition).is_none_or(|old| leader.epoch > old.epoch);
@@ -109,7 +109,7 @@ impl Client {
     ///
     /// # Errors
     /// When there is no response within the limit.
-    pub async fn call<R: Request>(
+    pub(super) async fn call<R: Request>(
         &self,
         broker: i32,
         request: &R,
@@ -120,7 +120,7 @@ impl Client {
     }
 
     /// A producer id and its epoch.
-    pub async fn producer_id(&self) -> (i64, i16) {
+    pub(super) async fn producer_id(&self) -> (i64, i16) {
         let request = InitProducerIdRequest {
             transactional_id: None,
             transaction_timeout_ms: i32::MAX,
@@ -139,7 +139,7 @@ impl Client {
     }
 
     /// Asks for metadata whenever it is wanted, and when it got too old.
-    pub async fn keep_view(self: Arc<Self>) {
+    pub(super) async fn keep_view(self: Arc<Self>) {
         let mut unchanged = 0;
         let mut last = Instant::now();
         loop {

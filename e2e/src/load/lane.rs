@@ -28,7 +28,7 @@ const BATCH_BYTES: usize = 16 * 1024;
 
 /// Records that are due for a partition, and since when.
 #[derive(Debug)]
-pub struct Due {
+pub(super) struct Due {
     /// When the first of them was due.
     pub at: Instant,
     /// The records.
@@ -36,7 +36,7 @@ pub struct Due {
 }
 
 /// The producer of one partition.
-pub struct Lane {
+pub(super) struct Lane {
     client: Arc<Client>,
     history: Arc<Mutex<History>>,
     partition: i32,
@@ -79,7 +79,7 @@ struct Sent {
 
 impl Lane {
     /// A producer that sends what comes through `due`.
-    pub fn new(
+    pub(super) fn new(
         client: &Arc<Client>,
         history: &Arc<Mutex<History>>,
         partition: i32,
@@ -105,7 +105,7 @@ impl Lane {
     }
 
     /// Until everything is acknowledged or given up, and nothing more will come.
-    pub async fn run(mut self) {
+    pub(super) async fn run(mut self) {
         let mut views = self.client.view();
         let mut open = true;
         loop {

@@ -20,10 +20,10 @@ use crate::kafka;
 /// There was no answer: the connection ended, could not be opened, or the time was over. The
 /// request may have had its effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NoAnswer;
+pub(super) struct NoAnswer;
 
 /// The connections to all brokers.
-pub struct Links {
+pub(super) struct Links {
     links: Mutex<BTreeMap<String, Link>>,
     patience: Patience,
     /// How they are opened. Whoever waits for an answer reads it.
@@ -51,13 +51,13 @@ struct Call {
 
 impl Links {
     /// No connection yet.
-    pub fn new(patience: Patience, dialer: Arc<dyn Dialer>) -> Self {
+    pub(super) fn new(patience: Patience, dialer: Arc<dyn Dialer>) -> Self {
         Self { links: Mutex::default(), patience, dialer: RwLock::new(dialer) }
     }
 
     /// Waits until all that was asked is answered, closes all connections, and opens them in
     /// another way from now on.
-    pub fn reopen(&self, dialer: Arc<dyn Dialer>) {
+    pub(super) fn reopen(&self, dialer: Arc<dyn Dialer>) {
         let mut current = self.dialer.blocking_write();
         self.links.lock().unpoisoned().clear();
         *current = dialer;
@@ -67,7 +67,7 @@ impl Links {
     ///
     /// # Errors
     /// When there is none within the limit.
-    pub async fn call<R: Request>(
+    pub(super) async fn call<R: Request>(
         &self,
         address: &str,
         request: &R,
@@ -85,7 +85,7 @@ impl Links {
     }
 
     /// How busy the connection to an address is: those that may be opened only later come last.
-    pub fn load_of(&self, address: &str) -> usize {
+    pub(super) fn load_of(&self, address: &str) -> usize {
         let links = self.links.lock().unpoisoned();
         match links.get(address) {
             None => 0,

@@ -39,19 +39,23 @@ enum Refused {
 }
 
 /// The consumer of one partition.
-pub struct Reader {
+pub(super) struct Reader {
     client: Arc<Client>,
     partition: i32,
 }
 
 impl Reader {
     /// A consumer that begins at the beginning.
-    pub fn new(client: &Arc<Client>, partition: i32) -> Self {
+    pub(super) fn new(client: &Arc<Client>, partition: i32) -> Self {
         Self { client: Arc::clone(client), partition }
     }
 
     /// Reads on and on until `stop` says so.
-    pub async fn follow(self, history: Arc<Mutex<History>>, mut stop: watch::Receiver<bool>) {
+    pub(super) async fn follow(
+        self,
+        history: Arc<Mutex<History>>,
+        mut stop: watch::Receiver<bool>,
+    ) {
         let mut offset = 0;
         let mut refused = 0;
         while !*stop.borrow() {
@@ -86,7 +90,7 @@ impl Reader {
     ///
     /// # Errors
     /// When it does not within `limit`, or the records are not ours.
-    pub async fn whole(&self, end: i64, limit: Duration) -> Result<Vec<(i64, Id)>> {
+    pub(super) async fn whole(&self, end: i64, limit: Duration) -> Result<Vec<(i64, Id)>> {
         let deadline = Instant::now() + limit;
         let mut records: Vec<(i64, Id)> = Vec::new();
         let mut offset = 0;

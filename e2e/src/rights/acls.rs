@@ -22,7 +22,7 @@ const ELSEWHERE: &str = "192.0.2.1";
 
 /// The answers that users get under one set of ACLs.
 #[derive(PartialEq, Eq)]
-pub struct SetAnswers {
+pub(super) struct SetAnswers {
     /// What the set is called.
     set: &'static str,
     said: String,
@@ -124,7 +124,7 @@ const SETS: &[(&str, &[Acl])] = &[
 ];
 
 /// The users of all sets.
-pub fn users() -> impl Iterator<Item = String> {
+pub(super) fn users() -> impl Iterator<Item = String> {
     (0..SETS.len()).map(user)
 }
 
@@ -142,7 +142,7 @@ fn topic(set: usize) -> String {
 }
 
 /// Creates topics and ACLs; returns the answers to the user of each set and to somebody else.
-pub fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
+pub(super) fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for set in 0..SETS.len() {
         admin.create_topic(&topic(set), 1, &[])?;
@@ -208,7 +208,12 @@ fn produce_in_transaction(connection: &mut Connection, topic: &str) -> Result<St
 
 /// Compares the answers for each set, and prints those that differ, or all. `what` distinguishes
 /// these answers from others about the same sets.
-pub fn compare(what: &str, theirs: &[SetAnswers], ours: &[SetAnswers], print: bool) -> Tally {
+pub(super) fn compare(
+    what: &str,
+    theirs: &[SetAnswers],
+    ours: &[SetAnswers],
+    print: bool,
+) -> Tally {
     let mut tally = Tally::default();
     for (theirs, ours) in theirs.iter().zip(ours) {
         let (set, is_equal) = (theirs.set, theirs == ours);

@@ -36,7 +36,7 @@ const COMPARED: &[&str] = &[
 
 /// The compared fields of a message, in braces for each member of a list. Members are sorted: their
 /// order says nothing.
-pub fn said(message: &impl Debug) -> String {
+pub(super) fn said(message: &impl Debug) -> String {
     let text = format!("{message:#?}");
     block(&mut text.lines().skip(1), "", false)
 }

@@ -84,7 +84,7 @@ const DIFFERENCES: &[Difference] = &[
 
 /// Whether the answers can be compared. Apache Kafka's controllers fail to describe credentials and
 /// delegation tokens. What ApiVersions lists are the APIs that there are, not rights.
-pub fn is_comparable(api: ApiKey, side: Side) -> bool {
+pub(super) fn is_comparable(api: ApiKey, side: Side) -> bool {
     match api {
         ApiKey::ApiVersions => false,
         ApiKey::DescribeUserScramCredentials | ApiKey::DescribeDelegationToken => {
@@ -95,7 +95,7 @@ pub fn is_comparable(api: ApiKey, side: Side) -> bool {
 }
 
 /// What we have to answer a user to whom Apache Kafka answers `theirs`.
-pub fn expected(api: ApiKey, side: Side, user: User, theirs: &str) -> String {
+pub(super) fn expected(api: ApiKey, side: Side, user: User, theirs: &str) -> String {
     let known = DIFFERENCES.iter().filter(|known| {
         known.api == api && known.side == side && known.user.is_none_or(|only| only == user)
     });

@@ -4,7 +4,7 @@ use barnabas_wire::api::create_acls::AclCreation;
 
 /// What somebody may do (`AclOperation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Operation {
+pub(super) enum Operation {
     All = 2,
     Read = 3,
     Write = 4,
@@ -22,7 +22,7 @@ pub enum Operation {
 
 /// To what (`ResourceType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub(super) enum Kind {
     Topic = 2,
     Group = 3,
     Cluster = 4,
@@ -38,7 +38,7 @@ use Operation::{
 };
 
 /// An operation on everything of a kind.
-pub type Right = (Operation, Kind);
+pub(super) type Right = (Operation, Kind);
 
 const ALL: &[Right] = &[
     (Read, Topic),
@@ -69,7 +69,7 @@ const ALL: &[Right] = &[
 ];
 
 /// Every right that gives none of `these`.
-pub fn others(these: &[Right]) -> Vec<Right> {
+pub(super) fn others(these: &[Right]) -> Vec<Right> {
     let gives_one = |right: &Right| these.iter().any(|wanted| gives(*right, *wanted));
     ALL.iter().filter(|right| !gives_one(right)).copied().collect()
 }
@@ -85,7 +85,7 @@ fn gives(right: Right, wanted: Right) -> bool {
 }
 
 /// The ACL that gives a user a right.
-pub fn acl(user: &str, (operation, kind): Right) -> AclCreation {
+pub(super) fn acl(user: &str, (operation, kind): Right) -> AclCreation {
     const LITERAL: i8 = 3;
     const ALLOW: i8 = 3;
     let name = if kind == Cluster { "kafka-cluster" } else { "*" };

@@ -15,7 +15,7 @@ type Ask = Box<dyn Fn(&mut Connection, &Place, i16) -> Result<String>>;
 type Prepare = fn(&Server) -> Result<()>;
 
 /// One request.
-pub struct Row {
+pub(super) struct Row {
     pub api: ApiKey,
     pub version: i16,
     /// Enough to get another answer than somebody without any; none for what everybody may ask.
@@ -27,7 +27,7 @@ pub struct Row {
 }
 
 /// A request in the newest version of its API.
-pub fn row<R>(rights: &'static [Right], request: impl Fn(&Place) -> R + 'static) -> Row
+pub(super) fn row<R>(rights: &'static [Right], request: impl Fn(&Place) -> R + 'static) -> Row
 where
     R: Request,
     R::Response: Debug,
@@ -43,27 +43,27 @@ where
 
 impl Row {
     /// The same in another version.
-    pub fn at(self, version: i16) -> Self {
+    pub(super) fn at(self, version: i16) -> Self {
         Self { version, ..self }
     }
 
     /// The same with a name for its difference to other rows.
-    pub fn called(self, what: &'static str) -> Self {
+    pub(super) fn called(self, what: &'static str) -> Self {
         Self { what, ..self }
     }
 
     /// The same after a change that earlier rows must not see.
-    pub fn after(self, prepare: Prepare) -> Self {
+    pub(super) fn after(self, prepare: Prepare) -> Self {
         Self { prepare: Some(prepare), ..self }
     }
 
     /// Changes what has to be changed before anybody asks.
-    pub fn prepare(&self, server: &Server) -> Result<()> {
+    pub(super) fn prepare(&self, server: &Server) -> Result<()> {
         self.prepare.map_or(Ok(()), |prepare| prepare(server))
     }
 
     /// The listeners that serve the API.
-    pub fn sides(&self) -> &'static [Side] {
+    pub(super) fn sides(&self) -> &'static [Side] {
         match self.api.listeners() {
             Listeners::Broker => &[Side::Broker],
             Listeners::Controller => &[Side::Controller],
@@ -72,7 +72,7 @@ impl Row {
     }
 
     /// Sends the request and returns what the answer says about rights.
-    pub fn ask(&self, connection: &mut Connection, place: &Place) -> Result<String> {
+    pub(super) fn ask(&self, connection: &mut Connection, place: &Place) -> Result<String> {
         (self.ask)(connection, place, self.version)
     }
 }

@@ -14,7 +14,7 @@ mod transactions;
 use super::row::Row;
 
 /// Every row.
-pub fn all() -> Vec<Row> {
+pub(super) fn all() -> Vec<Row> {
     let rows = [
         data::rows(),
         transactions::rows(),

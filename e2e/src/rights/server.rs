@@ -16,9 +16,9 @@ use crate::system::{self, System};
 use crate::{fail, ports, program};
 
 /// The user that may do everything: the node itself is one, too.
-pub const ADMIN: &str = "admin";
+pub(super) const ADMIN: &str = "admin";
 /// The cluster id that both systems are given.
-pub const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+pub(super) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
 /// Of all users.
 const PASSWORD: &str = "a-password";
@@ -29,7 +29,7 @@ const HEAP: &str = "-Xmx512m";
 
 /// Whom a listener serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub(super) enum Side {
     /// Clients and brokers.
     Broker,
     /// Controllers.
@@ -37,7 +37,7 @@ pub enum Side {
 }
 
 /// The node, which ends with its owner.
-pub struct Server {
+pub(super) struct Server {
     child: Child,
     folder: TempDir,
     /// With SASL and without, for clients and for controllers.
@@ -47,7 +47,7 @@ pub struct Server {
 impl Server {
     /// Starts a node that knows these users, and waits until it accepts connections. `more` are
     /// lines that its properties have beside those of all nodes.
-    pub fn start(system: &System, users: &[String], more: &str) -> Result<Self> {
+    pub(super) fn start(system: &System, users: &[String], more: &str) -> Result<Self> {
         let folder = TempDir::with_prefix("barnabas-rights-")?;
         let ports = ports::free()?;
         let mut content = properties(folder.path(), ports, users) + more;
@@ -74,7 +74,7 @@ impl Server {
     }
 
     /// A connection of a user, or of nobody.
-    pub fn connect(&self, side: Side, user: Option<&str>) -> Result<Connection> {
+    pub(super) fn connect(&self, side: Side, user: Option<&str>) -> Result<Connection> {
         let [users, open, controllers, open_controllers] = self.ports;
         let port = match (side, user) {
             (Side::Broker, Some(_)) => users,
@@ -92,7 +92,7 @@ impl Server {
     }
 
     /// What it printed last.
-    pub fn log(&self) -> String {
+    pub(super) fn log(&self) -> String {
         let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
         let last: Vec<&str> = log.lines().rev().take(15).collect();
         last.into_iter().rev().collect::<Vec<_>>().join("\n")

@@ -12,7 +12,7 @@ const PARTITION: i32 = 99;
 
 /// A request to write them to topics, each with its name and id, as the producer with a
 /// transactional id.
-pub fn produce(
+pub(super) fn produce(
     topics: impl IntoIterator<Item = (String, Uuid)>,
     transactional_id: Option<&str>,
 ) -> ProduceRequest {

@@ -21,7 +21,7 @@ use crate::failure::{Context, Result};
 use crate::kafka::{Connection, batch, now_ms};
 
 /// Who has no right of its own.
-pub const NOBODY: &str = "nobody";
+pub(super) const NOBODY: &str = "nobody";
 
 /// How long ACLs may take until they count.
 const SETTLED_MAX: Duration = Duration::from_secs(30);
@@ -33,7 +33,7 @@ const ANY: i8 = 1;
 
 /// Somebody with more or fewer rights.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum User {
+pub(super) enum User {
     /// Not authenticated.
     Anonymous,
     /// Without any right.
@@ -48,18 +48,18 @@ pub enum User {
 
 impl User {
     /// Everybody, in an order in which requests do nothing until somebody may.
-    pub const ALL: [Self; 5] =
+    pub(super) const ALL: [Self; 5] =
         [Self::Anonymous, Self::Nobody, Self::Wrong, Self::Right, Self::Admin];
 }
 
 /// The users of all rows: rows with the same rights share theirs.
-pub struct Users {
+pub(super) struct Users {
     rights: Vec<&'static [Right]>,
 }
 
 impl Users {
     /// Those that these rows need.
-    pub fn of(rows: &[Row]) -> Self {
+    pub(super) fn of(rows: &[Row]) -> Self {
         let mut rights: Vec<_> = rows.iter().map(|row| row.rights).collect();
         rights.sort_unstable();
         rights.dedup();
@@ -67,7 +67,7 @@ impl Users {
     }
 
     /// The user of a row by name; none who does not authenticate.
-    pub fn name(&self, row: &Row, user: User) -> Option<String> {
+    pub(super) fn name(&self, row: &Row, user: User) -> Option<String> {
         let number = self.rights.iter().position(|rights| *rights == row.rights).unwrap_or(0);
         match user {
             User::Anonymous => None,
@@ -79,7 +79,7 @@ impl Users {
     }
 
     /// Everybody but the super user.
-    pub fn names(&self) -> Vec<String> {
+    pub(super) fn names(&self) -> Vec<String> {
         let some = (0..self.rights.len()).flat_map(|number| [wrong(number), right(number)]);
         some.chain([NOBODY.to_owned()]).collect()
     }
@@ -103,7 +103,7 @@ fn right(number: usize) -> String {
 }
 
 /// Creates what rows ask for, and the ACLs of the users.
-pub fn fill(server: &Server, users: &Users) -> Result<Place> {
+pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for topic in [TOPIC, DOOMED[0], DOOMED[1]] {
         admin.create_topic(topic, 1, &[])?;
@@ -159,7 +159,7 @@ fn create_token(admin: &mut Connection) -> Result<SecretBytes> {
 
 /// Creates ACLs that there are not yet, and waits until they count. Each side of a node has an
 /// authorizer of its own, which learns of them by itself.
-pub fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<()> {
+pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<()> {
     let mut sides = [
         server.connect(Side::Broker, Some(ADMIN))?,
         server.connect(Side::Controller, Some(ADMIN))?,

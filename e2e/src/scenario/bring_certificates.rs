@@ -27,7 +27,7 @@ const NOTICED_MAX: Duration = Duration::from_secs(180);
 const LASTS: Duration = Duration::from_secs(90 * 86_400);
 
 /// The cluster is there before the certificates are.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     let missing = stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_MAX)?;
     ensure!(missing.contains("Secret web"), "{missing}");

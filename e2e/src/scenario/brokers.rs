@@ -11,20 +11,20 @@ use crate::scenario::user::User;
 use crate::{ensure, fail};
 
 /// The topic of the load.
-pub const TOPIC: &str = "ledger";
+pub(super) const TOPIC: &str = "ledger";
 /// How many partitions it has.
-pub const PARTITIONS: i32 = 6;
+pub(super) const PARTITIONS: i32 = 6;
 /// How long a broker may take to be back and in sync: its node may have to come back first.
 const WHOLE_MAX: Duration = Duration::from_secs(120);
 /// How long one answer may take.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// The node pool of three nodes that are brokers and controllers.
-pub const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
+pub(super) const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
 
 /// How long the client of a load waits for a broker that says nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Patience {
+pub(super) enum Patience {
     /// As long as a client does by default.
     Default,
     /// A second: what a stopped broker costs is then the cluster's time.
@@ -33,14 +33,14 @@ pub enum Patience {
 
 /// A cluster of several brokers.
 #[derive(Clone, Copy)]
-pub struct Brokers<'a> {
+pub(super) struct Brokers<'a> {
     stage: &'a Stage<'a>,
     cluster: &'static str,
 }
 
 /// A pod of a broker that has an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broker {
+pub(super) struct Broker {
     /// The id of the broker.
     pub id: i32,
     /// Its pod.
@@ -55,12 +55,12 @@ pub struct Broker {
 
 impl<'a> Brokers<'a> {
     /// The cluster of this name on a stage.
-    pub fn new(stage: &'a Stage<'a>, cluster: &'static str) -> Self {
+    pub(super) fn new(stage: &'a Stage<'a>, cluster: &'static str) -> Self {
         Self { stage, cluster }
     }
 
     /// Selects its pods.
-    pub fn label(self) -> String {
+    pub(super) fn label(self) -> String {
         format!("kafka.barnabas.dev/cluster={}", self.cluster)
     }
 
@@ -68,7 +68,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When they cannot be listed.
-    pub fn list(self) -> Result<Vec<Broker>> {
+    pub(super) fn list(self) -> Result<Vec<Broker>> {
         let label = format!("{},kafka.barnabas.dev/broker=true", self.label());
         let path = "jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.spec.nodeName} \
                     {.status.podIP}\n{end}";
@@ -95,7 +95,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When none does.
-    pub fn ask<T>(self, question: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+    pub(super) fn ask<T>(self, question: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
         let mut last = None;
         for broker in self.list()? {
             let connection = Connection::open(&format!("{}:9092", broker.address));
@@ -118,7 +118,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When none answers.
-    pub fn topic(self, name: &str) -> Result<Vec<Partition>> {
+    pub(super) fn topic(self, name: &str) -> Result<Vec<Partition>> {
         self.ask(|connection| connection.topic_state(name))
     }
 
@@ -126,7 +126,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When there is none.
-    pub fn leader(self) -> Result<Broker> {
+    pub(super) fn leader(self) -> Result<Broker> {
         let leader = self.topic(TOPIC)?.first().context("no partition")?.leader;
         self.of(leader)
     }
@@ -135,7 +135,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When it has no pod with an address.
-    pub fn of(self, id: i32) -> Result<Broker> {
+    pub(super) fn of(self, id: i32) -> Result<Broker> {
         let found = self.list()?.into_iter().find(|broker| broker.id == id);
         found.context(format!("no pod of broker {id}"))
     }
@@ -145,7 +145,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When they are not in time.
-    pub fn create_topic(self, more: &str) -> Result<()> {
+    pub(super) fn create_topic(self, more: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n  replicas: 3\n{more}");
         self.stage.apply(&super::stage::topic_of(self.cluster, TOPIC, &spec))?;
         self.stage.ready(&format!("kafkatopic/{TOPIC}"))?;
@@ -157,7 +157,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When that takes too long.
-    pub fn whole(self, count: usize) -> Result<()> {
+    pub(super) fn whole(self, count: usize) -> Result<()> {
         self.stage.kubernetes.until("all brokers have pods", WHOLE_MAX, || {
             let serving = self.list()?.len();
             ensure!(serving == count, "{serving} of {count} brokers have a pod");
@@ -173,7 +173,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When it does not within `limit`: the first of which it does not hold.
-    pub fn until(
+    pub(super) fn until(
         self,
         topic: &str,
         what: &str,
@@ -191,7 +191,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When a broker refuses.
-    pub fn reassign(self, topic: &str, moves: &[(i32, Vec<i32>)]) -> Result<()> {
+    pub(super) fn reassign(self, topic: &str, moves: &[(i32, Vec<i32>)]) -> Result<()> {
         self.ask(|connection| connection.reassign(topic, moves))
     }
 
@@ -200,7 +200,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When nothing is acknowledged.
-    pub fn load(self, patience: Patience) -> Result<Remote> {
+    pub(super) fn load(self, patience: Patience) -> Result<Remote> {
         let bootstrap = format!("{}-bootstrap.{}:9092", self.cluster, self.stage.namespace);
         let mut command = self.loading(&bootstrap)?;
         if patience == Patience::Short {
@@ -213,7 +213,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// When nothing is acknowledged.
-    pub fn load_as(self, user: &User<'_>) -> Result<Remote> {
+    pub(super) fn load_as(self, user: &User<'_>) -> Result<Remote> {
         let mut command = self.loading(&user.files.text("bootstrap.servers")?)?;
         Remote::start(command.arg("--secret").arg(user.files.folder()))
     }
@@ -230,7 +230,7 @@ impl<'a> Brokers<'a> {
     ///
     /// # Errors
     /// What is wrong.
-    pub fn judge(self, load: Remote) -> Result<()> {
+    pub(super) fn judge(self, load: Remote) -> Result<()> {
         let outcome: Outcome = load.finish()?;
         let verdict = &outcome.verdict;
         self.stage.say(&format!(

@@ -14,7 +14,7 @@ use crate::program::Running;
 const FILE: &str = "network.pcap";
 
 /// A capture that goes on until this is dropped.
-pub struct Capture {
+pub(super) struct Capture {
     _tcpdump: Running,
     folder: TempDir,
     /// It would end if nobody took what it says.
@@ -28,7 +28,7 @@ impl Capture {
     ///
     /// # Errors
     /// When tcpdump is missing and cannot be installed, or does not listen.
-    pub fn start(bed: &Bed, filter: &str) -> Result<Self> {
+    pub(super) fn start(bed: &Bed, filter: &str) -> Result<Self> {
         packages::ensure(&[("tcpdump", "tcpdump")])?;
         let folder = tempfile::tempdir()?;
         let mut tcpdump = bed.inside("tcpdump");
@@ -50,7 +50,7 @@ impl Capture {
     ///
     /// # Errors
     /// When the capture cannot be read.
-    pub fn has(&self, text: &str) -> Result<bool> {
+    pub(super) fn has(&self, text: &str) -> Result<bool> {
         let seen = std::fs::read(self.folder.path().join(FILE))?;
         Ok(String::from_utf8_lossy(&seen).contains(text))
     }
@@ -59,7 +59,7 @@ impl Capture {
     ///
     /// # Errors
     /// When there is no capture.
-    pub fn size(&self) -> Result<u64> {
+    pub(super) fn size(&self) -> Result<u64> {
         Ok(std::fs::metadata(self.folder.path().join(FILE))?.len())
     }
 }

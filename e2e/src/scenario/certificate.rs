@@ -14,7 +14,7 @@ const SECRET: &str = "web";
 ///
 /// # Errors
 /// When there is such a Secret already.
-pub fn bring(
+pub(super) fn bring(
     stage: &Stage<'_>,
     cluster: &str,
     authority: &Authority,

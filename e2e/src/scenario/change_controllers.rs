@@ -31,7 +31,7 @@ const WAIT_MAX: Duration = Duration::from_secs(6);
 const TIMES_USUAL: u32 = 30;
 
 /// Up and down once.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest(THREE.len()))?;
     stage.settled(CLUSTER, CHANGED_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

@@ -9,7 +9,7 @@ const LISTENER: &str =
 const POOL: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 
 /// Healthy; with a cluster that never got ready; with topics of a cluster that never was.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for name in ["healthy", "unready", "orphaned"] {
         let gone = stage.in_another(name, |inner| match name {
             "healthy" => healthy(inner),

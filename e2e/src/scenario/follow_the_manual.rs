@@ -44,7 +44,7 @@ struct Person<'a> {
 }
 
 /// Follows the pages for Kubernetes.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     // The first commands create it.
     stage.kubernetes.kubectl(&["delete", "namespace", &stage.namespace])?;
     let folder = TempDir::with_prefix("barnabas-manual-")?;

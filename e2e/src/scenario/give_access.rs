@@ -35,7 +35,7 @@ const REFUSED_MAX: Duration = Duration::from_secs(20);
 const DIFFERS_MAX: Duration = Duration::from_secs(20);
 
 /// The samples, used by kcat and by Java.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let [own, foreign] = TOPICS;
     stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
     stage.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;

@@ -25,7 +25,7 @@ const INTERNAL: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__sha
 const GROWN_MAX: Duration = Duration::from_secs(120);
 
 /// The smallest cluster grows.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster(CLUSTER)?;
     let ledger = format!("  partitions: {PARTITIONS}\n");
     stage.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;

@@ -9,7 +9,7 @@ use crate::scenario::stage::{READY_MAX, Stage};
 
 /// From 1 GiB to 2 GiB, after 10 TiB by mistake. The StorageClass of the bed grows a volume by its
 /// numbers alone, and not to so much.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("growing")?;
     let started = restart(stage)?;
     resize(stage, "10Ti")?;

@@ -25,7 +25,7 @@ const COUNT: usize = 1_000;
 const SEEN_MAX: Duration = Duration::from_secs(30);
 
 /// Records of the samples are sent, replicated and read.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of("open", THREE))?;
     stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
     stage.settled("events", READY_MAX)?;

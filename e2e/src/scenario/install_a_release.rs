@@ -59,7 +59,7 @@ const STATUS_SHOWN: Budget = ("the status is shown", 1);
 const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
 
 /// First the manifest, then the chart in its place: the brokers do not notice.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let folder = match release_files::given() {
         Some(given) => given,

@@ -57,7 +57,7 @@ const SLOWER_MAX: f64 = 2.0;
 const TRIES: usize = 5;
 
 /// The tenant has a namespace of its own, and the neighbour is beside the clusters.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for cluster in CLUSTERS {
         stage.apply(&cluster_with(cluster, LISTENERS, POOLS))?;
     }

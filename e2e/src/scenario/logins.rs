@@ -14,7 +14,7 @@ use crate::scenario::brokers::Broker;
 use crate::user_files::UserFiles;
 
 /// The clients of a KafkaUser.
-pub struct Clients {
+pub(super) struct Clients {
     host: String,
     port: String,
     newest: Mutex<Access>,
@@ -25,7 +25,7 @@ impl Clients {
     ///
     /// # Errors
     /// When it lacks something.
-    pub fn new(files: &UserFiles) -> Result<Self> {
+    pub(super) fn new(files: &UserFiles) -> Result<Self> {
         let servers = files.text("bootstrap.servers")?;
         let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
         let newest = Mutex::new(files.access()?);
@@ -36,7 +36,7 @@ impl Clients {
     ///
     /// # Errors
     /// When it lacks something.
-    pub fn take(&self, files: &UserFiles) -> Result<()> {
+    pub(super) fn take(&self, files: &UserFiles) -> Result<()> {
         *self.newest.lock().unpoisoned() = files.access()?;
         Ok(())
     }
@@ -54,7 +54,7 @@ impl Clients {
 ///
 /// # Errors
 /// When one of them was refused, or `work` fails.
-pub fn during(
+pub(super) fn during(
     work: impl FnOnce() -> Result<()>,
     (brokers, all, pause): (&[Broker], &[Clients], Duration),
 ) -> Result<usize> {

@@ -41,7 +41,7 @@ impl Person<'_> {
 }
 
 /// The leader of a partition is restarted, emptied, and used again.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let person = Person { stage };
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
     stage.settled(CLUSTER, READY_MAX)?;

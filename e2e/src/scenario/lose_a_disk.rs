@@ -11,7 +11,7 @@ use crate::scenario::stage::{READY_MAX, Stage, cluster_of};
 const CLUSTER: &str = "diskless";
 
 /// The disk of the active controller, which is a broker too.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

@@ -13,7 +13,7 @@ const DRIFT_GOAL: u32 = 5;
 const DRIFT_MAX: Duration = Duration::from_secs(15);
 
 /// One topic through its life, then one that the cluster had before.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("topics")?;
     let mut link = stage.connect("topics")?;
     let config = |partitions: i32, retention: i64| {

@@ -36,7 +36,7 @@ const STARTED_MAX: Duration = Duration::from_secs(240);
 const MOVED_MAX: Duration = Duration::from_secs(240);
 
 /// From one node pool to another, throttled; then to two racks, as fast as can be.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest())?;
     stage.settled(CLUSTER, STARTED_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

@@ -17,7 +17,7 @@ const PORT: u16 = 8080;
 ///
 /// # Errors
 /// When they cannot be listed.
-pub fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
+pub(super) fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
     let path = "jsonpath={.items[*].status.podIP}";
     let arguments = ["get", "pods", "-n", SYSTEM, "-l", OPERATOR_LABEL, "-o", path];
     let listed = stage.kubernetes.kubectl(&arguments)?;
@@ -34,7 +34,7 @@ pub fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
 ///
 /// # Errors
 /// When there is none.
-pub fn kill(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn kill(stage: &Stage<'_>) -> Result<()> {
     // Another scenario may have taken it away just now.
     let killed = || stage.bed.kill(PROGRAM).map(|()| true);
     stage.kubernetes.until("an operator runs", READY_MAX, killed)?;
@@ -45,7 +45,7 @@ pub fn kill(stage: &Stage<'_>) -> Result<()> {
 ///
 /// # Errors
 /// When there is no operator.
-pub fn kill_without_lease(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn kill_without_lease(stage: &Stage<'_>) -> Result<()> {
     kill(stage)?;
     let arguments = ["delete", "lease", "-n", SYSTEM, LEASE, "--ignore-not-found"];
     stage.kubernetes.kubectl(&arguments).map(|_| ())
@@ -55,7 +55,7 @@ pub fn kill_without_lease(stage: &Stage<'_>) -> Result<()> {
 ///
 /// # Errors
 /// When Kubernetes refuses.
-pub fn restart(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn restart(stage: &Stage<'_>) -> Result<()> {
     delete(stage, &["--wait=false"])
 }
 

@@ -18,22 +18,22 @@ enum Loss {
 
 /// With whom a scenario can run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Company {
+pub(super) struct Company {
     takes: Loss,
     bears: Loss,
 }
 
 impl Company {
     /// It needs the operator all the time.
-    pub const SHARED: Self = Self { takes: Loss::Nothing, bears: Loss::Nothing };
+    pub(super) const SHARED: Self = Self { takes: Loss::Nothing, bears: Loss::Nothing };
     /// It can wait for another operator.
-    pub const PATIENT: Self = Self { takes: Loss::Nothing, bears: Loss::Operator };
+    pub(super) const PATIENT: Self = Self { takes: Loss::Nothing, bears: Loss::Operator };
     /// It takes the operator away, and bears that others do.
-    pub const ROUGH: Self = Self { takes: Loss::Operator, bears: Loss::Operator };
+    pub(super) const ROUGH: Self = Self { takes: Loss::Operator, bears: Loss::Operator };
     /// It takes the operator away at a moment that counts: nobody else may.
-    pub const EXACT: Self = Self { takes: Loss::Operator, bears: Loss::Nothing };
+    pub(super) const EXACT: Self = Self { takes: Loss::Operator, bears: Loss::Nothing };
     /// Nobody runs beside it.
-    pub const ALONE: Self = Self { takes: Loss::Machine, bears: Loss::Nothing };
+    pub(super) const ALONE: Self = Self { takes: Loss::Machine, bears: Loss::Nothing };
 
     fn suits(self, other: Self) -> bool {
         self.takes <= other.bears && other.takes <= self.bears
@@ -41,13 +41,13 @@ impl Company {
 }
 
 /// How many may run at the same time on a machine with so many cores.
-pub fn room(cores: usize) -> usize {
+pub(super) fn room(cores: usize) -> usize {
     let [few, many] = ROOM;
     (cores / 2 + 1).clamp(few, many)
 }
 
 /// The first of those that wait which suits all that run, if there is room for one more.
-pub fn next(room: usize, running: &[Company], waiting: &[Company]) -> Option<usize> {
+pub(super) fn next(room: usize, running: &[Company], waiting: &[Company]) -> Option<usize> {
     if running.len() >= room {
         return None;
     }

@@ -54,7 +54,7 @@ const MADE: &str = "pods,statefulsets,services,serviceaccounts,configmaps,networ
                     poddisruptionbudgets,ingresses";
 
 /// One cluster with all types of listeners.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.kubernetes.apply_path(&stage.namespace, &gateway_api::tls_routes()?)?;
     stage.kubectl(&["wait", ROUTES_CRD, "--for=condition=Established", "--timeout=30s"])?;
     let port = stage.bed.slot().node_port().to_string();

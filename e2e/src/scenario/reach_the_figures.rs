@@ -19,7 +19,7 @@ const SLACK: f64 = 3.0;
 const TOPICS: usize = 1_000;
 
 /// Topics one by one, a thousand at once, and a minute of rest.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("figures")?;
     let one = one_by_one(stage)?;
     let many = at_once(stage)?;

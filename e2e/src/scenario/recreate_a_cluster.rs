@@ -16,7 +16,7 @@ const POOL: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi, delete
 const AGAIN_MAX: Duration = Duration::from_secs(120);
 
 /// Twice the same manifest, without a pause.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     correct_the_class(stage)?;
     let manifest = cluster_of(CLUSTER, POOL);
     stage.apply(&manifest)?;

@@ -24,7 +24,7 @@ const FOR_DISKS: [&str; 4] = [
 
 /// Each file of the corpus starts with the part of the message that it expects. A file with two
 /// documents is an update: the first is accepted, the second refused.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let creator = Creator::new(stage)?;
     accept_good_ones(&creator)?;
     let files = manifests("bad")?;

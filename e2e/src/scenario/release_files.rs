@@ -7,7 +7,7 @@ use crate::failure::{Context, Result};
 use crate::release;
 
 /// The folder that `BARNABAS_RELEASE` names, if it is set.
-pub fn given() -> Option<PathBuf> {
+pub(super) fn given() -> Option<PathBuf> {
     std::env::var_os("BARNABAS_RELEASE").map(PathBuf::from)
 }
 
@@ -15,7 +15,7 @@ pub fn given() -> Option<PathBuf> {
 ///
 /// # Errors
 /// When a file is missing, or containerd refuses it.
-pub fn load(bed: &Bed, folder: &Path) -> Result<()> {
+pub(super) fn load(bed: &Bed, folder: &Path) -> Result<()> {
     for image in ["broker", "operator"] {
         bed.load_archive(&folder.join(release::image_file(image)))?;
     }
@@ -26,7 +26,7 @@ pub fn load(bed: &Bed, folder: &Path) -> Result<()> {
 ///
 /// # Errors
 /// When there is no list of them.
-pub fn images(folder: &Path) -> Result<Vec<String>> {
+pub(super) fn images(folder: &Path) -> Result<Vec<String>> {
     let list = folder.join("images.txt");
     let text = std::fs::read_to_string(&list).context(list.display())?;
     Ok(text.lines().map(str::to_owned).collect())

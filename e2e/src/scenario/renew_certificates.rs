@@ -89,7 +89,7 @@ const STEPS: [Step; 4] = [
 
 /// A renewal by age, then all steps of a replacement that people ask for, and the first one of that
 /// for lost keys.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 const NEXT_PASS: Duration = Duration::from_secs(5);
 
 /// One client has the old Secret, another the new one, and others log in all the time.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;

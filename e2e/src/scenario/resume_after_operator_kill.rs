@@ -11,7 +11,7 @@ use crate::scenario::stage::{Stage, cluster, topic_of};
 const KILLED_AFTER_MS: [u64; 4] = [0, 150, 600, 2_500];
 
 /// One cluster and topic for each point.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for (number, after) in KILLED_AFTER_MS.into_iter().enumerate() {
         let name = format!("interrupted{number}");
         stage.apply(&cluster(&name))?;

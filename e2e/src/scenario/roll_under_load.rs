@@ -23,7 +23,7 @@ const NODES: usize = 6;
 const ROLLED_MAX: Duration = Duration::from_secs(180);
 
 /// One roll of three brokers and three controllers.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

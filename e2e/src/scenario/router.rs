@@ -17,7 +17,7 @@ use crate::failure::{Context, Failure, Result};
 const HELLO_MAX: usize = 16 * 1024;
 
 /// Routes connections as long as it lives.
-pub struct Router {
+pub(super) struct Router {
     address: SocketAddr,
     ends: Arc<AtomicBool>,
 }
@@ -27,7 +27,7 @@ impl Router {
     ///
     /// # Errors
     /// When it cannot listen there.
-    pub fn start(address: Ipv4Addr, routes: BTreeMap<String, String>) -> Result<Self> {
+    pub(super) fn start(address: Ipv4Addr, routes: BTreeMap<String, String>) -> Result<Self> {
         let listener = TcpListener::bind((address, 443)).context("port 443 for a router")?;
         let (routes, ends) = (Arc::new(routes), Arc::new(AtomicBool::new(false)));
         let router = Self { address: listener.local_addr()?, ends: Arc::clone(&ends) };

@@ -16,7 +16,7 @@ const FIRST: [i32; 3] = [10, 11, 12];
 const MOVED_MAX: Duration = Duration::from_secs(60);
 
 /// Three, four and three brokers, under the load of a default client.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest(3))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

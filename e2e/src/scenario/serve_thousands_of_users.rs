@@ -47,7 +47,7 @@ const MEMORY: f64 = 40.0;
 const MEMORY_SLACK: f64 = 2.5;
 
 /// First few users, then many, then all.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     // Only a released operator has to reach the goals.
     let alone = checkout::wants_release().then(|| floor::measure(stage)).transpose()?;
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;

@@ -11,7 +11,7 @@ use crate::{ensure, program};
 const CLUSTER: &str = "shared";
 
 /// The team `shop` comes and asks for too much.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let listener =
         "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
     stage.apply(&cluster_with(CLUSTER, listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;

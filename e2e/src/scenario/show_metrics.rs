@@ -60,7 +60,7 @@ const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
 const SHOWN_MAX: Duration = Duration::from_secs(120);
 
 /// Asks for everything while all is well, and for alerts after faults.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     faults::bring_an_old_certificate(stage)?;
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;

@@ -12,10 +12,10 @@ use crate::kafka::{self, Connection};
 use crate::kubernetes::{Forward, Kubernetes, condition};
 
 /// Images are present, but the machine is small, and other scenarios may take the operator away.
-pub const READY_MAX: Duration = Duration::from_secs(120);
+pub(super) const READY_MAX: Duration = Duration::from_secs(120);
 
 /// What a scenario has to work with.
-pub struct Stage<'a> {
+pub(super) struct Stage<'a> {
     /// The test bed.
     pub bed: &'a Bed,
     /// Its Kubernetes.
@@ -28,7 +28,7 @@ pub struct Stage<'a> {
 
 impl Stage<'_> {
     /// The same in another namespace, which is not there yet.
-    pub fn beside(&self, name: &str) -> Stage<'_> {
+    pub(super) fn beside(&self, name: &str) -> Stage<'_> {
         Stage {
             bed: self.bed,
             kubernetes: self.kubernetes.clone(),
@@ -41,7 +41,7 @@ impl Stage<'_> {
     ///
     /// # Errors
     /// When that fails, or the namespace does not go.
-    pub fn in_another(
+    pub(super) fn in_another(
         &self,
         name: &str,
         work: impl FnOnce(&Stage<'_>) -> Result<()>,
@@ -55,7 +55,7 @@ impl Stage<'_> {
     }
 
     /// Prints a line for the person at the terminal.
-    pub fn say(&self, line: &str) {
+    pub(super) fn say(&self, line: &str) {
         if self.is_shared {
             println!("    {}: {line}", self.namespace);
         } else {
@@ -64,26 +64,26 @@ impl Stage<'_> {
     }
 
     /// Applies a manifest in the namespace of the scenario.
-    pub fn apply(&self, manifest: &str) -> Result<()> {
+    pub(super) fn apply(&self, manifest: &str) -> Result<()> {
         self.kubernetes.apply(&self.namespace, manifest).map(|_| ())
     }
 
     /// Runs kubectl in the namespace of the scenario.
-    pub fn kubectl(&self, arguments: &[&str]) -> Result<String> {
+    pub(super) fn kubectl(&self, arguments: &[&str]) -> Result<String> {
         let mut all = vec!["-n", self.namespace.as_str()];
         all.extend(arguments);
         self.kubernetes.kubectl(&all)
     }
 
     /// The command line `barnabas`, for the namespace of the scenario.
-    pub fn barnabas(&self) -> Result<Command> {
+    pub(super) fn barnabas(&self) -> Result<Command> {
         let mut command = Command::new(checkout::command_line()?);
         command.env("KUBECONFIG", self.bed.kubeconfig()).args(["-n", &self.namespace]);
         Ok(command)
     }
 
     /// Applies the smallest cluster, waits until it is Ready, and says how long that took.
-    pub fn cluster(&self, name: &str) -> Result<Duration> {
+    pub(super) fn cluster(&self, name: &str) -> Result<Duration> {
         let begun = Instant::now();
         self.apply(&cluster(name))?;
         self.ready(&format!("kafkacluster/{name}"))?;
@@ -91,34 +91,34 @@ impl Stage<'_> {
     }
 
     /// Waits until an object is Ready.
-    pub fn ready(&self, object: &str) -> Result<()> {
+    pub(super) fn ready(&self, object: &str) -> Result<()> {
         self.kubernetes.wait(&self.namespace, object, "Ready", READY_MAX)
     }
 
     /// An object as it is now.
-    pub fn get(&self, object: &str) -> Result<Value> {
+    pub(super) fn get(&self, object: &str) -> Result<Value> {
         let found = self.kubernetes.get(&self.namespace, object)?;
         found.ok_or_else(|| Failure::new(format!("there is no {object}")))
     }
 
     /// Changes the spec of a cluster by a JSON merge patch.
-    pub fn change(&self, cluster: &str, spec: &Value) -> Result<()> {
+    pub(super) fn change(&self, cluster: &str, spec: &Value) -> Result<()> {
         let patch = serde_json::json!({ "spec": spec }).to_string();
         self.kubectl(&["patch", "kafkacluster", cluster, "--type=merge", "-p", &patch]).map(|_| ())
     }
 
     /// Waits until a cluster is as its newest spec says, with nothing left to do.
-    pub fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
+    pub(super) fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
         self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(took, _)| took)
     }
 
     /// The same, but returns the cluster as it was then.
-    pub fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
+    pub(super) fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
         self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(_, object)| object)
     }
 
     /// The same of a topic.
-    pub fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
+    pub(super) fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
         self.settles(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
     }
 
@@ -137,7 +137,7 @@ impl Stage<'_> {
     }
 
     /// Waits until a condition of a cluster is true for this reason, and returns its message.
-    pub fn until_condition(
+    pub(super) fn until_condition(
         &self,
         cluster: &str,
         kind: &str,
@@ -161,7 +161,7 @@ impl Stage<'_> {
     }
 
     /// Waits until an object says that it breaks this rule of a KafkaTenant.
-    pub fn refused(&self, object: &str, rule: &str) -> Result<()> {
+    pub(super) fn refused(&self, object: &str, rule: &str) -> Result<()> {
         let is_refused = || {
             let found = self.get(object)?;
             Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
@@ -172,14 +172,14 @@ impl Stage<'_> {
 
     /// Has the kubelets write the files of a cluster's pods now. They do it for a pod that changes,
     /// and otherwise up to a minute later.
-    pub fn refresh_files(&self, cluster: &str) -> Result<()> {
+    pub(super) fn refresh_files(&self, cluster: &str) -> Result<()> {
         let label = format!("kafka.barnabas.dev/cluster={cluster}");
         let touched = format!("touched={}", kafka::now_ms());
         self.kubectl(&["annotate", "pods", "-l", &label, &touched, "--overwrite"]).map(|_| ())
     }
 
     /// The only pod of a cluster.
-    pub fn pod(&self, cluster: &str) -> Result<String> {
+    pub(super) fn pod(&self, cluster: &str) -> Result<String> {
         let label = format!("kafka.barnabas.dev/cluster={cluster}");
         let names = self.kubectl(&["get", "pods", "-l", &label, "-o", "name"])?;
         let mut names = names.split_whitespace();
@@ -190,24 +190,24 @@ impl Stage<'_> {
     }
 
     /// Which pod that is.
-    pub fn pod_uid(&self, cluster: &str) -> Result<String> {
+    pub(super) fn pod_uid(&self, cluster: &str) -> Result<String> {
         self.uid(&self.pod(cluster)?)
     }
 
     /// Which object of this name there is: one that is made again has another uid.
-    pub fn uid(&self, object: &str) -> Result<String> {
+    pub(super) fn uid(&self, object: &str) -> Result<String> {
         self.kubectl(&["get", object, "-o", "jsonpath={.metadata.uid}"])
     }
 
     /// Waits until there is another object of this name than the one with this uid.
-    pub fn another(&self, object: &str, before: &str, limit: Duration) -> Result<()> {
+    pub(super) fn another(&self, object: &str, before: &str, limit: Duration) -> Result<()> {
         let what = format!("there is another {object}");
         let is_another = || Ok(self.uid(object)? != before);
         self.kubernetes.until(&what, limit, is_another).map(|_| ())
     }
 
     /// Waits until the only broker of a cluster takes connections, and connects to it.
-    pub fn connect(&self, cluster: &str) -> Result<Link> {
+    pub(super) fn connect(&self, cluster: &str) -> Result<Link> {
         let begun = Instant::now();
         loop {
             let service = format!("service/{cluster}-bootstrap");
@@ -227,24 +227,24 @@ impl Stage<'_> {
 }
 
 /// A connection to a broker in the cluster.
-pub struct Link {
+pub(super) struct Link {
     /// It.
     pub connection: Connection,
     _forward: Forward,
 }
 
 /// The smallest cluster.
-pub fn cluster(name: &str) -> String {
+pub(super) fn cluster(name: &str) -> String {
     cluster_of(name, "  - name: brokers\n    storage: {size: 1Gi}\n")
 }
 
 /// A cluster with these node pools, as indented lines.
-pub fn cluster_of(name: &str, pools: &str) -> String {
+pub(super) fn cluster_of(name: &str, pools: &str) -> String {
     cluster_with(name, "  - {name: clients, port: 9092}\n", pools)
 }
 
 /// The same with these listeners, as indented lines.
-pub fn cluster_with(name: &str, listeners: &str, pools: &str) -> String {
+pub(super) fn cluster_with(name: &str, listeners: &str, pools: &str) -> String {
     format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
@@ -257,7 +257,7 @@ spec:
 }
 
 /// A topic of a cluster, with more of its spec as indented lines.
-pub fn topic_of(cluster: &str, name: &str, more: &str) -> String {
+pub(super) fn topic_of(cluster: &str, name: &str, more: &str) -> String {
     format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic

@@ -22,7 +22,7 @@ const NOWHERE: &str = "localhost/barnabas/broker:nowhere";
 const STUCK_MAX: Duration = Duration::from_secs(150);
 
 /// One that cannot be pulled, then one that is no broker, then the right one.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

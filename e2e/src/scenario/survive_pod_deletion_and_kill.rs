@@ -9,7 +9,7 @@ const RECORDS: i64 = 1_000;
 const GROUP: &str = "readers";
 
 /// A cluster with a topic; records and a committed offset; then the two ends.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let took = stage.cluster("durable")?;
     stage.say(&format!("cluster apply to Ready: {:.1} s (goal 15 s)", took.as_secs_f64()));
     stage.apply(&topic_of("durable", "ledger", "  partitions: 3\n"))?;

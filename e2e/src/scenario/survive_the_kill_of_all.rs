@@ -15,7 +15,7 @@ const ROUNDS: usize = 2;
 
 /// The second time, the kubelet waits for ten seconds and more before it starts them again
 /// (`CrashLoopBackOff`): that part of the longest wait is printed, for it is not the cluster's.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);

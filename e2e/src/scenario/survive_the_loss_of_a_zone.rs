@@ -15,7 +15,7 @@ const CLUSTER: &str = "zones";
 const CUT_OFF: Duration = Duration::from_secs(5);
 
 /// One fault after the other, each when the one before has left nothing behind.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let begun = Instant::now();
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;

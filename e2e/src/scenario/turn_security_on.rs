@@ -27,7 +27,7 @@ const ROLLS: usize = 3;
 const ROLLED_MAX: Duration = Duration::from_secs(1_200);
 
 /// Three rolling updates under load, then one more.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
     let open = cluster_of(CLUSTER, THREE).replace(&format!("{{name: {CLUSTER}}}"), &metadata);
     stage.apply(&open)?;

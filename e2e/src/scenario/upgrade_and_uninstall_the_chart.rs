@@ -37,7 +37,7 @@ const RENDER: &[&str] = &[
 ];
 
 /// An upgrade, a removal, and an installation that finds everything again.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     plain_manifests_are_the_chart(stage)?;
     stage.cluster("lasting")?;
     let before = stage.pod_uid("lasting")?;

@@ -35,7 +35,7 @@ const ROLLS: usize = 3;
 
 /// Nodes of the first release, which know no TLS, meet others on their way to it. What the first
 /// release accepted is accepted still.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     upgrade(stage, ROLLS..=ROLLS, || Ok(()))?;
     for file in FirstRelease::build()?.manifests()? {
         let file = file.display().to_string();
@@ -46,7 +46,7 @@ pub fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// Somebody does not wait for the end of the upgrade to ask for security. That takes one more
 /// restart of nodes that were upgraded before.
-pub fn run_with_security(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run_with_security(stage: &Stage<'_>) -> Result<()> {
     let authentication = json!({"type": "scram-sha-512"});
     let listeners = json!([
         {"name": "clients", "port": 9092},

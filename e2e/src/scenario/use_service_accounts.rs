@@ -24,7 +24,7 @@ const CONFIG: (&str, u32) = ("consumer.session.timeout.ms", 50_000);
 const MOUNTED: &str = "/var/run/secrets/kafka/token";
 
 /// A client in Java has the Secret and a token, as in a pod that mounts both.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let pool = "  - name: brokers\n    storage: {size: 1Gi}\n";
     stage.apply(&cluster_with(CLUSTER, LISTENERS, pool))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;

@@ -19,7 +19,7 @@ const TOPIC: &str = "greetings";
 const RECORD: &[u8] = b"hello from a container";
 
 /// First the chart, then the containers, one of them with the example for Docker Compose.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     the_chart_names_another_registry(stage)?;
     let example = fs::read_to_string(repository().join("compose.yaml")).context("compose.yaml")?;
     let example: Value = serde_yaml::from_str(&example)?;

@@ -14,7 +14,7 @@ use crate::user_files::UserFiles;
 const PATIENCE: &str = "5";
 
 /// A KafkaUser.
-pub struct User<'a> {
+pub(super) struct User<'a> {
     stage: &'a Stage<'a>,
     name: String,
     /// The files of its Secret.
@@ -27,7 +27,7 @@ impl<'a> User<'a> {
     ///
     /// # Errors
     /// When it does not get Ready.
-    pub fn create(
+    pub(super) fn create(
         stage: &'a Stage<'a>,
         (cluster, name): (&str, &str),
         authentication: &str,
@@ -50,7 +50,7 @@ spec:
     ///
     /// # Errors
     /// When it does not get Ready.
-    pub fn of(stage: &'a Stage<'a>, name: &str) -> Result<Self> {
+    pub(super) fn of(stage: &'a Stage<'a>, name: &str) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         stage.ready(&format!("kafkauser/{name}"))?;
         let folder = tempfile::tempdir()?;
@@ -62,7 +62,7 @@ spec:
     ///
     /// # Errors
     /// When there is none.
-    pub fn renew(&mut self) -> Result<()> {
+    pub(super) fn renew(&mut self) -> Result<()> {
         let secret = self.stage.get(&format!("secret/{}", self.name))?;
         self.files = UserFiles::write(&secret, self.folder.path())?;
         Ok(())
@@ -72,7 +72,7 @@ spec:
     ///
     /// # Errors
     /// When kcat fails.
-    pub fn send(&self, topic: &str, lines: &str) -> Result<()> {
+    pub(super) fn send(&self, topic: &str, lines: &str) -> Result<()> {
         let mut kcat = self.kcat()?;
         program::output_with_input(kcat.args(["-P", "-t", topic]), lines.as_bytes()).map(|_| ())
     }
@@ -81,7 +81,7 @@ spec:
     ///
     /// # Errors
     /// When kcat fails, as it does if the user may not read the topic.
-    pub fn receive(&self, topic: &str) -> Result<String> {
+    pub(super) fn receive(&self, topic: &str) -> Result<String> {
         program::output(self.kcat()?.args(["-C", "-q", "-e", "-t", topic]))
     }
 
@@ -89,7 +89,7 @@ spec:
     ///
     /// # Errors
     /// When kcat fails.
-    pub fn topics(&self) -> Result<Vec<String>> {
+    pub(super) fn topics(&self) -> Result<Vec<String>> {
         let shown = program::output(self.kcat()?.args(["-L", "-m", PATIENCE]))?;
         let name = |line: &str| {
             let (name, _) = line.trim_start().strip_prefix("topic \"")?.split_once('"')?;
@@ -102,7 +102,7 @@ spec:
     ///
     /// # Errors
     /// When its files cannot be read.
-    pub fn is_let_in(&self) -> Result<bool> {
+    pub(super) fn is_let_in(&self) -> Result<bool> {
         Ok(program::output(self.kcat()?.args(["-L", "-m", PATIENCE])).is_ok())
     }
 

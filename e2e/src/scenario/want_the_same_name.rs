@@ -11,7 +11,7 @@ const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "broker
 const NAME: &str = "configmap/shop-eu-brokers";
 
 /// Either may be the first.
-pub fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let manifests = CLUSTERS.map(|(cluster, pool)| {
         cluster_of(cluster, &format!("  - {{name: {pool}, storage: {{size: 1Gi}}}}\n"))
     });

@@ -29,7 +29,7 @@ const GONE: u16 = 410;
 
 /// A state of an object.
 #[derive(Clone, Debug)]
-pub struct Change<K> {
+pub(super) struct Change<K> {
     /// When it was seen.
     pub at: Instant,
     /// The object; if it is gone, as it was last.
@@ -39,7 +39,7 @@ pub struct Change<K> {
 }
 
 /// A watch that goes on.
-pub struct Watch<K> {
+pub(super) struct Watch<K> {
     stop: oneshot::Sender<()>,
     thread: JoinHandle<Result<Vec<Change<K>>>>,
 }
@@ -54,7 +54,7 @@ where
     ///
     /// # Errors
     /// When the API server does not list them.
-    pub fn start(kubernetes: &Kubernetes, namespace: &str, labels: &str) -> Result<Self> {
+    pub(super) fn start(kubernetes: &Kubernetes, namespace: &str, labels: &str) -> Result<Self> {
         let (stop, stopped) = oneshot::channel();
         let (begun, has_begun) = mpsc::channel();
         let kubernetes = kubernetes.clone();
@@ -77,7 +77,7 @@ where
     ///
     /// # Errors
     /// When it has ended before.
-    pub fn finish(self) -> Result<Vec<Change<K>>> {
+    pub(super) fn finish(self) -> Result<Vec<Change<K>>> {
         // It may have ended by itself: then its result says why.
         let _ended = self.stop.send(());
         self.thread.join().map_err(|_| Failure::new("the watch panicked"))?
@@ -129,7 +129,7 @@ where
 
 /// What became of pods that are made again under their names.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Pods {
+pub(super) struct Pods {
     /// The pods that were replaced, each when it began to stop.
     pub replaced: Vec<(Instant, String)>,
     /// The most that did not serve at the same time.
@@ -138,7 +138,7 @@ pub struct Pods {
 
 impl Pods {
     /// Follows the pods from one state to the next.
-    pub fn of(changes: &[Change<Pod>]) -> Self {
+    pub(super) fn of(changes: &[Change<Pod>]) -> Self {
         let mut pods = Self::default();
         let mut serving: BTreeMap<String, bool> = BTreeMap::new();
         let mut stopped: BTreeSet<String> = BTreeSet::new();
@@ -159,7 +159,7 @@ impl Pods {
     }
 
     /// The names of those that were replaced, in their order.
-    pub fn names(&self) -> Vec<&str> {
+    pub(super) fn names(&self) -> Vec<&str> {
         self.replaced.iter().map(|(_, name)| name.as_str()).collect()
     }
 
@@ -168,7 +168,7 @@ impl Pods {
     ///
     /// # Errors
     /// What became of them.
-    pub fn each_replaced(&self, count: usize, times: &RangeInclusive<usize>) -> Result<()> {
+    pub(super) fn each_replaced(&self, count: usize, times: &RangeInclusive<usize>) -> Result<()> {
         let away = &self.most_away;
         ensure!(away.len() == 1, "these did not serve at the same time: {away:?}");
         let mut replaced: BTreeMap<&str, usize> = BTreeMap::new();
@@ -191,7 +191,7 @@ fn is_ready(pod: &Pod) -> bool {
 ///
 /// # Errors
 /// The conditions of the first in which it was not.
-pub fn always_ready(states: &[Change<KafkaCluster>]) -> Result<()> {
+pub(super) fn always_ready(states: &[Change<KafkaCluster>]) -> Result<()> {
     for Change { object, .. } in states {
         let status = object.status.as_ref().context("a cluster without status")?;
         let conditions = &status.conditions;
@@ -201,7 +201,7 @@ pub fn always_ready(states: &[Change<KafkaCluster>]) -> Result<()> {
 }
 
 /// The reason of a condition that is true.
-pub fn reason<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a str> {
+pub(super) fn reason<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a str> {
     let found = conditions.iter().find(|one| one.type_ == kind && one.status == "True");
     found.map(|condition| condition.reason.as_str())
 }

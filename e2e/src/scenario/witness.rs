@@ -22,7 +22,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// The quorum, right after a change of metadata was acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sight {
+pub(super) struct Sight {
     /// When it was seen.
     pub at: Instant,
     /// Who votes.
@@ -32,7 +32,7 @@ pub struct Sight {
 }
 
 /// A witness at work.
-pub struct Witness {
+pub(super) struct Witness {
     shared: Arc<Shared>,
     thread: JoinHandle<()>,
 }
@@ -54,7 +54,7 @@ impl Witness {
     ///
     /// # Errors
     /// When it cannot be done even once.
-    pub fn start(address: &str) -> Result<Self> {
+    pub(super) fn start(address: &str) -> Result<Self> {
         let mut connection = Connection::open(address)?;
         connection.create_replicated(TOPIC, 1, 3, &[])?;
         let shared = Arc::new(Shared::default());
@@ -67,7 +67,7 @@ impl Witness {
     ///
     /// # Errors
     /// When it does not within `limit`.
-    pub fn until(
+    pub(super) fn until(
         &self,
         stage: &Stage<'_>,
         what: &str,
@@ -85,7 +85,7 @@ impl Witness {
     ///
     /// # Errors
     /// When nothing was.
-    pub fn finish(self) -> Result<Testimony> {
+    pub(super) fn finish(self) -> Result<Testimony> {
         self.shared.is_over.store(true, Ordering::Relaxed);
         self.thread.join().map_err(|_| Failure::new("the witness panicked"))?;
         let sights = std::mem::take(&mut *self.shared.sights());
@@ -122,18 +122,18 @@ fn look(kept: &mut Option<Connection>, address: &str, number: u64) -> Result<Sig
 }
 
 /// What a witness has seen.
-pub struct Testimony {
+pub(super) struct Testimony {
     sights: Vec<Sight>,
 }
 
 impl Testimony {
     /// The longest time without an acknowledged change of metadata.
-    pub fn longest_wait(&self) -> Duration {
+    pub(super) fn longest_wait(&self) -> Duration {
         self.waits().last().copied().unwrap_or_default()
     }
 
     /// The median of such times: how fast the machine is.
-    pub fn usual_wait(&self) -> Duration {
+    pub(super) fn usual_wait(&self) -> Duration {
         let waits = self.waits();
         waits.get(waits.len() / 2).copied().unwrap_or_default()
     }
@@ -147,12 +147,12 @@ impl Testimony {
     }
 
     /// How many changes were acknowledged.
-    pub fn changes(&self) -> usize {
+    pub(super) fn changes(&self) -> usize {
         self.sights.len()
     }
 
     /// Who was active, one after the other.
-    pub fn leaders(&self) -> Vec<i32> {
+    pub(super) fn leaders(&self) -> Vec<i32> {
         let mut leaders: Vec<_> = self.sights.iter().map(|sight| sight.leader).collect();
         leaders.dedup();
         leaders

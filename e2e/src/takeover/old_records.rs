@@ -11,7 +11,7 @@ const SEGMENT: &str = "00000000000000000000.log";
 const WRITER: &str = "broker/crates/storage/tests/oracle/MessageOracle.java";
 
 /// Puts them into the empty log of a partition, `topic-0`, of a node that does not run.
-pub fn put(server: &Server, partition: &str) -> Result<()> {
+pub(super) fn put(server: &Server, partition: &str) -> Result<()> {
     let folder = server.partition(partition)?;
     // Whoever opens the log next makes its indexes again. Leader epochs came with the next format:
     // the first one begins behind these records.

@@ -12,7 +12,7 @@ const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0:
 
 /// Compares what the tools print while Apache Kafka runs the node with what they print while this
 /// system does. Each gets the same directories.
-pub fn run(ours: &System) -> Result<()> {
+pub(super) fn run(ours: &System) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let server = Server::format(folder.path())?;
     let mut kafka = server.start(&System::Apache)?;

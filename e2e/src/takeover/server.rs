@@ -22,13 +22,13 @@ const DIRECTORIES: [&str; 2] = ["first", "second"];
 const SAVED: &str = "saved";
 
 /// Folder and settings of the node.
-pub struct Server {
+pub(super) struct Server {
     folder: PathBuf,
     port: u16,
 }
 
 /// Its process. Ends with its owner.
-pub struct Running {
+pub(super) struct Running {
     system: System,
     child: Option<Child>,
     log: PathBuf,
@@ -36,7 +36,7 @@ pub struct Running {
 
 impl Server {
     /// Writes the settings, and has Apache Kafka format the directories.
-    pub fn format(folder: &Path) -> Result<Self> {
+    pub(super) fn format(folder: &Path) -> Result<Self> {
         let [port, controller] = ports::free()?;
         let [first, second] = DIRECTORIES.map(|name| folder.join(name));
         let lines = [
@@ -70,7 +70,7 @@ impl Server {
     }
 
     /// Starts the node and waits until it accepts connections.
-    pub fn start(&self, system: &System) -> Result<Running> {
+    pub(super) fn start(&self, system: &System) -> Result<Running> {
         let mut command = system.broker(&self.folder)?;
         let log = File::options().create(true).append(true).open(self.log())?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
@@ -89,7 +89,7 @@ impl Server {
     }
 
     /// Copies the directories of the node, which does not run.
-    pub fn save(&self) -> Result<()> {
+    pub(super) fn save(&self) -> Result<()> {
         let saved = self.folder.join(SAVED);
         fs::create_dir(&saved)?;
         let directories = DIRECTORIES.map(|name| self.folder.join(name));
@@ -97,7 +97,7 @@ impl Server {
     }
 
     /// Puts the copy in the place of what became of the directories.
-    pub fn restore(&self) -> Result<()> {
+    pub(super) fn restore(&self) -> Result<()> {
         for name in DIRECTORIES {
             fs::remove_dir_all(self.folder.join(name))?;
             fs::rename(self.folder.join(SAVED).join(name), self.folder.join(name))?;
@@ -106,23 +106,23 @@ impl Server {
     }
 
     /// Where clients connect to.
-    pub fn bootstrap(&self) -> String {
+    pub(super) fn bootstrap(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
     /// Where the log of a partition is, `topic-0`.
-    pub fn partition(&self, name: &str) -> Result<PathBuf> {
+    pub(super) fn partition(&self, name: &str) -> Result<PathBuf> {
         let mut folders = DIRECTORIES.iter().map(|it| self.folder.join(it).join(name));
         folders.find(|folder| folder.exists()).context(format!("there is no {name}"))
     }
 
     /// Where everything is.
-    pub fn folder(&self) -> &Path {
+    pub(super) fn folder(&self) -> &Path {
         &self.folder
     }
 
     /// The end of the log of whoever ran it last.
-    pub fn tail(&self) -> String {
+    pub(super) fn tail(&self) -> String {
         tail(&self.log())
     }
 
@@ -137,7 +137,7 @@ impl Server {
 
 impl Running {
     /// SIGTERM, and waits for the end.
-    pub fn terminate(&mut self) -> Result<()> {
+    pub(super) fn terminate(&mut self) -> Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         program::signal_process(child.id(), Signal::TERM);
         let deadline = Instant::now() + PATIENCE;

@@ -14,7 +14,7 @@ use crate::system::System;
 use crate::{ensure, fail, ports};
 
 /// Follows the page to its end.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };

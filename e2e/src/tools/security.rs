@@ -63,7 +63,7 @@ struct Node {
 }
 
 /// Follows the page to its end.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };

@@ -26,7 +26,7 @@ const WHOLE_MAX: Duration = Duration::from_secs(60);
 const READ_MAX: Duration = Duration::from_secs(90);
 
 /// Ten rounds of kills of all brokers, or two.
-pub fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let rounds = if setting.is_short { 2 } else { 10 };
     let mut cluster = Cluster::start(&Plan::three(setting.system))?;
     cluster.create(TOPIC, PARTITIONS, &[])?;

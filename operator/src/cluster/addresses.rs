@@ -86,7 +86,7 @@ fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
 
 /// The address by which a Kubernetes node is reached from the farthest.
 #[must_use]
-pub fn of_node(node: &Host) -> Option<String> {
+pub(super) fn of_node(node: &Host) -> Option<String> {
     let addresses = node.status.as_ref()?.addresses.as_ref()?;
     let of_type = |type_: &str| addresses.iter().find(|address| address.type_ == type_);
     let found = of_type("ExternalIP").or_else(|| of_type("InternalIP"))?;
@@ -95,7 +95,7 @@ pub fn of_node(node: &Host) -> Option<String> {
 
 /// Whether addresses of Kubernetes nodes are needed.
 #[must_use]
-pub fn are_those_of_nodes(cluster: &Cluster) -> bool {
+pub(super) fn are_those_of_nodes(cluster: &Cluster) -> bool {
     let mut listeners = cluster.listeners.iter();
     listeners.any(|it| it.reach() == ListenerType::NodePort && it.host.is_none())
 }
@@ -135,7 +135,7 @@ fn learners(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
 
 /// Addresses that pods wait for.
 #[must_use]
-pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+pub(super) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
@@ -161,7 +161,7 @@ pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
 }
 
 /// Marks brokers for a restart if they advertise outdated addresses.
-pub fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
+pub(super) fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
     for (id, pool) in learners(cluster) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
@@ -181,7 +181,11 @@ pub fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
 /// made again, it has no Kubernetes node, and so no address: the previous value is kept. A client
 /// that begins with an address inside of Kubernetes would never find the cluster.
 #[must_use]
-pub fn bootstrap(cluster: &Cluster, listener: &Listener, observed: &Observed) -> Option<String> {
+pub(super) fn bootstrap(
+    cluster: &Cluster,
+    listener: &Listener,
+    observed: &Observed,
+) -> Option<String> {
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
     let all: Vec<_> = brokers.map(|broker| outside(cluster, listener, broker, observed)).collect();
     let mut known: Vec<String> =
@@ -199,7 +203,7 @@ pub fn bootstrap(cluster: &Cluster, listener: &Listener, observed: &Observed) ->
 
 /// The hosts that clients outside of Kubernetes connect to, as certificates name them.
 #[must_use]
-pub fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> {
+pub(super) fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> {
     let domains = cluster.listeners.iter().filter_map(listeners::domain);
     let domains = domains.map(|domain| format!("*.{domain}"));
     let learnt = broker_services::all(cluster).into_iter();
@@ -214,7 +218,7 @@ pub fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> {
 
 /// Which load balancers have no address, in words.
 #[must_use]
-pub fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+pub(super) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let balanced = broker_services::all(cluster).into_iter();
     let mut balanced = balanced.filter(|(it, ..)| it.reach() == ListenerType::LoadBalancer);
     let (listener, id, _) = balanced

@@ -15,7 +15,7 @@ use crate::poison::Unpoisoned;
 use crate::reach::Reach;
 
 /// Makes and keeps clients.
-pub struct Admins {
+pub(crate) struct Admins {
     reach: Arc<Reach>,
     clients: Mutex<BTreeMap<Key, Arc<Admin>>>,
     stands: Mutex<BTreeMap<Key, (u64, Instant)>>,
@@ -24,19 +24,19 @@ pub struct Admins {
 impl Admins {
     /// Clients of brokers that are reached as `reach` says.
     #[must_use]
-    pub fn new(reach: Arc<Reach>) -> Self {
+    pub(crate) fn new(reach: Arc<Reach>) -> Self {
         Self { reach, clients: Mutex::default(), stands: Mutex::default() }
     }
 
     /// How brokers are reached.
     #[must_use]
-    pub fn reach(&self) -> &Reach {
+    pub(crate) fn reach(&self) -> &Reach {
         &self.reach
     }
 
     /// The client of a cluster.
     #[must_use]
-    pub fn of(&self, key: &Key) -> Arc<Admin> {
+    pub(crate) fn of(&self, key: &Key) -> Arc<Admin> {
         let mut clients = self.clients.lock().unpoisoned();
         let made = || Arc::new(self.reach.admin(key));
         Arc::clone(clients.entry(key.clone()).or_insert_with(made))
@@ -44,7 +44,7 @@ impl Admins {
 
     /// For how long the `description` of a cluster has been the same.
     #[must_use]
-    pub fn unchanged(&self, key: &Key, description: &str, now: Instant) -> Duration {
+    pub(crate) fn unchanged(&self, key: &Key, description: &str, now: Instant) -> Duration {
         let mut stands = self.stands.lock().unpoisoned();
         let digest = fingerprint::fnv(description);
         let stood = stands.entry(key.clone()).or_insert((digest, now));
@@ -55,7 +55,7 @@ impl Admins {
     }
 
     /// Forgets a cluster that is gone.
-    pub fn forget(&self, key: &Key) {
+    pub(crate) fn forget(&self, key: &Key) {
         self.stands.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);
         self.reach.forget(key);

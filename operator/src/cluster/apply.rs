@@ -19,7 +19,7 @@ use crate::MANAGER;
 ///
 /// # Errors
 /// The API server refused it or did not answer.
-pub async fn apply(
+pub(super) async fn apply(
     client: &Client,
     namespace: &str,
     action: &Action,
@@ -137,7 +137,7 @@ async fn try_out(client: &Client, namespace: &str, rendered: &Rendered) -> kube:
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn would_change(
+pub(super) async fn would_change(
     api: &Api<DynamicObject>,
     rendered: &Rendered,
     live: &Value,

@@ -22,7 +22,7 @@ const QUORUM_MAX: Duration = Duration::from_secs(3);
 const ATTEMPTS: usize = 3;
 
 /// Adds to the facts what the brokers say, if any serves.
-pub async fn ask_brokers(admin: &Admin, spec: &Spec, facts: &mut Facts) {
+pub(super) async fn ask_brokers(admin: &Admin, spec: &Spec, facts: &mut Facts) {
     if !facts.observed.serves() {
         return;
     }

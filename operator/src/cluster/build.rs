@@ -14,14 +14,14 @@ use super::validate::{Cluster, Pool};
 use crate::fingerprint;
 
 mod bootstrap_service;
-pub mod broker_services;
+pub(crate) mod broker_services;
 mod config_map;
 mod headless_service;
 mod ingresses;
-pub mod labels;
-pub mod listeners;
+pub(crate) mod labels;
+pub(crate) mod listeners;
 mod network_policy;
-pub mod pod;
+pub(crate) mod pod;
 mod pod_disruption_budget;
 mod properties;
 mod quorum;
@@ -30,48 +30,48 @@ mod service_account;
 mod stateful_set;
 mod tls_routes;
 
-pub use config_map::voters_of;
-pub use security::{CLIENTS_CA, GIVEN, NODE, NODES_CA, given_file, stage_of, trusted_file};
+pub(crate) use config_map::voters_of;
+pub(crate) use security::{CLIENTS_CA, GIVEN, NODE, NODES_CA, given_file, stage_of, trusted_file};
 
 /// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.
-pub const HTTP_PORT: i32 = 8080;
+pub(crate) const HTTP_PORT: i32 = 8080;
 /// Port of the listener among controllers.
-pub const CONTROLLER_PORT: i32 = 9090;
+pub(crate) const CONTROLLER_PORT: i32 = 9090;
 /// Port of the listener among brokers, which the operator uses too.
-pub const REPLICATION_PORT: i32 = 9091;
+pub(crate) const REPLICATION_PORT: i32 = 9091;
 /// Kafka's log directory: below the mount point, where a file system may have `lost+found`.
-pub const DATA_DIR: &str = "/var/lib/barnabas/data";
+pub(crate) const DATA_DIR: &str = "/var/lib/barnabas/data";
 /// Annotation with the fingerprint of what was applied last.
-pub const APPLIED: &str = "kafka.barnabas.dev/applied";
+pub(crate) const APPLIED: &str = "kafka.barnabas.dev/applied";
 /// Annotation of disks with the id of the cluster whose data they hold.
-pub const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
+pub(crate) const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
 
 /// Annotation of disks whose node has voted about the metadata.
-pub const QUORUM_FORMED: &str = "kafka.barnabas.dev/quorum-formed";
+pub(crate) const QUORUM_FORMED: &str = "kafka.barnabas.dev/quorum-formed";
 /// Annotation of disks whose node is a voter, with the namespace and name of its KafkaCluster.
-pub const VOTES_IN: &str = "kafka.barnabas.dev/votes-in";
+pub(crate) const VOTES_IN: &str = "kafka.barnabas.dev/votes-in";
 /// Annotation of disks whose broker the operator keeps new replicas away from.
-pub const LEAVING: &str = "kafka.barnabas.dev/leaving";
+pub(crate) const LEAVING: &str = "kafka.barnabas.dev/leaving";
 /// Its value if the broker is to go.
-pub const GOES: &str = "true";
+pub(crate) const GOES: &str = "true";
 /// Its value if the broker is drained, and stays.
-pub const DRAINED: &str = "drained";
+pub(crate) const DRAINED: &str = "drained";
 /// Annotation of pods with the rack of the node that they run on.
-pub const RACK: &str = "kafka.barnabas.dev/rack";
+pub(crate) const RACK: &str = "kafka.barnabas.dev/rack";
 /// Annotation of pods with the `advertised.listeners` of their broker.
-pub const ADVERTISED: &str = "kafka.barnabas.dev/advertised.listeners";
+pub(crate) const ADVERTISED: &str = "kafka.barnabas.dev/advertised.listeners";
 /// Annotation with which people ask for the restart of a pod's node, if it is `true`. The next pod
 /// does not have it.
-pub const RESTART: &str = "kafka.barnabas.dev/restart";
+pub(crate) const RESTART: &str = "kafka.barnabas.dev/restart";
 /// Value of [`RACK`] when the node has none; no label of Kubernetes can have it.
-pub const NO_RACK: &str = "-";
+pub(crate) const NO_RACK: &str = "-";
 
 /// The kind of what says how many nodes a drain may take.
-pub const BUDGET: &str = "PodDisruptionBudget";
+pub(crate) const BUDGET: &str = "PodDisruptionBudget";
 
 /// An object as the operator wants it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Rendered {
+pub(crate) struct Rendered {
     /// Its API.
     pub api: ApiResource,
     /// Its name.
@@ -83,28 +83,28 @@ pub struct Rendered {
 impl Rendered {
     /// Kind and name, for people.
     #[must_use]
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         format!("{} {}", self.api.kind, self.name)
     }
 
     /// The same, to be made and not to replace one that somebody else has made meanwhile. No object
     /// has this version, and where there is none, the API server does not look at it.
     #[must_use]
-    pub fn only_if_new(mut self) -> Self {
+    pub(crate) fn only_if_new(mut self) -> Self {
         self.value["metadata"]["resourceVersion"] = Value::from("1");
         self
     }
 
     /// Whether it is to be made.
     #[must_use]
-    pub fn is_new(&self) -> bool {
+    pub(crate) fn is_new(&self) -> bool {
         !self.value["metadata"]["resourceVersion"].is_null()
     }
 }
 
 /// API and name of every object that a cluster may have.
 #[must_use]
-pub fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
+pub(crate) fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
     let mut names = vec![
         (api::<ServiceAccount>(), service_account::name(cluster)),
         (api::<NetworkPolicy>(), cluster.name.clone()),
@@ -127,7 +127,7 @@ pub fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
 
 /// The APIs of the objects that route traffic to single brokers: Ingresses and TLSRoutes.
 #[must_use]
-pub fn routes() -> [ApiResource; 2] {
+pub(crate) fn routes() -> [ApiResource; 2] {
     [api::<Ingress>(), tls_routes::api()]
 }
 
@@ -138,7 +138,7 @@ fn api<K: Resource<DynamicType = ()>>() -> ApiResource {
 /// Every object of a cluster, in the order of applying: a StatefulSet comes after what its pods
 /// use.
 #[must_use]
-pub fn build(cluster: &Cluster) -> Vec<Rendered> {
+pub(crate) fn build(cluster: &Cluster) -> Vec<Rendered> {
     let mut objects = vec![rendered(service_account::build(cluster))];
     objects.extend(cluster.network_policy.then(|| rendered(network_policy::build(cluster))));
     objects.extend([
@@ -160,7 +160,7 @@ pub fn build(cluster: &Cluster) -> Vec<Rendered> {
 }
 
 /// The metadata of an object of a cluster; of a pool's, if one is given.
-pub fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> ObjectMeta {
+pub(crate) fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),
         namespace: Some(cluster.namespace.clone()),

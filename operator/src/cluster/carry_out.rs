@@ -20,7 +20,7 @@ use crate::kafka::{self, Admin};
 
 /// The steps of a pass that were refused.
 #[derive(Debug, Default)]
-pub struct Refusals {
+pub(super) struct Refusals {
     /// Why the first step was refused that others may rely on.
     pub halted: Option<Health>,
     /// Why the first step was refused that no other relies on.
@@ -32,7 +32,7 @@ pub struct Refusals {
 impl Refusals {
     /// These refusals together with the `earlier` ones of the same pass.
     #[must_use]
-    pub fn or(self, earlier: Self) -> Self {
+    pub(super) fn or(self, earlier: Self) -> Self {
         Self {
             halted: self.halted.or(earlier.halted),
             aside: self.aside.or(earlier.aside),
@@ -55,7 +55,7 @@ enum Undone {
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn carry_out(
+pub(super) async fn carry_out(
     context: &Context,
     cluster: &KafkaCluster,
     steps: &[Step],
@@ -95,7 +95,7 @@ pub async fn carry_out(
 
 /// Keeps the reason `RollingUpdate` when a step fails at the end of a rolling update: the next pass
 /// learns only from the status that the update is not finished.
-pub fn still_rolling(cluster: &KafkaCluster, mut halted: Health) -> Health {
+pub(super) fn still_rolling(cluster: &KafkaCluster, mut halted: Health) -> Health {
     if rolls(cluster) && halted.reconciling.is_some() {
         halted.reconciling = Some(ROLLING);
     }

@@ -52,11 +52,11 @@ const REPLACE: &str = "kafka.barnabas.dev/replace";
 
 /// What is known of the certificates of clusters.
 #[derive(Debug, Default)]
-pub struct Certificates(Mutex<BTreeMap<Key, Checked>>);
+pub(crate) struct Certificates(Mutex<BTreeMap<Key, Checked>>);
 
 /// When the certificates of a cluster end.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Expiry {
+pub(crate) struct Expiry {
     /// That of the nodes, if they have one.
     pub nodes: Option<Timestamp>,
     /// Those that somebody else made, by the listeners that show them: their own, or that of an
@@ -100,7 +100,7 @@ impl Certificates {
     ///
     /// # Errors
     /// The API server did not answer, or may take later what it refused.
-    pub async fn settle(
+    pub(crate) async fn settle(
         &self,
         client: &Client,
         reach: &Reach,
@@ -171,14 +171,14 @@ impl Certificates {
 
     /// When the certificates of a cluster end, as far as it has some.
     #[must_use]
-    pub fn expires(&self, key: &Key) -> Expiry {
+    pub(crate) fn expires(&self, key: &Key) -> Expiry {
         let checked = self.0.lock().unpoisoned();
         checked.get(key).map(|checked| checked.expires.clone()).unwrap_or_default()
     }
 
     /// What people have to do soon, unless it was reported already. The note about certificates
     /// that end soon names the days that are left, so it is new each day.
-    pub fn notices(&self, key: &Key) -> Vec<Notice> {
+    pub(crate) fn notices(&self, key: &Key) -> Vec<Notice> {
         let mut all = self.0.lock().unpoisoned();
         let Some(checked) = all.get_mut(key) else { return Vec::new() };
         let notices = checked.expires.notices();
@@ -187,7 +187,7 @@ impl Certificates {
     }
 
     /// Forgets a cluster that is gone.
-    pub fn forget(&self, key: &Key) {
+    pub(crate) fn forget(&self, key: &Key) {
         self.0.lock().unpoisoned().remove(key);
     }
 

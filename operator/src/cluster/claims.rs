@@ -18,7 +18,7 @@ use super::validate::{Cluster, Pool};
 
 /// Whether a claim waits for its first disk.
 #[must_use]
-pub fn never_bound(claim: &PersistentVolumeClaim) -> bool {
+pub(super) fn never_bound(claim: &PersistentVolumeClaim) -> bool {
     let has_volume = claim.spec.as_ref().is_some_and(|spec| spec.volume_name.is_some());
     let waits = |status: &PersistentVolumeClaimStatus| {
         status.phase.as_deref() == Some("Pending") && status.capacity.is_none()
@@ -28,13 +28,13 @@ pub fn never_bound(claim: &PersistentVolumeClaim) -> bool {
 
 /// The size that a claim asks for.
 #[must_use]
-pub fn requested(claim: &PersistentVolumeClaim) -> Option<&Quantity> {
+pub(super) fn requested(claim: &PersistentVolumeClaim) -> Option<&Quantity> {
     claim.spec.as_ref()?.resources.as_ref()?.requests.as_ref()?.get("storage")
 }
 
 /// How many nodes of a pool have a disk.
 #[must_use]
-pub fn disks(pool: &Pool, observed: &Observed) -> i32 {
+pub(super) fn disks(pool: &Pool, observed: &Observed) -> i32 {
     i32::try_from(with_disks(&pool.full_name, observed).len()).unwrap_or(i32::MAX)
 }
 
@@ -53,7 +53,7 @@ fn with_disks(set: &str, observed: &Observed) -> BTreeSet<String> {
 /// StatefulSet is as that wants it, or as admission does. Timestamps have whole seconds: of two
 /// objects of the same second, the claim may be the older one.
 #[must_use]
-pub fn wrong(pool: &Pool, set: &StatefulSet, observed: &Observed) -> Vec<Action> {
+pub(super) fn wrong(pool: &Pool, set: &StatefulSet, observed: &Observed) -> Vec<Action> {
     let created = |it: &ObjectMeta| it.creation_timestamp.as_ref().map(|at| at.0);
     let is_wrong = |claim: &&PersistentVolumeClaim| {
         let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.as_ref());
@@ -85,7 +85,7 @@ fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> Action {
 ///
 /// # Errors
 /// A pool has other node ids than its disks.
-pub fn abandoned(
+pub(super) fn abandoned(
     cluster: &Cluster,
     observed: &Observed,
 ) -> Result<(Vec<Action>, Option<Conflict>), Conflict> {

@@ -5,7 +5,7 @@ use super::given::Unusable;
 /// What is in the way of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Conflict {
+pub(crate) enum Conflict {
     /// An object of the same name belongs to somebody else.
     #[error("{object} {owner}: rename this cluster or its pool, or delete the other")]
     Foreign {
@@ -113,7 +113,7 @@ pub enum Conflict {
 impl Conflict {
     /// The reason for programs.
     #[must_use]
-    pub fn reason(&self) -> &'static str {
+    pub(crate) fn reason(&self) -> &'static str {
         match self {
             Self::Foreign { .. } => "NameTaken",
             Self::Damaged { .. } => "CertificatesDamaged",

@@ -27,7 +27,7 @@ const DEBOUNCE: Duration = Duration::from_millis(20);
 const CONCURRENCY: u16 = 8;
 
 /// Reconciles the clusters of a namespace, or of all, until `stop` is done.
-pub fn run(
+pub(crate) fn run(
     context: Arc<Context>,
     namespace: Option<&str>,
     stop: impl Future<Output = ()> + Send + Sync + 'static,

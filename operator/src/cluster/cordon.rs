@@ -17,7 +17,11 @@ use super::step::{Action, Request, Step};
 use super::validate::{Cluster, Pool};
 
 /// Keeps brokers that are to go until they get no new replicas. Answers with what is waited for.
-pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) -> Option<String> {
+pub(super) fn hold(
+    cluster: &mut Cluster,
+    observed: &Observed,
+    live: Option<&Live>,
+) -> Option<String> {
     let mut waits = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
         let leaving = surplus(pool, observed);
@@ -36,7 +40,7 @@ pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) -> 
 /// What has to be done so that brokers that are to go or are drained get no new replicas, and all
 /// others do.
 #[must_use]
-pub fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Step> {
+pub(super) fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Step> {
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return Vec::new() };
     let disk = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
     let (go, stay): (Vec<_>, Vec<_>) =

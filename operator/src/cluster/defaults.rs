@@ -11,19 +11,19 @@ use super::validate::Cluster;
 use crate::kafka::ConfigChange;
 
 /// How many replicas have to be in sync for `acks=all`.
-pub const MIN_ISR: &str = "min.insync.replicas";
+pub(super) const MIN_ISR: &str = "min.insync.replicas";
 /// How many replicas committed offsets have.
-pub const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
+pub(super) const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 /// How many the state of share groups has; as many as offsets, if it is not set.
-pub const SHARES_REPLICAS: &str = "share.coordinator.state.topic.replication.factor";
+pub(super) const SHARES_REPLICAS: &str = "share.coordinator.state.topic.replication.factor";
 /// How many the state of transactions has; as many as offsets, if it is not set.
-pub const TRANSACTIONS_REPLICAS: &str = "transaction.state.log.replication.factor";
+pub(super) const TRANSACTIONS_REPLICAS: &str = "transaction.state.log.replication.factor";
 /// How many replicas other topics have.
 const REPLICAS: &str = "default.replication.factor";
 const FACTORS: [&str; 4] = [OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS, REPLICAS];
 
 /// Configs that the operator keeps in step.
-pub const MANAGED: &[&str] = &[MIN_ISR, THROTTLES[0], THROTTLES[1]];
+pub(super) const MANAGED: &[&str] = &[MIN_ISR, THROTTLES[0], THROTTLES[1]];
 /// What `spec.replicationThrottle` sets.
 const THROTTLES: [&str; 2] =
     ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
@@ -32,7 +32,7 @@ const THROTTLES: [&str; 2] =
 /// soon as there are brokers for that. They never have more replicas than there are brokers: nobody
 /// could create them.
 #[must_use]
-pub fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
+pub(super) fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
     let brokers = cluster.brokers();
     let replicas = brokers.clamp(1, 3).to_string();
     let mut configs = BTreeMap::from([(OFFSETS_REPLICAS.to_owned(), replicas.clone())]);
@@ -48,7 +48,7 @@ pub fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
 /// The same with what the user says. No factor is larger than the cluster: such topics could not be
 /// made, and there would be no groups and no transactions.
 #[must_use]
-pub fn with_users(cluster: &Cluster) -> BTreeMap<String, String> {
+pub(super) fn with_users(cluster: &Cluster) -> BTreeMap<String, String> {
     let mut configs = of_brokers(cluster);
     configs.extend(cluster.config.clone());
     let brokers = cluster.brokers();
@@ -63,7 +63,7 @@ pub fn with_users(cluster: &Cluster) -> BTreeMap<String, String> {
 
 /// What has to be set for all brokers of a running cluster.
 #[must_use]
-pub fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
+pub(super) fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
     let mut change = ConfigChange::new();
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return change };
     let rate = cluster.replication_throttle.map(|rate| rate.to_string());
@@ -88,7 +88,7 @@ fn min_isr(cluster: &Cluster) -> String {
 
 /// How many replicas the internal topic should have that a config is about.
 #[must_use]
-pub fn internal_replicas(cluster: &Cluster, config: &str) -> Option<usize> {
+pub(super) fn internal_replicas(cluster: &Cluster, config: &str) -> Option<usize> {
     let configs = with_users(cluster);
     configs.get(config).or_else(|| configs.get(OFFSETS_REPLICAS))?.parse().ok()
 }

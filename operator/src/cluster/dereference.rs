@@ -26,7 +26,10 @@ use super::{Context, addresses, apply, events, key_of};
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn id_on_disks(client: &Client, cluster: &KafkaCluster) -> kube::Result<Option<String>> {
+pub(super) async fn id_on_disks(
+    client: &Client,
+    cluster: &KafkaCluster,
+) -> kube::Result<Option<String>> {
     let sets = sets(client, cluster).await?;
     let (claims, _) = claims(client, cluster, &sets).await?;
     let mut ids = claims.iter().filter_map(|claim| claim.annotations().get(CLUSTER_ID).cloned());
@@ -37,7 +40,7 @@ pub async fn id_on_disks(client: &Client, cluster: &KafkaCluster) -> kube::Resul
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn look(
+pub(super) async fn look(
     context: &Context,
     cluster: &KafkaCluster,
     spec: &Spec,
@@ -113,7 +116,10 @@ async fn dereference(
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn placements(client: &Client, cluster: &KafkaCluster) -> kube::Result<Placements> {
+pub(super) async fn placements(
+    client: &Client,
+    cluster: &KafkaCluster,
+) -> kube::Result<Placements> {
     let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
     // As the API server has them in memory: a drain asks again and again.
     let every = ListParams::default().match_any();
@@ -148,7 +154,11 @@ fn trimmed<K: Resource>(mut object: K) -> K {
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn settle(client: &Client, target: &Target, observed: &mut Observed) -> kube::Result<()> {
+pub(super) async fn settle(
+    client: &Client,
+    target: &Target,
+    observed: &mut Observed,
+) -> kube::Result<()> {
     for rendered in &target.objects {
         let Some(live) = observed.object(rendered) else { continue };
         let namespace = &target.cluster.namespace;

@@ -12,12 +12,15 @@ use super::validate::Pool;
 /// again with fewer nodes needs it: without it there may be no majority of the voters, or no
 /// replica of a partition. It leaves as when `replicas` is lowered.
 #[must_use]
-pub fn last_node(pool: &Pool, claims: &BTreeMap<String, PersistentVolumeClaim>) -> Option<i32> {
+pub(super) fn last_node(
+    pool: &Pool,
+    claims: &BTreeMap<String, PersistentVolumeClaim>,
+) -> Option<i32> {
     stayed(pool, claims).max()
 }
 
 /// Nodes of a pool that had not left when the cluster was deleted.
-pub fn stayed<'a>(
+pub(super) fn stayed<'a>(
     pool: &'a Pool,
     claims: &'a BTreeMap<String, PersistentVolumeClaim>,
 ) -> impl Iterator<Item = i32> + 'a {
@@ -33,7 +36,7 @@ pub fn stayed<'a>(
 
 /// Whether the broker of a disk was to go. One that was only drained stays, and may hold replicas.
 #[must_use]
-pub fn was_to_go(claim: &PersistentVolumeClaim) -> bool {
+pub(super) fn was_to_go(claim: &PersistentVolumeClaim) -> bool {
     claim.annotations().get(LEAVING).is_some_and(|mark| mark != DRAINED)
 }
 
@@ -45,7 +48,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Disks of a pool's nodes from id 0 on, each with some marks.
-    pub fn disks(pool: &Pool, marks: &[&[&str]]) -> BTreeMap<String, PersistentVolumeClaim> {
+    pub(crate) fn disks(pool: &Pool, marks: &[&[&str]]) -> BTreeMap<String, PersistentVolumeClaim> {
         let disk = |(id, marks): (i32, &&[&str])| {
             let marks: BTreeMap<&str, &str> = marks.iter().map(|mark| (*mark, "set")).collect();
             let claim = json!({"metadata": {"annotations": marks}});

@@ -16,11 +16,11 @@ use crate::placement::{Brokers, EligibleBrokers, settle};
 const MOVING_MAX: usize = 50;
 
 /// Where the topics of KafkaTopics may be, by their names in Kafka.
-pub type Placements = BTreeMap<String, Placement>;
+pub(super) type Placements = BTreeMap<String, Placement>;
 
 /// What becomes of the replicas of drained brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Drain {
+pub(super) struct Drain {
     /// The partitions that move now, with the replicas that they are to have.
     pub moves: BTreeMap<String, Assignment>,
     /// How far it is, until it is done.
@@ -31,14 +31,14 @@ pub struct Drain {
 
 /// Whether partitions can leave drained brokers now.
 #[must_use]
-pub fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
+pub(super) fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
     let Some(live) = live.filter(|live| room(live) > 0) else { return false };
     live.partitions.iter().any(|it| is_on_drained(it, cluster) && can_move(it, cluster))
 }
 
 /// Which brokers are drained, for people.
 #[must_use]
-pub fn status_note(cluster: &Cluster) -> Option<String> {
+pub(super) fn status_note(cluster: &Cluster) -> Option<String> {
     (!cluster.drained.is_empty())
         .then(|| format!("drained brokers get no replicas: {}", ids(cluster)))
 }
@@ -46,14 +46,14 @@ pub fn status_note(cluster: &Cluster) -> Option<String> {
 /// How many partitions a drained broker still has. `None` while it has none and may get some: the
 /// controllers hear of its drain with its next heartbeat.
 #[must_use]
-pub fn partitions_left(id: i32, live: &Live) -> Option<usize> {
+pub(super) fn partitions_left(id: i32, live: &Live) -> Option<usize> {
     let left = live.partitions.iter().filter(|it| it.replicas.contains(&id)).count();
     (left > 0 || live.cordoned).then_some(left)
 }
 
 /// What becomes of the replicas of drained brokers next.
 #[must_use]
-pub fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placements) -> Drain {
+pub(super) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placements) -> Drain {
     let Some(live) = live else { return Drain::default() };
     let is_left = |partition: &&Partition| is_on_drained(partition, cluster);
     let left = live.partitions.iter().filter(is_left).count();

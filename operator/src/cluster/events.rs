@@ -21,7 +21,7 @@ const REASONS: [&str; 2] = ["ProvisioningFailed", "FailedBinding"];
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn refused_pods(
+pub(super) async fn refused_pods(
     client: &Client,
     namespace: &str,
     stateful_sets: &BTreeMap<String, StatefulSet>,
@@ -48,7 +48,7 @@ pub async fn refused_pods(
 
 /// The pods that a StatefulSet could not make when it last tried, with why, from its Events.
 #[must_use]
-pub fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
+pub(super) fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
     let mut last: BTreeMap<String, (Option<Time>, Option<String>)> = BTreeMap::new();
     for event in events {
         // As in "create Pod events-0 in StatefulSet events failed error: pods …".
@@ -71,7 +71,7 @@ pub fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn refused_claims(
+pub(super) async fn refused_claims(
     client: &Client,
     namespace: &str,
     claims: &BTreeMap<String, PersistentVolumeClaim>,

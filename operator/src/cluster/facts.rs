@@ -6,7 +6,7 @@ use super::observed::Observed;
 
 /// What is known of a cluster in a pass.
 #[derive(Clone, Debug, Default)]
-pub struct Facts {
+pub(super) struct Facts {
     /// What it has in Kubernetes.
     pub observed: Observed,
     /// What its brokers say, if they answer.

@@ -21,7 +21,7 @@ const STARTING_MAX: Duration = Duration::from_secs(60);
 
 /// The clusters whose passes fail.
 #[derive(Debug, Default)]
-pub struct Failures(Mutex<BTreeMap<Key, Failing>>);
+pub(crate) struct Failures(Mutex<BTreeMap<Key, Failing>>);
 
 #[derive(Debug)]
 struct Failing {
@@ -40,7 +40,7 @@ impl Failing {
 
 impl Failures {
     /// Notes what the API server refused a pass with. Answers with how long every pass has failed.
-    pub fn note(&self, key: &Key, answer: &Status) -> Duration {
+    pub(crate) fn note(&self, key: &Key, answer: &Status) -> Duration {
         let now = Instant::now();
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
@@ -50,7 +50,7 @@ impl Failures {
 
     /// Answers with how long the pass after one that failed is to wait: as long as they have been
     /// failing, and as long as the API server asks for.
-    pub fn pause(&self, key: &Key, generation: Option<i64>) -> Duration {
+    pub(crate) fn pause(&self, key: &Key, generation: Option<i64>) -> Duration {
         let now = Instant::now();
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
@@ -62,14 +62,14 @@ impl Failures {
 
     /// How long a pass has to wait if it was triggered early, for example by the status that
     /// reported the failure. A changed spec does not wait.
-    pub fn too_early(&self, key: &Key, generation: Option<i64>) -> Option<Duration> {
+    pub(crate) fn too_early(&self, key: &Key, generation: Option<i64>) -> Option<Duration> {
         let (due, about) = self.clusters().get(key)?.next?;
         let rest = due.saturating_duration_since(Instant::now());
         (about == generation && !rest.is_zero()).then_some(rest)
     }
 
     /// Notes that a pass did not fail, or that the cluster is gone.
-    pub fn end(&self, key: &Key) {
+    pub(crate) fn end(&self, key: &Key) {
         self.clusters().remove(key);
     }
 
@@ -80,13 +80,13 @@ impl Failures {
 
 /// Whether more than one pass has failed.
 #[must_use]
-pub fn repeats(lasting: Duration) -> bool {
+pub(super) fn repeats(lasting: Duration) -> bool {
     lasting >= FIRST
 }
 
 /// How a cluster stands that the API server refuses something, in the words of `message`.
 #[must_use]
-pub fn health(answer: &Status, message: &str, lasting: Duration) -> Health {
+pub(super) fn health(answer: &Status, message: &str, lasting: Duration) -> Health {
     if is_final(answer.code) || lasting > STARTING_MAX {
         Health::stalled("Refused", message)
     } else {
@@ -97,7 +97,7 @@ pub fn health(answer: &Status, message: &str, lasting: Duration) -> Health {
 /// Whether trying again changes nothing before somebody else has changed something. Admission rules
 /// choose their codes themselves.
 #[must_use]
-pub fn is_final(code: u16) -> bool {
+pub(super) fn is_final(code: u16) -> bool {
     (400..500).contains(&code) && !matches!(code, 401 | 404 | 408 | 409 | 410 | 429)
 }
 

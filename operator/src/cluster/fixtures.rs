@@ -11,7 +11,7 @@ use super::observed::Observed;
 use super::validate::{Cluster, Defaults, Spec, validate};
 
 /// Kafka's id of the cluster.
-pub const ID: &str = "4L6g3nShT-eMCtK--X86sw";
+pub(crate) const ID: &str = "4L6g3nShT-eMCtK--X86sw";
 
 const RESOURCE: &str = "\
 apiVersion: kafka.barnabas.dev/v1alpha1
@@ -25,12 +25,12 @@ spec:
 ";
 
 /// A resource with one node, as an API server would hand it out.
-pub fn resource() -> KafkaCluster {
+pub(crate) fn resource() -> KafkaCluster {
     serde_yaml::from_str(RESOURCE).unwrap()
 }
 
 /// The same, validated after `edit`.
-pub fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
+pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     let mut raw = resource();
     edit(&mut raw);
     let broker_image = "barnabas/broker:test".to_owned();
@@ -39,17 +39,17 @@ pub fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
 }
 
 /// The cluster of that spec.
-pub fn cluster(edit: impl FnOnce(&mut KafkaCluster)) -> Cluster {
+pub(crate) fn cluster(edit: impl FnOnce(&mut KafkaCluster)) -> Cluster {
     spec(edit).cluster().clone()
 }
 
 /// Three nodes, each broker and controller.
-pub fn three() -> Cluster {
+pub(crate) fn three() -> Cluster {
     cluster(|raw| raw.spec.node_pools[0].replicas = 3)
 }
 
 /// Three controllers, ids 0 to 2, and three brokers, ids 10 to 12.
-pub fn separate() -> Cluster {
+pub(crate) fn separate() -> Cluster {
     cluster(|raw| {
         let pools = &mut raw.spec.node_pools;
         pools.push(pools[0].clone());
@@ -61,7 +61,7 @@ pub fn separate() -> Cluster {
 }
 
 /// What the API server has once `cluster` runs.
-pub fn running(cluster: &Cluster) -> Observed {
+pub(crate) fn running(cluster: &Cluster) -> Observed {
     let mut observed = Observed::default();
     for rendered in build(cluster) {
         let mut value = rendered.value.clone();
@@ -90,7 +90,7 @@ pub fn running(cluster: &Cluster) -> Observed {
 }
 
 /// A pod that serves, made from a revision of its StatefulSet.
-pub fn pod(name: &str, revision: &str) -> Pod {
+pub(crate) fn pod(name: &str, revision: &str) -> Pod {
     serde_json::from_value(json!({
         "metadata": {
             "name": name,

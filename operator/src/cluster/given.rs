@@ -30,7 +30,7 @@ type Texts = BTreeMap<String, String>;
 /// Why a certificate is not used, as the end of a sentence about its Secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Unusable {
+pub(crate) enum Unusable {
     /// There is no Secret.
     #[error("does not exist: create it")]
     Missing,
@@ -56,7 +56,7 @@ pub enum Unusable {
 
 /// What brokers show at a listener.
 #[derive(Clone, Debug)]
-pub struct Given {
+pub(super) struct Given {
     /// The key, and the certificates for it.
     shown: sasl::Secret,
     /// The authorities that clients know them by.
@@ -65,7 +65,7 @@ pub struct Given {
 
 /// What somebody else gives listeners, by their names: none where it cannot be used.
 #[derive(Clone, Debug, Default)]
-pub struct AllGiven {
+pub(super) struct AllGiven {
     /// What brokers show.
     pub shown: BTreeMap<String, Option<Given>>,
     /// The authorities of clients.
@@ -74,7 +74,7 @@ pub struct AllGiven {
 
 /// What the operator made for all listeners.
 #[derive(Clone, Copy)]
-pub struct Own<'a> {
+pub(super) struct Own<'a> {
     /// The key and the certificate of the nodes.
     pub shown: &'a str,
     /// The authorities of clients.
@@ -85,7 +85,7 @@ pub struct Own<'a> {
 ///
 /// # Errors
 /// Why they cannot.
-pub fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given, Unusable> {
+pub(super) fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given, Unusable> {
     let known_by = trust(found)?;
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     let outline = checked(certificate, key, now)?;
@@ -101,7 +101,7 @@ pub fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given
 ///
 /// # Errors
 /// Why it cannot.
-pub fn parent(found: Option<&Texts>, now: i64) -> Result<Parent, Unusable> {
+pub(super) fn parent(found: Option<&Texts>, now: i64) -> Result<Parent, Unusable> {
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     checked(certificate, key, now)?;
     Ok(Parent::new(certificate, key)?)
@@ -122,7 +122,7 @@ fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> 
 ///
 /// # Errors
 /// Why they cannot be used.
-pub fn trust(found: Option<&Texts>) -> Result<String, Unusable> {
+pub(super) fn trust(found: Option<&Texts>) -> Result<String, Unusable> {
     let authorities = text(found, AUTHORITIES)?;
     let all = certificates(authorities).ok_or(Unusable::Malformed(AUTHORITIES))?;
     let mut roots = RootCertStore::empty();
@@ -152,7 +152,7 @@ fn covers(name: &str, host: &str) -> bool {
 
 /// The hosts that clients of a listener connect to, as far as they follow from the spec.
 #[must_use]
-pub fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
+pub(super) fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     if listeners::is_learnt(listener) {
         return listener.host.iter().cloned().collect();
     }
@@ -169,7 +169,7 @@ pub fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
 
 /// What the Secret of the nodes needs for listeners; `found` is what it has.
 #[must_use]
-pub fn texts(found: &Texts, own: Own<'_>, all: &AllGiven) -> Texts {
+pub(super) fn texts(found: &Texts, own: Own<'_>, all: &AllGiven) -> Texts {
     // Nodes that have not been restarted yet read a file that the spec does not ask for any more.
     let files = found.keys().filter(|key| key.starts_with(GIVEN) && !key.ends_with(KNOWN_BY));
     let of_operator = |file: &String| {
@@ -206,14 +206,14 @@ pub fn texts(found: &Texts, own: Own<'_>, all: &AllGiven) -> Texts {
 
 /// The authorities that clients know the brokers by at a listener, beside those of the nodes.
 #[must_use]
-pub fn known_by(texts: &Texts) -> Texts {
+pub(super) fn known_by(texts: &Texts) -> Texts {
     let listener = |key: &str| Some(key.strip_prefix(GIVEN)?.strip_suffix(KNOWN_BY)?.to_owned());
     texts.iter().filter_map(|(key, text)| Some((listener(key)?, text.clone()))).collect()
 }
 
 /// The certificates that brokers show and the operator did not make, by listener.
 #[must_use]
-pub fn shown(texts: &Texts) -> BTreeMap<String, Outline> {
+pub(super) fn shown(texts: &Texts) -> BTreeMap<String, Outline> {
     let shown = |listener: String| {
         let outline = pki::outline(texts.get(&given_file(&listener))?)?;
         Some((listener, outline))

@@ -13,19 +13,19 @@ use k8s_openapi::api::core::v1::{Container, PodSpec};
 use kube::ResourceExt;
 
 /// Name of the container that the operator makes; admission may add others, also before it.
-pub const CONTAINER: &str = "broker";
+pub(super) const CONTAINER: &str = "broker";
 /// Annotation of StatefulSets with the images that brokers had because the spec named none, the
 /// newest first.
-pub const DEFAULTS: &str = "kafka.barnabas.dev/default-images";
+pub(super) const DEFAULTS: &str = "kafka.barnabas.dev/default-images";
 /// Label of Kubernetes nodes with their kind of processor.
-pub const ARCHITECTURE: &str = "kubernetes.io/arch";
+pub(super) const ARCHITECTURE: &str = "kubernetes.io/arch";
 
 /// The first release whose nodes know TLS.
 const FIRST_WITH_TLS: [u32; 3] = [0, 2, 0];
 
 /// The kind of processor that the operator runs on, as Kubernetes calls it.
 #[must_use]
-pub fn own_architecture() -> &'static str {
+pub(super) fn own_architecture() -> &'static str {
     match std::env::consts::ARCH {
         "x86_64" => "amd64",
         "aarch64" => "arm64",
@@ -35,7 +35,7 @@ pub fn own_architecture() -> &'static str {
 
 /// The image of the broker's container.
 #[must_use]
-pub fn of(pod: &PodSpec) -> Option<&String> {
+pub(super) fn of(pod: &PodSpec) -> Option<&String> {
     let is_broker = |container: &&Container| container.name == CONTAINER;
     pod.containers.iter().find(is_broker)?.image.as_ref()
 }
@@ -43,7 +43,7 @@ pub fn of(pod: &PodSpec) -> Option<&String> {
 /// Whether an image is named as one of a release whose nodes know TLS: the tag begins with the
 /// version.
 #[must_use]
-pub fn is_named_with_tls(image: &str) -> bool {
+pub(super) fn is_named_with_tls(image: &str) -> bool {
     let (name, _) = image.split_once('@').unwrap_or((image, ""));
     let tag = name.rsplit_once(':').map_or("", |(_, tag)| tag);
     let version = tag.split(['-', '+']).next().unwrap_or_default().split('.');
@@ -53,7 +53,7 @@ pub fn is_named_with_tls(image: &str) -> bool {
 
 /// The images that the brokers of a StatefulSet had because the spec named none.
 #[must_use]
-pub fn defaults(set: &StatefulSet) -> Vec<String> {
+pub(super) fn defaults(set: &StatefulSet) -> Vec<String> {
     let images = set.annotations().get(DEFAULTS).map(String::as_str).unwrap_or_default();
     images.split_whitespace().map(str::to_owned).collect()
 }
@@ -61,7 +61,7 @@ pub fn defaults(set: &StatefulSet) -> Vec<String> {
 /// The labels that the Kubernetes nodes of a pool must have. What the user says about processors
 /// counts.
 #[must_use]
-pub fn node_selector(template: &PodTemplate, own: bool) -> BTreeMap<String, String> {
+pub(super) fn node_selector(template: &PodTemplate, own: bool) -> BTreeMap<String, String> {
     let mut labels = template.node_selector.clone();
     let affinity = serde_json::to_string(&template.affinity).unwrap_or_default();
     if own && !affinity.contains(ARCHITECTURE) {

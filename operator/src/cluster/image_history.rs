@@ -8,7 +8,7 @@ use super::validate::Cluster;
 const DEFAULTS_MAX: usize = 4;
 
 /// Takes over from the StatefulSets what their images were, and where they run.
-pub fn carry_over(cluster: &mut Cluster, observed: &Observed) {
+pub(super) fn carry_over(cluster: &mut Cluster, observed: &Observed) {
     for pool in &mut cluster.pools {
         let Some(set) = observed.stateful_sets.get(&pool.full_name) else { continue };
         let Some(pod) = set.spec.as_ref().and_then(|set| set.template.spec.as_ref()) else {

@@ -22,7 +22,7 @@ const TOPICS: [(&str, &str); 3] = [
 /// Where the replicas should be, of partitions that have too few. Nothing of a topic moves while a
 /// replica of it is missing, or a broker that is needed for it does not serve.
 #[must_use]
-pub fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, Assignment> {
+pub(super) fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, Assignment> {
     let live = live.filter(|live| live.quorum.leader.is_some());
     let Some(live) = live else { return BTreeMap::new() };
     let serve = live.brokers.iter().filter(|(_, broker)| !broker.fenced);

@@ -8,7 +8,7 @@ use crate::kafka::{Broker, Partition, Quorum};
 
 /// The state of a cluster by Kafka's protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Live {
+pub(super) struct Live {
     /// Every registered broker.
     pub brokers: BTreeMap<i32, Broker>,
     /// Every partition.
@@ -28,20 +28,20 @@ pub struct Live {
 
 impl Live {
     /// Partitions with replicas missing from their ISR.
-    pub fn under_replicated(&self) -> impl Iterator<Item = &Partition> {
+    pub(super) fn under_replicated(&self) -> impl Iterator<Item = &Partition> {
         self.partitions.iter().filter(|partition| partition.under_replicated())
     }
 
     /// Whether a replica or a broker is missing.
     #[must_use]
-    pub fn is_troubled(&self) -> bool {
+    pub(super) fn is_troubled(&self) -> bool {
         self.under_replicated().next().is_some()
             || self.brokers.values().any(|broker| broker.fenced)
     }
 
     /// Partitions, with counts of those that are not well.
     #[must_use]
-    pub fn partitions_status(&self) -> PartitionsStatus {
+    pub(super) fn partitions_status(&self) -> PartitionsStatus {
         let count = |matches: &dyn Fn(&Partition) -> bool| {
             let found = self.partitions.iter().filter(|partition| matches(partition)).count();
             i32::try_from(found).unwrap_or(i32::MAX)
@@ -56,13 +56,13 @@ impl Live {
 
     /// How many replicas of a partition have to be in sync before anybody can produce to it.
     #[must_use]
-    pub fn min_isr(&self, partition: &Partition) -> usize {
+    pub(super) fn min_isr(&self, partition: &Partition) -> usize {
         partition.min_isr(self.min_isr.get(&*partition.topic).copied().unwrap_or(1))
     }
 
     /// The controllers, and who of them is behind.
     #[must_use]
-    pub fn quorum_status(&self) -> QuorumStatus {
+    pub(super) fn quorum_status(&self) -> QuorumStatus {
         let lagging = self.quorum.voters.iter().filter(|(_, caught_up)| !**caught_up);
         QuorumStatus {
             leader_id: self.quorum.leader,
@@ -73,7 +73,7 @@ impl Live {
 
     /// Partitions that another replica leads than the one that is to, although that is in sync.
     #[must_use]
-    pub fn not_led_by_preferred(&self) -> Vec<(String, i32)> {
+    pub(super) fn not_led_by_preferred(&self) -> Vec<(String, i32)> {
         let other = self.partitions.iter().filter(|partition| {
             let preferred = partition.replicas.first();
             preferred.is_some_and(|preferred| {

@@ -15,7 +15,7 @@ use super::validate::Cluster;
 
 /// Every node that the cluster is to have, by id.
 #[must_use]
-pub fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
+pub(super) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
     let node = |(id, pool): (i32, &super::validate::Pool)| {
         let set = observed.stateful_sets.get(&pool.full_name);
         let pod = observed.pods.get(&pool.pod(id)).map(|pod| {
@@ -48,7 +48,7 @@ fn asked(pod: &Pod) -> Option<&'static str> {
 
 /// The nodes for the status.
 #[must_use]
-pub fn statuses(
+pub(super) fn statuses(
     cluster: &Cluster,
     nodes: &[Node],
     observed: &Observed,
@@ -86,7 +86,7 @@ fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
 
 /// Whether the controllers keep clients away from a broker that runs.
 #[must_use]
-pub fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
+pub(super) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
     let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
     broker.is_some_and(|broker| broker.fenced) && pod.is_some_and(has_started)
 }

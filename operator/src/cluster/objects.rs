@@ -27,7 +27,7 @@ use super::{claims, image, quantity, resize};
 ///
 /// # Errors
 /// An object of the same name belongs to somebody else.
-pub fn changes(
+pub(super) fn changes(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,
@@ -99,7 +99,7 @@ fn drop_ways(cluster: &Cluster, wanted: &[Rendered], observed: &Observed) -> Vec
 /// created. Until then Kubernetes would refuse the new pods, and the StatefulSet controller would
 /// retry with pauses that grow to 16 minutes.
 #[must_use]
-pub fn in_the_way<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
+pub(super) fn in_the_way<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
     let lacks = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
     let names = pool.node_ids().filter(lacks).flat_map(|id| [pool.pod(id), pool.claim(id)]);
     names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
@@ -141,7 +141,7 @@ fn stateful_set(
 
 /// The revision that pods should run, when the StatefulSet's controller has seen the last change.
 #[must_use]
-pub fn current_revision(set: &StatefulSet) -> Option<&str> {
+pub(super) fn current_revision(set: &StatefulSet) -> Option<&str> {
     let status = set.status.as_ref()?;
     let seen = status.observed_generation >= set.metadata.generation;
     seen.then_some(status.update_revision.as_deref()).flatten()
@@ -149,13 +149,13 @@ pub fn current_revision(set: &StatefulSet) -> Option<&str> {
 
 /// Whether a pod was made from a revision of its StatefulSet.
 #[must_use]
-pub fn runs(pod: &Pod, revision: &str) -> bool {
+pub(super) fn runs(pod: &Pod, revision: &str) -> bool {
     pod.labels().get("controller-revision-hash").is_some_and(|running| running == revision)
 }
 
 /// Why a pod that runs an older revision has to be replaced.
 #[must_use]
-pub fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
+pub(super) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
     let template = set.spec.as_ref().map(|spec| &spec.template);
     let wanted = |name: &str| {
         let annotations = template?.metadata.as_ref()?.annotations.as_ref()?;
@@ -195,7 +195,7 @@ fn differs(rendered: &Rendered, live: &Value, observed: &Observed) -> bool {
 /// Whether the object differs from what the operator applied last: somebody changed it by hand, or
 /// admission changes it each time.
 #[must_use]
-pub fn was_changed(rendered: &Rendered, live: &Value) -> bool {
+pub(super) fn was_changed(rendered: &Rendered, live: &Value) -> bool {
     is_last_applied(rendered, live) && !holds(live, &rendered.value)
 }
 

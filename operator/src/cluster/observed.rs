@@ -15,7 +15,7 @@ use super::{disks, pods};
 
 /// Objects and pods of a cluster as the API server has them.
 #[derive(Clone, Debug, Default)]
-pub struct Observed {
+pub(crate) struct Observed {
     /// When this was true.
     pub at: Timestamp,
     /// Whether it was read for an earlier pass, and no watch has reported a change since.
@@ -49,14 +49,14 @@ pub struct Observed {
 impl Observed {
     /// The object that a rendered one stands for.
     #[must_use]
-    pub fn object(&self, rendered: &Rendered) -> Option<&Value> {
+    pub(crate) fn object(&self, rendered: &Rendered) -> Option<&Value> {
         self.objects.get(&(rendered.api.kind.clone(), rendered.name.clone()))
     }
 
     /// How many nodes a pool has: those that its StatefulSet keeps or, where there is none, those
     /// whose pods and disks it left behind.
     #[must_use]
-    pub fn replicas(&self, pool: &Pool) -> Option<i32> {
+    pub(crate) fn replicas(&self, pool: &Pool) -> Option<i32> {
         if let Some(set) = self.stateful_sets.get(&pool.full_name) {
             return set.spec.as_ref()?.replicas;
         }
@@ -68,7 +68,7 @@ impl Observed {
 
     /// Whether a pool has been made, and has or is to get nodes.
     #[must_use]
-    pub fn has_nodes(&self, pool: &Pool) -> bool {
+    pub(crate) fn has_nodes(&self, pool: &Pool) -> bool {
         let stays = |pod: &Pod| pod.metadata.deletion_timestamp.is_none();
         let mut pods = self.pods.iter().filter(|(_, pod)| stays(pod));
         self.stateful_sets.contains_key(&pool.full_name)
@@ -77,20 +77,20 @@ impl Observed {
 
     /// The ids that a pool is to have or has.
     #[must_use]
-    pub fn reach(&self, pool: &Pool) -> Range<i32> {
+    pub(crate) fn reach(&self, pool: &Pool) -> Range<i32> {
         let count = pool.replicas.max(self.replicas(pool).unwrap_or_default());
         pool.first_node_id..pool.first_node_id + count
     }
 
     /// Whether an object stays as it is however often it is applied: admission changes it.
     #[must_use]
-    pub fn is_settled(&self, rendered: &Rendered) -> bool {
+    pub(crate) fn is_settled(&self, rendered: &Rendered) -> bool {
         self.settled.contains(&(rendered.api.kind.clone(), rendered.name.clone()))
     }
 
     /// Whether the cluster can be asked something: by a broker, which asks the controllers.
     #[must_use]
-    pub fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         let any_ready = |role: &str| {
             let pods = self.pods.values();
             let mut pods =
@@ -102,7 +102,7 @@ impl Observed {
 
     /// What the PodDisruptionBudget allows at the moment.
     #[must_use]
-    pub fn disruptions(&self) -> Option<i32> {
+    pub(crate) fn disruptions(&self) -> Option<i32> {
         let budget = self.objects.iter().find(|((kind, _), _)| kind == "PodDisruptionBudget")?.1;
         i32::try_from(budget["spec"]["maxUnavailable"].as_i64()?).ok()
     }

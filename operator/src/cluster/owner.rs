@@ -12,7 +12,7 @@ use super::validate::Cluster;
 ///
 /// # Errors
 /// It belongs to somebody else.
-pub fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<(), Conflict> {
+pub(super) fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<(), Conflict> {
     let metadata = ObjectMeta::deserialize(&live["metadata"]).unwrap_or_default();
     if is_ours(&metadata, &cluster.name, Some(&cluster.owner.uid)) {
         return Ok(());
@@ -30,7 +30,7 @@ pub fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<(), Confl
 /// and that has the operator's labels came back from a backup, or outlived a resource that was
 /// deleted alone: it is taken over, with the brokers and disks that depend on it.
 #[must_use]
-pub fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
+pub(super) fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
     let owners = object.owner_references.as_deref().unwrap_or_default();
     if owners.iter().any(|owner| Some(owner.uid.as_str()) == uid) {
         return true;

@@ -32,7 +32,10 @@ use crate::condition::Health;
 ///
 /// # Errors
 /// The API server refused or did not answer.
-pub async fn reconcile(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next, Error> {
+pub(super) async fn reconcile(
+    cluster: Arc<KafkaCluster>,
+    context: Arc<Context>,
+) -> Result<Next, Error> {
     // Children go by their owner references; disks stay or go as the StatefulSet says.
     if cluster.metadata.deletion_timestamp.is_some() {
         forget(&context, &key_of(&cluster));
@@ -232,7 +235,7 @@ fn and_aside(mut health: Health, aside: Health) -> Health {
 }
 
 /// Writes down why passes fail, once that repeats. What is known of the cluster stays.
-pub async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
+pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
     let Error::Kube(kube::Error::Api(answer)) = error else { return };
     let lasting = context.failures.note(&key_of(cluster), answer);
     if !failures::repeats(lasting) {

@@ -18,7 +18,7 @@ use super::{addresses, cordon, defaults, internal_topics, quorum, racks, scale};
 
 /// What a pass does.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(super) struct Plan {
     /// The steps, in order.
     pub steps: Vec<Step>,
     /// How far a roll is.
@@ -31,7 +31,7 @@ pub struct Plan {
 
 /// The steps towards a target.
 #[must_use]
-pub fn plan(target: &Target, facts: &Facts) -> Plan {
+pub(super) fn plan(target: &Target, facts: &Facts) -> Plan {
     let (cluster, observed, live) = (&target.cluster, &facts.observed, facts.live.as_ref());
     let mut nodes = nodes(cluster, observed);
     racks::learn(&mut nodes, cluster, observed, live);
@@ -55,7 +55,7 @@ pub fn plan(target: &Target, facts: &Facts) -> Plan {
 ///
 /// # Errors
 /// An object of the same name belongs to somebody else, or the disks are those of another cluster.
-pub fn decide(
+pub(super) fn decide(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,

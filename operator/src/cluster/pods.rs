@@ -27,13 +27,13 @@ const STUCK: &[&str] = &[
 
 /// Whether a pod's process came up. Until then its broker is fenced as a matter of course.
 #[must_use]
-pub fn has_started(pod: &Pod) -> bool {
+pub(super) fn has_started(pod: &Pod) -> bool {
     is_ready(pod) || container(pod).is_some_and(|container| container.started == Some(true))
 }
 
 /// For how long the process of a pod has run, if it runs.
 #[must_use]
-pub fn runs_for(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
+pub(super) fn runs_for(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
     let began = container(pod)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
     Some(now.duration_since(began))
 }
@@ -45,13 +45,13 @@ fn container(pod: &Pod) -> Option<&ContainerStatus> {
 
 /// Whether a pod serves, and is to go on.
 #[must_use]
-pub fn serves(pod: &Pod) -> bool {
+pub(super) fn serves(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_none() && is_ready(pod)
 }
 
 /// What a pod does.
 #[must_use]
-pub fn phase(pod: &Pod, now: Timestamp) -> Phase {
+pub(super) fn phase(pod: &Pod, now: Timestamp) -> Phase {
     if is_lost(pod, now) {
         Phase::Lost
     } else if pod.metadata.deletion_timestamp.is_some() {
@@ -71,7 +71,7 @@ pub fn phase(pod: &Pod, now: Timestamp) -> Phase {
 
 /// Whether a pod should have ended long ago. Its Kubernetes node would say that it has.
 #[must_use]
-pub fn is_lost(pod: &Pod, now: Timestamp) -> bool {
+pub(super) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
     // The deletion's time is that of the request and the time to shut down.
     let end = pod.metadata.deletion_timestamp.as_ref();
     end.is_some_and(|end| now.duration_since(end.0) > ENDING_MAX)
@@ -79,7 +79,7 @@ pub fn is_lost(pod: &Pod, now: Timestamp) -> bool {
 
 /// Whether what keeps a pod from starting often ends by itself, and has not lasted long.
 #[must_use]
-pub fn may_pass(pod: &Pod, now: Timestamp) -> bool {
+pub(super) fn may_pass(pod: &Pod, now: Timestamp) -> bool {
     let pulls = |(reason, _): (String, String)| PULLING.contains(&reason.as_str());
     let (lacks, longest) = if unschedulable(pod).is_some() {
         ("PodScheduled", SCHEDULING_MAX)
@@ -94,7 +94,7 @@ pub fn may_pass(pod: &Pod, now: Timestamp) -> bool {
 
 /// Why a pod's container does not come up by itself, with its last words.
 #[must_use]
-pub fn stuck(pod: &Pod) -> Option<(String, String)> {
+pub(super) fn stuck(pod: &Pod) -> Option<(String, String)> {
     let status = container(pod)?;
     let last_words = |state: &Option<ContainerState>| {
         let ended = state.as_ref()?.terminated.as_ref()?;
@@ -117,7 +117,7 @@ pub fn stuck(pod: &Pod) -> Option<(String, String)> {
 
 /// Why no Kubernetes node takes a pod.
 #[must_use]
-pub fn unschedulable(pod: &Pod) -> Option<String> {
+pub(super) fn unschedulable(pod: &Pod) -> Option<String> {
     let scheduled = condition(pod, "PodScheduled")?;
     (scheduled.reason.as_deref() == Some("Unschedulable"))
         .then(|| scheduled.message.clone().unwrap_or_default())

@@ -14,7 +14,10 @@ use super::validate::{Cluster, Pool};
 /// # Errors
 /// The cluster has no other pool that runs: nothing is begun that would have to be undone. Or the
 /// pool has controllers that run and vote: they would be taken out of the quorum.
-pub fn leave_out(cluster: &mut Cluster, observed: &Observed) -> Result<Option<Conflict>, Conflict> {
+pub(super) fn leave_out(
+    cluster: &mut Cluster,
+    observed: &Observed,
+) -> Result<Option<Conflict>, Conflict> {
     let conflict = |pool: &Pool| {
         let again = || renumbered(pool, cluster, observed).filter(|_| !observed.has_nodes(pool));
         taken(pool, cluster, observed).or_else(again)

@@ -4,13 +4,13 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
 /// Whether `a` is less than `b`; false if either is not a quantity.
 #[must_use]
-pub fn less(a: &Quantity, b: &Quantity) -> bool {
+pub(super) fn less(a: &Quantity, b: &Quantity) -> bool {
     thousandths(&a.0).zip(thousandths(&b.0)).is_some_and(|(a, b)| a < b)
 }
 
 /// Whether two texts are the same quantity.
 #[must_use]
-pub fn same(a: &str, b: &str) -> bool {
+pub(super) fn same(a: &str, b: &str) -> bool {
     thousandths(a).zip(thousandths(b)).is_some_and(|(a, b)| a == b)
 }
 

@@ -16,14 +16,14 @@ use super::validate::Cluster;
 
 /// Whether a disk of the cluster has taken part in a quorum.
 #[must_use]
-pub fn formed_before(observed: &Observed) -> bool {
+pub(super) fn formed_before(observed: &Observed) -> bool {
     observed.claims.values().any(is_marked)
 }
 
 /// Changes of what disks of controllers say about whether their nodes vote, and where. A node that
 /// is behind leaves its disk as it is.
 #[must_use]
-pub fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Action> {
+pub(super) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Action> {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
     else {
         return Vec::new();
@@ -49,7 +49,7 @@ pub fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec
 ///
 /// # Errors
 /// There are such disks.
-pub fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
+pub(super) fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
     let here = place(cluster);
     let mut moved = observed.claims.iter().filter_map(|(name, claim)| {
         let from = claim.annotations().get(VOTES_IN)?;
@@ -69,7 +69,7 @@ fn place(cluster: &Cluster) -> String {
 /// Why the metadata cannot come back by itself, in words: more controllers have an empty disk than
 /// a quorum can spare.
 #[must_use]
-pub fn lost(
+pub(super) fn lost(
     cluster: &Cluster,
     observed: &Observed,
     nodes: &[Node],

@@ -17,7 +17,7 @@ const LATE: &str = "it started before its rack was known";
 
 /// Racks that pods wait for.
 #[must_use]
-pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+pub(super) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let rack = |pod: &k8s_openapi::api::core::v1::Pod| {
         if pod.annotations().contains_key(RACK) || pod.metadata.deletion_timestamp.is_some() {
@@ -38,7 +38,7 @@ pub fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
 
 /// Which brokers are in no rack although the spec says where racks come from, in words.
 #[must_use]
-pub fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+pub(super) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let none = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| rack.is_empty() || rack == NO_RACK)
@@ -58,7 +58,12 @@ pub fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
 
 /// Marks brokers for a restart that registered without a rack because no operator was there, if
 /// their pods have the rack by now. For the only broker of a cluster its rack changes nothing.
-pub fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed, live: Option<&Live>) {
+pub(super) fn learn(
+    nodes: &mut [Node],
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&Live>,
+) {
     let Some(live) = live.filter(|_| cluster.brokers() > 1) else { return };
     let named = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));

@@ -14,7 +14,7 @@ use super::validate::Cluster;
 
 /// Whether nothing at all relies on a step.
 #[must_use]
-pub fn is_aside(refused: &Step) -> bool {
+pub(super) fn is_aside(refused: &Step) -> bool {
     match refused {
         Step::Kubernetes(Action::Apply(object)) => {
             object.api.kind == BUDGET || routes().contains(&object.api)
@@ -34,7 +34,12 @@ pub fn is_aside(refused: &Step) -> bool {
 
 /// Whether a step has to wait for one that was refused.
 #[must_use]
-pub fn waits_for(step: &Step, refused: &Step, cluster: &Cluster, observed: &Observed) -> bool {
+pub(super) fn waits_for(
+    step: &Step,
+    refused: &Step,
+    cluster: &Cluster,
+    observed: &Observed,
+) -> bool {
     if is_aside(refused) {
         return false;
     }

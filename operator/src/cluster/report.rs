@@ -14,7 +14,7 @@ use crate::condition::Health;
 /// The status of a cluster after a pass, of which a step was `halted`, and the health that its
 /// conditions follow from.
 #[must_use]
-pub fn report(
+pub(super) fn report(
     target: &Target,
     facts: &Facts,
     plan: &Plan,

@@ -25,7 +25,7 @@ const RESIZE_CONDITIONS: [&str; 4] =
 /// What is the matter with the sizes of disks that somebody has to change, and the reason for
 /// programs.
 #[must_use]
-pub fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, String)> {
+pub(super) fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, String)> {
     if let Some(why) = too_large(cluster, observed) {
         return Some(("StorageCannotShrink", why));
     }
@@ -37,7 +37,7 @@ pub fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, 
 
 /// Claims of a pool that have to ask for another size.
 #[must_use]
-pub fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
+pub(super) fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
     let differs = |claim: &&PersistentVolumeClaim| {
         let Some(asks) = requested(claim).filter(|_| !never_bound(claim)) else { return false };
         let can_wait = capacity(claim).is_some_and(|has| less(has, &pool.disk));
@@ -52,7 +52,7 @@ pub fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
 
 /// A disk that is smaller than its claim asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Growth {
+pub(super) enum Growth {
     /// It grows.
     Waits(String),
     /// It does not, and somebody has to do something.
@@ -61,7 +61,7 @@ pub enum Growth {
 
 /// The first disk that is to grow, in words; one that fails to goes before others.
 #[must_use]
-pub fn growth(cluster: &Cluster, observed: &Observed) -> Option<Growth> {
+pub(super) fn growth(cluster: &Cluster, observed: &Observed) -> Option<Growth> {
     let of_pool =
         |pool| claims(pool, observed).filter_map(move |claim| grows(pool, claim, observed));
     let mut growing: Vec<Growth> = cluster.pools.iter().flat_map(of_pool).collect();
@@ -114,7 +114,7 @@ fn too_large(cluster: &Cluster, observed: &Observed) -> Option<String> {
 /// The largest size that the spec has asked for since there are disks of that size. The status
 /// remembers it, and for the first pass after a change the StatefulSet does.
 #[must_use]
-pub fn asked(pool: &Pool, observed: &Observed) -> Quantity {
+pub(super) fn asked(pool: &Pool, observed: &Observed) -> Quantity {
     if !claims(pool, observed).any(|claim| is_larger(claim, pool)) {
         return pool.disk.clone();
     }

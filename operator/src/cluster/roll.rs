@@ -13,7 +13,7 @@ use crate::kafka::Partition;
 
 /// A node as its pod shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Node {
+pub(super) struct Node {
     /// Its id.
     pub id: i32,
     /// Whether it is a broker.
@@ -30,7 +30,7 @@ pub struct Node {
 
 /// A node's pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodePod {
+pub(super) struct NodePod {
     /// Its name.
     pub name: String,
     /// Which one, so that a newer one is left alone.
@@ -43,7 +43,7 @@ pub struct NodePod {
 
 /// What a pod does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub(super) enum Phase {
     /// It is Ready.
     Ready,
     /// It comes up, or has stopped to serve.
@@ -68,7 +68,7 @@ impl NodePod {
 
 /// The next step of a roll.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Next {
+pub(super) enum Next {
     /// Every node runs the spec.
     Done,
     /// This pod may be deleted now.
@@ -95,7 +95,7 @@ pub enum Next {
 
 /// The next step. `rolling` says that a roll was going on before this pass.
 #[must_use]
-pub fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
+pub(super) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
     let outdated: Vec<&Node> = nodes.iter().filter(|node| is_outdated(node)).collect();
     if outdated.is_empty() && !rolling {
         return Next::Done;
@@ -132,7 +132,7 @@ pub fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
 
 /// The restart of a node with an old spec that serves nobody.
 #[must_use]
-pub fn mend(nodes: &[Node], live: Option<&Live>) -> Option<Next> {
+pub(super) fn mend(nodes: &[Node], live: Option<&Live>) -> Option<Next> {
     let relied_on = relied_on(nodes, live);
     let mut outdated = nodes.iter().filter(|node| is_outdated(node));
     outdated.find(|node| may_go_anyway(node, &relied_on, live)).map(|node| restart(node, 0))
@@ -147,7 +147,7 @@ fn relied_on(nodes: &[Node], live: Option<&Live>) -> Vec<Node> {
 /// never part of the cluster does not: it has no replica and no vote. It counts all the same if its
 /// container fails while nodes of its pool wait for the same spec, which would not work for them.
 #[must_use]
-pub fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
+pub(super) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
     let Some(live) = live else { return true };
     let (id, quorum) = (&node.id, &live.quorum);
     let is_member = live.brokers.contains_key(id)
@@ -194,7 +194,7 @@ fn phase(node: &Node) -> Option<Phase> {
 
 /// Whether a node has to be restarted.
 #[must_use]
-pub fn is_outdated(node: &Node) -> bool {
+pub(super) fn is_outdated(node: &Node) -> bool {
     node.pod.as_ref().is_some_and(|pod| !pod.ends() && pod.outdated.is_some())
 }
 

@@ -13,21 +13,21 @@ const TOPICS_NAMED: usize = 5;
 
 /// The brokers that are to go and are still there.
 #[must_use]
-pub fn leaving(cluster: &Cluster, observed: &Observed) -> BTreeSet<i32> {
+pub(super) fn leaving(cluster: &Cluster, observed: &Observed) -> BTreeSet<i32> {
     let brokers = cluster.pools.iter().filter(|pool| pool.broker);
     brokers.flat_map(|pool| surplus(pool, observed)).collect()
 }
 
 /// The nodes that a pool has and is not to have any more.
 #[must_use]
-pub fn surplus(pool: &Pool, observed: &Observed) -> Range<i32> {
+pub(super) fn surplus(pool: &Pool, observed: &Observed) -> Range<i32> {
     let has = observed.replicas(pool).unwrap_or_default();
     pool.first_node_id + pool.replicas..pool.first_node_id + has
 }
 
 /// Leaves out new pools whose node ids are not free yet: the controllers would take a second broker
 /// with an id for the first. Answers with what the pools wait for.
-pub fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option<String> {
+pub(super) fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option<String> {
     let mut reasons = Vec::new();
     let all = cluster.pools.clone();
     cluster.pools.retain(|new| {
@@ -65,7 +65,11 @@ fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32,
 
 /// Keeps the replicas of pools that are to shrink where their last brokers are needed. Answers
 /// with why, and what to do.
-pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) -> Option<String> {
+pub(super) fn hold(
+    cluster: &mut Cluster,
+    observed: &Observed,
+    live: Option<&Live>,
+) -> Option<String> {
     let mut reasons = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
         let surplus = surplus(pool, observed);
@@ -96,7 +100,7 @@ pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) -> 
 }
 
 /// Keeps the nodes of a pool that were to go. They vote as before.
-pub fn keep(pool: &mut Pool, surplus: Range<i32>, voters: &mut BTreeSet<i32>) {
+pub(super) fn keep(pool: &mut Pool, surplus: Range<i32>, voters: &mut BTreeSet<i32>) {
     pool.replicas = surplus.end - pool.first_node_id;
     voters.extend(surplus.filter(|_| pool.controller));
 }
@@ -104,7 +108,7 @@ pub fn keep(pool: &mut Pool, surplus: Range<i32>, voters: &mut BTreeSet<i32>) {
 /// Brokers that the controllers still know although they are gone for good: they have no pod, are
 /// not wanted, and hold nothing.
 #[must_use]
-pub fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<i32> {
+pub(super) fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<i32> {
     let wanted: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
     let has_pod = |id: i32| observed.pods.keys().any(|name| name.ends_with(&format!("-{id}")));
     let gone = |live: &Live| {

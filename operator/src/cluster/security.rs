@@ -24,7 +24,7 @@ use super::{image, pods};
 
 /// How far a cluster is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub(crate) struct Progress {
     /// The stage that its nodes are to have now.
     pub stage: Stage,
     /// Whether the operator talks TLS with them.
@@ -33,12 +33,12 @@ pub struct Progress {
 
 impl Progress {
     /// Nobody needs a certificate.
-    pub const OPEN: Self = Self { stage: Stage::Open, speaks_tls: false };
+    pub(crate) const OPEN: Self = Self { stage: Stage::Open, speaks_tls: false };
 }
 
 /// How far a cluster is.
 #[must_use]
-pub fn progress(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Progress {
+pub(super) fn progress(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Progress {
     let stage = stage(cluster, observed, live);
     let of_pods = observed.pods.values().filter_map(|pod| pod.annotations().get(CONFIG));
     let of_pods: Vec<Stage> = of_pods.map(|config| stage_of(config)).collect();
@@ -53,7 +53,7 @@ pub fn progress(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> 
 
 /// The stage that the nodes of a cluster are to have now.
 #[must_use]
-pub fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Stage {
+pub(super) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Stage {
     let is_open =
         !cluster.has_tls() && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
     let wanted = if is_open { Stage::Open } else { Stage::Closed };
@@ -94,7 +94,7 @@ fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> 
 
 /// Whether a cluster that cannot get certificates can go on as it is.
 #[must_use]
-pub fn does_without(cluster: &Cluster, observed: &Observed) -> bool {
+pub(super) fn does_without(cluster: &Cluster, observed: &Observed) -> bool {
     let stages: Vec<Stage> = stages(observed).collect();
     !cluster.has_tls() && !stages.is_empty() && stages.iter().all(|stage| *stage == Stage::Open)
 }
@@ -104,7 +104,7 @@ pub fn does_without(cluster: &Cluster, observed: &Observed) -> bool {
 ///
 /// # Errors
 /// There is no other listener.
-pub fn leave_out(
+pub(super) fn leave_out(
     cluster: &mut Cluster,
     observed: &Observed,
     live: Option<&Live>,
@@ -127,7 +127,7 @@ pub fn leave_out(
 /// Says that nodes talk plaintext and how that ends, if it does not end by a rolling update that is
 /// due. Those that cannot get certificates have a [`Conflict`] that says so.
 #[must_use]
-pub fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
+pub(super) fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
     let is_open = of_pods(&facts.observed).any(|(_, stage)| stage == Stage::Open);
     if !is_open || cluster.stage != Stage::Open || facts.uncertified {
         return None;
@@ -144,7 +144,7 @@ pub fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
 
 /// Whether all nodes that there are have certificates.
 #[must_use]
-pub fn are_certified(observed: &Observed) -> bool {
+pub(super) fn are_certified(observed: &Observed) -> bool {
     let stages: Vec<Stage> = stages(observed).collect();
     !stages.is_empty() && !stages.contains(&Stage::Open)
 }
@@ -288,7 +288,7 @@ pub(super) mod tests {
     }
 
     /// What the API server has once `cluster` runs, with the configurations of its pods.
-    pub fn rolled(cluster: &Cluster) -> Observed {
+    pub(crate) fn rolled(cluster: &Cluster) -> Observed {
         let mut observed = running(cluster);
         let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
         for pod in observed.pods.values_mut() {

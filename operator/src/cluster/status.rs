@@ -19,9 +19,9 @@ use super::{addresses, claims, nodes, pods, voters};
 use crate::condition::Health;
 
 /// The reason of `Reconciling` while a roll goes on.
-pub const ROLLING: &str = "RollingUpdate";
+pub(super) const ROLLING: &str = "RollingUpdate";
 /// The reason of `Reconciling` while a roll does not go on because of a danger.
-pub const PAUSED: &str = "RollPaused";
+pub(super) const PAUSED: &str = "RollPaused";
 
 /// The reason of `Reconciling` while objects in Kubernetes change.
 const APPLYING: &str = "Applying";
@@ -32,7 +32,7 @@ const VOTERS: &str = "ChangingVoters";
 
 /// What a pass has seen of a cluster.
 #[derive(Clone, Copy, Debug)]
-pub struct Seen<'a> {
+pub(super) struct Seen<'a> {
     /// In Kubernetes.
     pub observed: &'a Observed,
     /// Its nodes.
@@ -43,7 +43,7 @@ pub struct Seen<'a> {
 
 /// The status without its conditions, which follow from [`health`].
 #[must_use]
-pub fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
+pub(super) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
     let pools: Vec<NodePoolStatus> =
         cluster.pools.iter().map(|pool| pool_status(cluster, pool, seen.observed)).collect();
     let nodes = nodes::statuses(cluster, seen.nodes, seen.observed, seen.live);
@@ -119,7 +119,7 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
 
 /// How the cluster stands while `steps` are taken.
 #[must_use]
-pub fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -> Health {
+pub(super) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -> Health {
     let mut health = not_serving(cluster, seen)
         .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers serve"));
     if cluster.quorum_formed && seen.nodes.len() > 1 {

@@ -10,11 +10,11 @@ use super::build::Rendered;
 use crate::kafka::{Assignment, ConfigChange};
 
 /// Annotation that `kubectl rollout restart` sets on the pods of a StatefulSet.
-pub const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
+pub(super) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// One step towards the spec, in Kubernetes.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Action {
+pub(super) enum Action {
     /// Creates or changes an object.
     Apply(Rendered),
     /// Asks for another size of a disk.
@@ -123,7 +123,7 @@ pub enum Action {
 impl Action {
     /// What is done, for people.
     #[must_use]
-    pub fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         match self {
             Self::Apply(rendered) => format!("applied {}", rendered.title()),
             Self::ResizeClaim { name, size } => format!("asked for {} of disk {name}", size.0),
@@ -167,7 +167,7 @@ impl Action {
 
 /// One step towards the spec.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Step {
+pub(super) enum Step {
     /// One that the API server is asked for.
     Kubernetes(Action),
     /// One that the brokers are asked for.
@@ -176,7 +176,7 @@ pub enum Step {
 
 /// What the brokers are asked for.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Request {
+pub(super) enum Request {
     /// Gives partitions back to the brokers that are to lead them.
     Elect(Vec<(String, i32)>),
     /// Sets configs for all brokers, without a restart.
@@ -206,7 +206,7 @@ pub enum Request {
 impl Request {
     /// What is done, for people.
     #[must_use]
-    pub fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         match self {
             Self::Elect(partitions) => {
                 format!("gave {} partitions back to their preferred leaders", partitions.len())

@@ -20,7 +20,7 @@ const UNDECLARED: &str = ": field not declared in schema";
 
 /// Whether a roll was going on when the last status was written.
 #[must_use]
-pub fn rolls(cluster: &KafkaCluster) -> bool {
+pub(super) fn rolls(cluster: &KafkaCluster) -> bool {
     reconciling(cluster).is_some_and(|reason| reason == ROLLING || reason == PAUSED)
 }
 
@@ -36,7 +36,7 @@ fn reconciling(cluster: &KafkaCluster) -> Option<&str> {
 ///
 /// # Errors
 /// The API server refused or did not answer.
-pub async fn store_status(
+pub(super) async fn store_status(
     context: &Context,
     cluster: &KafkaCluster,
     mut status: KafkaClusterStatus,

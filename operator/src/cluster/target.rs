@@ -21,7 +21,7 @@ use crate::kafka::Assignment;
 
 /// What a cluster is to be now.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Target {
+pub(super) struct Target {
     /// The cluster, with the nodes that it has to have now.
     pub cluster: Cluster,
     /// Its objects in Kubernetes.
@@ -41,7 +41,7 @@ pub struct Target {
 ///
 /// # Errors
 /// Nothing of it can be as the spec says.
-pub fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
+pub(super) fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
     let Possible { mut cluster, left_out, .. } = possible(spec, observed, live)?;
     if facts.uncertified {
@@ -73,7 +73,7 @@ pub fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
 ///
 /// # Errors
 /// As [`target`].
-pub fn first(spec: &Spec, observed: &Observed) -> Result<Vec<Step>, Conflict> {
+pub(super) fn first(spec: &Spec, observed: &Observed) -> Result<Vec<Step>, Conflict> {
     let Possible { cluster, abandoned, .. } = possible(spec, observed, None)?;
     let racks = racks::missing(&cluster, observed);
     let addresses = addresses::missing(&cluster, observed);
@@ -83,7 +83,7 @@ pub fn first(spec: &Spec, observed: &Observed) -> Result<Vec<Step>, Conflict> {
 /// Whether nodes have to be restarted, and which brokers are to get no new replicas, as far as is
 /// known: the brokers are asked for more then.
 #[must_use]
-pub fn outlook(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32>) {
+pub(super) fn outlook(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32>) {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
     let Ok(Possible { cluster, .. }) = possible(spec, observed, live) else {
         return Default::default();

@@ -15,7 +15,7 @@ use kube::{Resource, ResourceExt};
 /// What cannot be run, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Invalid {
+pub(super) enum Invalid {
     /// The resource did not come from an API server.
     #[error("the resource has no {0}")]
     Incomplete(&'static str),
@@ -33,7 +33,7 @@ pub enum Invalid {
 impl Invalid {
     /// The reason for programs.
     #[must_use]
-    pub fn reason(&self) -> &'static str {
+    pub(super) fn reason(&self) -> &'static str {
         match self {
             Self::Incomplete(_) => "InvalidResource",
             Self::Controllers(_) => "UnsupportedControllers",
@@ -44,7 +44,7 @@ impl Invalid {
 
 /// The defaults that the operator was started with.
 #[derive(Clone, Debug)]
-pub struct Defaults {
+pub(crate) struct Defaults {
     /// Image of brokers whose spec names none.
     pub broker_image: String,
     /// Whether Kubernetes chooses the users of pods.
@@ -54,12 +54,12 @@ pub struct Defaults {
 /// A valid spec. It is not built as it is: what a cluster is to be now is a
 /// [`Target`](super::target::Target), and depends on what there is, too.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Spec(Cluster);
+pub(crate) struct Spec(Cluster);
 
 impl Spec {
     /// The cluster as it is to be in the end.
     #[must_use]
-    pub fn cluster(&self) -> &Cluster {
+    pub(crate) fn cluster(&self) -> &Cluster {
         &self.0
     }
 }
@@ -67,7 +67,7 @@ impl Spec {
 /// How far nodes are on the way from open connections among themselves to mutual TLS. Nodes of
 /// neighbouring stages understand each other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Stage {
+pub(crate) enum Stage {
     /// They know no TLS.
     #[default]
     Open,
@@ -82,7 +82,7 @@ pub enum Stage {
 impl Stage {
     /// The next one on the way to TLS.
     #[must_use]
-    pub fn after(self) -> Self {
+    pub(crate) fn after(self) -> Self {
         match self {
             Self::Open => Self::Understood,
             Self::Understood => Self::Used,
@@ -92,7 +92,7 @@ impl Stage {
 
     /// The next one on the way back.
     #[must_use]
-    pub fn before(self) -> Self {
+    pub(crate) fn before(self) -> Self {
         match self {
             Self::Open | Self::Understood => Self::Open,
             Self::Used => Self::Understood,
@@ -103,7 +103,7 @@ impl Stage {
 
 /// A cluster that can be run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// Name of the resource.
     pub name: String,
     /// Its namespace.
@@ -160,7 +160,7 @@ pub struct Cluster {
 
 /// A node pool that can be run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Pool {
+pub(crate) struct Pool {
     /// Name of the pool.
     pub name: String,
     /// Name of its StatefulSet and ConfigMap.
@@ -195,31 +195,31 @@ pub struct Pool {
 
 impl Pool {
     /// Ids of the pool's nodes, which are the ordinals of its pods.
-    pub fn node_ids(&self) -> impl Iterator<Item = i32> + use<> {
+    pub(crate) fn node_ids(&self) -> impl Iterator<Item = i32> + use<> {
         self.first_node_id..self.first_node_id + self.replicas
     }
 
     /// Name of a node's pod.
     #[must_use]
-    pub fn pod(&self, node_id: i32) -> String {
+    pub(crate) fn pod(&self, node_id: i32) -> String {
         format!("{}-{node_id}", self.full_name)
     }
 
     /// The node whose pod has this name, if it is one of the pool's.
     #[must_use]
-    pub fn node_id(&self, pod: &str) -> Option<i32> {
+    pub(crate) fn node_id(&self, pod: &str) -> Option<i32> {
         pod.strip_prefix(&self.full_name)?.strip_prefix('-')?.parse().ok()
     }
 
     /// Name of a node's PersistentVolumeClaim.
     #[must_use]
-    pub fn claim(&self, node_id: i32) -> String {
+    pub(crate) fn claim(&self, node_id: i32) -> String {
         format!("data-{}", self.pod(node_id))
     }
 
     /// The node whose PersistentVolumeClaim has this name, if it is one of the pool's.
     #[must_use]
-    pub fn node_of_claim(&self, claim: &str) -> Option<i32> {
+    pub(crate) fn node_of_claim(&self, claim: &str) -> Option<i32> {
         self.node_id(claim.strip_prefix("data-")?)
     }
 }
@@ -227,83 +227,83 @@ impl Pool {
 impl Cluster {
     /// Name of the Service that gives each pod its DNS name.
     #[must_use]
-    pub fn headless_service(&self) -> String {
+    pub(crate) fn headless_service(&self) -> String {
         format!("{}-brokers", self.name)
     }
 
     /// Name of the Service that clients start from.
     #[must_use]
-    pub fn bootstrap_service(&self) -> String {
+    pub(crate) fn bootstrap_service(&self) -> String {
         format!("{}-bootstrap", self.name)
     }
 
     /// Whether any listener has TLS.
     #[must_use]
-    pub fn has_tls(&self) -> bool {
+    pub(crate) fn has_tls(&self) -> bool {
         self.listeners.iter().any(Listener::has_tls)
     }
 
     /// Whether some clients say who they are. Then access is controlled.
     #[must_use]
-    pub fn has_users(&self) -> bool {
+    pub(crate) fn has_users(&self) -> bool {
         self.listeners.iter().any(|listener| listener.authentication.is_some())
     }
 
     /// Listeners where nobody says who they are.
-    pub fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
+    pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().filter(|listener| listener.authentication.is_none())
     }
 
     /// The common name in the certificate of the nodes.
     #[must_use]
-    pub fn node_subject(&self) -> String {
+    pub(crate) fn node_subject(&self) -> String {
         format!("{}-node", self.name)
     }
 
     /// The common name in the certificate of the operator.
     #[must_use]
-    pub fn operator_subject(&self) -> String {
+    pub(crate) fn operator_subject(&self) -> String {
         format!("{}-operator", self.name)
     }
 
     /// Name of the Secret with what the nodes need for TLS.
     #[must_use]
-    pub fn tls_secret(&self) -> String {
+    pub(crate) fn tls_secret(&self) -> String {
         format!("{}-tls", self.name)
     }
 
     /// Name of the Secret with the authorities and their keys.
     #[must_use]
-    pub fn authorities_secret(&self) -> String {
+    pub(crate) fn authorities_secret(&self) -> String {
         format!("{}-authorities", self.name)
     }
 
     /// Number of brokers.
     #[must_use]
-    pub fn brokers(&self) -> i32 {
+    pub(crate) fn brokers(&self) -> i32 {
         self.pools.iter().filter(|pool| pool.broker).map(|pool| pool.replicas).sum()
     }
 
     /// Number of controllers.
     #[must_use]
-    pub fn controllers(&self) -> i32 {
+    pub(crate) fn controllers(&self) -> i32 {
         self.pools.iter().filter(|pool| pool.controller).map(|pool| pool.replicas).sum()
     }
 
     /// Whether a broker is to get no new replicas: it is to go, or is drained.
     #[must_use]
-    pub fn is_cordoned(&self, broker: i32) -> bool {
+    pub(crate) fn is_cordoned(&self, broker: i32) -> bool {
         self.leaving.contains(&broker) || self.drained.contains(&broker)
     }
 
     /// Ids of the controllers.
     #[must_use]
-    pub fn controller_ids(&self) -> BTreeSet<i32> {
+    pub(crate) fn controller_ids(&self) -> BTreeSet<i32> {
         self.nodes().filter(|(_, pool)| pool.controller).map(|(id, _)| id).collect()
     }
 
     /// Every node with its pool, by id.
-    pub fn nodes(&self) -> impl Iterator<Item = (i32, &Pool)> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = (i32, &Pool)> {
         let mut all: Vec<(i32, &Pool)> =
             self.pools.iter().flat_map(|pool| pool.node_ids().map(move |id| (id, pool))).collect();
         all.sort_by_key(|(id, _)| *id);
@@ -315,7 +315,7 @@ impl Cluster {
 ///
 /// # Errors
 /// The spec cannot be run by this version.
-pub fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result<Spec, Invalid> {
+pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result<Spec, Invalid> {
     let name = raw.metadata.name.clone().ok_or(Invalid::Incomplete("name"))?;
     let namespace = raw.metadata.namespace.clone().ok_or(Invalid::Incomplete("namespace"))?;
     let owner = raw.controller_owner_ref(&()).ok_or(Invalid::Incomplete("uid"))?;

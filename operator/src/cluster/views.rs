@@ -21,7 +21,7 @@ const AGE_MAX: Duration = Duration::from_secs(300);
 /// The views of clusters. They are for passes that find nothing to do: before anything is changed,
 /// the cluster is read again.
 #[derive(Debug, Default)]
-pub struct Views(Mutex<BTreeMap<Key, View>>);
+pub(crate) struct Views(Mutex<BTreeMap<Key, View>>);
 
 #[derive(Debug, Default)]
 struct View {
@@ -36,7 +36,7 @@ type Version = (Option<String>, Option<i64>);
 
 impl Views {
     /// Notes that a part of a cluster may be another than before.
-    pub fn outdate(&self, key: &Key) {
+    pub(crate) fn outdate(&self, key: &Key) {
         if let Some(view) = self.views().get_mut(key) {
             view.news += 1;
             view.seen = None;
@@ -45,7 +45,7 @@ impl Views {
 
     /// What was read of a cluster, if nothing is new since.
     #[must_use]
-    pub fn last(&self, key: &Key, cluster: &KafkaCluster) -> Option<Observed> {
+    pub(crate) fn last(&self, key: &Key, cluster: &KafkaCluster) -> Option<Observed> {
         let views = self.views();
         let (observed, read_at, version) = views.get(key)?.seen.as_ref()?;
         let holds = *version == version_of(cluster) && read_at.elapsed() < AGE_MAX;
@@ -54,12 +54,12 @@ impl Views {
 
     /// Counts news from now on. Answers with how much there was, to be asked before reading.
     #[must_use]
-    pub fn news(&self, key: &Key) -> u64 {
+    pub(crate) fn news(&self, key: &Key) -> u64 {
         self.views().entry(key.clone()).or_default().news
     }
 
     /// Keeps what was read, unless there was news meanwhile.
-    pub fn keep(&self, key: &Key, news: u64, cluster: &KafkaCluster, observed: &Observed) {
+    pub(crate) fn keep(&self, key: &Key, news: u64, cluster: &KafkaCluster, observed: &Observed) {
         let mut views = self.views();
         let view = views.entry(key.clone()).or_default();
         if view.news == news && !waits_for_events(observed) {
@@ -68,7 +68,7 @@ impl Views {
     }
 
     /// Forgets a cluster that is gone.
-    pub fn forget(&self, key: &Key) {
+    pub(crate) fn forget(&self, key: &Key) {
         self.views().remove(key);
     }
 

@@ -20,7 +20,7 @@ use crate::condition::Health;
 
 /// The next change of the voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub(super) enum Change {
     /// Who votes is who should.
     Nothing,
     /// Voters have to leave, and cannot yet.
@@ -36,7 +36,7 @@ pub enum Change {
 
 /// Keeps the controllers of shrinking pools as long as they vote. Before the first quorum is
 /// formed, the controllers stay those that it was started with.
-pub fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) {
+pub(super) fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) {
     if !cluster.quorum_formed {
         return pin(cluster, observed);
     }
@@ -75,7 +75,7 @@ fn pin(cluster: &mut Cluster, observed: &Observed) {
 /// voters, and voters cannot leave before the quorum has a leader. A cluster that had a leader
 /// before gets no such advice: that is an outage.
 #[must_use]
-pub fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> Health {
+pub(super) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> Health {
     let surplus = cluster.nodes().filter(|(id, pool)| {
         pool.controller && (cluster.leaving.contains(id) || !cluster.voters.contains(id))
     });
@@ -97,7 +97,7 @@ pub fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> He
 /// Whether controllers vote that the spec does not have. While nobody can be asked, the voters are
 /// those of the last status.
 #[must_use]
-pub fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
+pub(super) fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
     if !cluster.quorum_formed {
         return false;
     }
@@ -110,7 +110,7 @@ pub fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
 /// The voter that leaves next. Voters that are behind leave first, and the active controller leaves
 /// last. They leave one at a time, and only while a majority of the others has the newest metadata.
 #[must_use]
-pub fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Change {
+pub(super) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Change {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
     else {
         return Change::Nothing;

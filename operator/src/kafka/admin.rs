@@ -48,13 +48,13 @@ const SET: i8 = 0;
 const DELETE: i8 = 1;
 
 /// The answer for each item, by topic name.
-pub type Answers<T> = BTreeMap<String, Result<T, Refusal>>;
+pub(crate) type Answers<T> = BTreeMap<String, Result<T, Refusal>>;
 /// The configs that are set on a topic or a group itself.
-pub type Configs = BTreeMap<String, String>;
+pub(crate) type Configs = BTreeMap<String, String>;
 
 /// A topic as the cluster has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicState {
+pub(crate) struct TopicState {
     /// Its id; another one under the same name is another topic.
     pub id: Uuid,
     /// Its partitions, by number.
@@ -66,19 +66,19 @@ pub struct TopicState {
 impl TopicState {
     /// How many partitions it has.
     #[must_use]
-    pub fn count(&self) -> i32 {
+    pub(crate) fn count(&self) -> i32 {
         i32::try_from(self.partitions.len()).unwrap_or(i32::MAX)
     }
 
     /// How many replicas its first partition has.
     #[must_use]
-    pub fn replicas(&self) -> i32 {
+    pub(crate) fn replicas(&self) -> i32 {
         let first = self.partitions.first().map_or(0, |first| first.replicas.len());
         i32::try_from(first).unwrap_or(i32::MAX)
     }
 
     /// How many partitions match.
-    pub fn count_of(&self, matches: impl Fn(&Partition) -> bool) -> i32 {
+    pub(crate) fn count_of(&self, matches: impl Fn(&Partition) -> bool) -> i32 {
         let found = self.partitions.iter().filter(|partition| matches(partition)).count();
         i32::try_from(found).unwrap_or(i32::MAX)
     }
@@ -86,7 +86,7 @@ impl TopicState {
 
 /// What a broker knows of topics.
 #[derive(Clone, Debug, Default)]
-pub struct Metadata {
+pub(crate) struct Metadata {
     /// Those that were asked for; absent is what does not exist.
     pub topics: Answers<TopicState>,
     /// The brokers that serve, with their racks.
@@ -95,7 +95,7 @@ pub struct Metadata {
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewTopic {
+pub(crate) struct NewTopic {
     /// Its name.
     pub name: String,
     /// How many partitions; -1 for the cluster's default.
@@ -109,12 +109,12 @@ pub struct NewTopic {
 }
 
 /// Configs to set (`Some`) or to leave to their defaults (`None`).
-pub type ConfigChange = BTreeMap<String, Option<String>>;
+pub(crate) type ConfigChange = BTreeMap<String, Option<String>>;
 
 /// A client of one cluster. Calls take turns on one connection, which is made when it is needed
 /// and again after a failure.
 #[derive(Debug)]
-pub struct Admin {
+pub(crate) struct Admin {
     bootstrap: String,
     transport: Transport,
     connection: Mutex<Option<Connection>>,
@@ -127,7 +127,7 @@ pub struct Admin {
 impl Admin {
     /// A client of the cluster behind `bootstrap` (`host:port`). Connects later, as `transport`
     /// says then.
-    pub fn new(bootstrap: impl Into<String>, transport: Transport) -> Self {
+    pub(crate) fn new(bootstrap: impl Into<String>, transport: Transport) -> Self {
         Self {
             bootstrap: bootstrap.into(),
             transport,
@@ -138,19 +138,19 @@ impl Admin {
     }
 
     /// Notes whether the cluster has answered a question that may take several requests.
-    pub fn note_answer(&self, answered: bool) {
+    pub(crate) fn note_answer(&self, answered: bool) {
         let mut since = self.silent_since.lock().unpoisoned();
         *since = if answered { None } else { since.or_else(|| Some(Instant::now())) };
     }
 
     /// For how long no such question has been answered.
-    pub fn silence(&self) -> Duration {
+    pub(crate) fn silence(&self) -> Duration {
         let since = self.silent_since.lock().unpoisoned();
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// Asks another broker from now on: what one says may be old.
-    pub async fn ask_another(&self) {
+    pub(crate) async fn ask_another(&self) {
         self.turn.fetch_add(1, Ordering::Relaxed);
         self.connection.lock().await.take();
     }
@@ -159,7 +159,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn metadata(&self, names: &[String]) -> Result<Metadata, Error> {
+    pub(crate) async fn metadata(&self, names: &[String]) -> Result<Metadata, Error> {
         let by_name = |name: &String| MetadataRequestTopic {
             name: Some(name.clone()),
             ..MetadataRequestTopic::default()
@@ -179,7 +179,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn topics(&self) -> Result<Answers<TopicState>, Error> {
+    pub(crate) async fn topics(&self) -> Result<Answers<TopicState>, Error> {
         let request = MetadataRequest {
             topics: None,
             allow_auto_topic_creation: false,
@@ -193,7 +193,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn configs(&self, names: &[String]) -> Result<Answers<Configs>, Error> {
+    pub(crate) async fn configs(&self, names: &[String]) -> Result<Answers<Configs>, Error> {
         self.configs_of((TOPIC, SET_ON_TOPIC), names).await
     }
 
@@ -226,7 +226,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn create_topics(&self, topics: &[NewTopic]) -> Result<Answers<Uuid>, Error> {
+    pub(crate) async fn create_topics(&self, topics: &[NewTopic]) -> Result<Answers<Uuid>, Error> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
             timeout_ms: change_ms(),
@@ -244,7 +244,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn delete_topics(&self, topics: &[(String, Uuid)]) -> Result<Answers<()>, Error> {
+    pub(crate) async fn delete_topics(
+        &self,
+        topics: &[(String, Uuid)],
+    ) -> Result<Answers<()>, Error> {
         let state = |(_, id): &(String, Uuid)| DeleteTopicState { name: None, topic_id: *id };
         let request = DeleteTopicsRequest {
             topics: topics.iter().map(state).collect(),
@@ -266,7 +269,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn create_partitions(
+    pub(crate) async fn create_partitions(
         &self,
         totals: &BTreeMap<String, i32>,
         placed: &BTreeMap<String, Vec<Vec<i32>>>,
@@ -294,7 +297,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn alter_configs(
+    pub(crate) async fn alter_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<Answers<()>, Error> {

@@ -29,7 +29,7 @@ const LAG_MAX: i64 = 4_000;
 
 /// A broker that the controllers know.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broker {
+pub(crate) struct Broker {
     /// Its rack.
     pub rack: Option<String>,
     /// Whether it is kept from serving: it is away, or has not caught up with the metadata.
@@ -38,7 +38,7 @@ pub struct Broker {
 
 /// The controllers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Quorum {
+pub(crate) struct Quorum {
     /// Who is active, if anybody is.
     pub leader: Option<i32>,
     /// The voters, and whether each has the newest metadata.
@@ -52,13 +52,13 @@ pub struct Quorum {
 impl Quorum {
     /// Whether a node is a voter that has the newest metadata.
     #[must_use]
-    pub fn votes(&self, id: i32) -> bool {
+    pub(crate) fn votes(&self, id: i32) -> bool {
         self.voters.get(&id) == Some(&true)
     }
 
     /// Whether a node has the newest metadata.
     #[must_use]
-    pub fn is_current(&self, id: i32) -> bool {
+    pub(crate) fn is_current(&self, id: i32) -> bool {
         self.voters.get(&id).or_else(|| self.observers.get(&id)).copied().unwrap_or(false)
     }
 }
@@ -69,7 +69,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn knows_tls(&self) -> Result<bool, Error> {
+    pub(crate) async fn knows_tls(&self) -> Result<bool, Error> {
         let response = self.send(&introduction()).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
@@ -79,7 +79,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn registered(&self) -> Result<BTreeMap<i32, Broker>, Error> {
+    pub(crate) async fn registered(&self) -> Result<BTreeMap<i32, Broker>, Error> {
         let request = DescribeClusterRequest {
             include_fenced_brokers: true,
             ..DescribeClusterRequest::default()
@@ -94,7 +94,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn partitions(&self) -> Result<Vec<Partition>, Error> {
+    pub(crate) async fn partitions(&self) -> Result<Vec<Partition>, Error> {
         let request = MetadataRequest {
             topics: None,
             allow_auto_topic_creation: false,
@@ -110,7 +110,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn min_isr(&self, topics: &[String]) -> Result<BTreeMap<String, usize>, Error> {
+    pub(crate) async fn min_isr(
+        &self,
+        topics: &[String],
+    ) -> Result<BTreeMap<String, usize>, Error> {
         let mut found = BTreeMap::new();
         for names in topics.chunks(CONFIGS_MAX) {
             let resource = |name: &String| DescribeConfigsResource {
@@ -136,7 +139,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer, or no controller is active.
-    pub async fn quorum(&self) -> Result<Quorum, Error> {
+    pub(crate) async fn quorum(&self) -> Result<Quorum, Error> {
         let partition = RequestPartitionData { partition_index: 0 };
         let topic =
             RequestTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
@@ -155,7 +158,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn elect_preferred(&self, partitions: &[(String, i32)]) -> Result<(), Error> {
+    pub(crate) async fn elect_preferred(&self, partitions: &[(String, i32)]) -> Result<(), Error> {
         let mut topics: BTreeMap<&String, Vec<i32>> = BTreeMap::new();
         for (topic, index) in partitions {
             topics.entry(topic).or_default().push(*index);
@@ -177,7 +180,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn remove_voter(
+    pub(crate) async fn remove_voter(
         &self,
         voter_id: i32,
         voter_directory_id: Uuid,
@@ -191,7 +194,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn unregister(&self, broker_id: i32) -> Result<Result<(), Refusal>, Error> {
+    pub(crate) async fn unregister(&self, broker_id: i32) -> Result<Result<(), Refusal>, Error> {
         // It would count for the next broker with this id, and cannot be taken back afterwards.
         if let Err(refusal) = self.cordon(&[broker_id], false).await? {
             return Ok(Err(refusal));

@@ -44,7 +44,7 @@ static LARGE_ROOM: Semaphore = Semaphore::const_new(8 * 1024);
 
 /// A connection whose broker's versions are known.
 #[derive(Debug)]
-pub struct Connection {
+pub(crate) struct Connection {
     address: String,
     stream: Box<dyn Stream>,
     correlation: i32,
@@ -57,7 +57,11 @@ impl Connection {
     ///
     /// # Errors
     /// When the broker cannot be reached or does not speak the protocol.
-    pub async fn open(address: &str, turn: usize, transport: &Transport) -> Result<Self, Error> {
+    pub(crate) async fn open(
+        address: &str,
+        turn: usize,
+        transport: &Transport,
+    ) -> Result<Self, Error> {
         let opened = async {
             let stream = connect(address, turn).await?;
             stream.set_nodelay(true)?;
@@ -74,7 +78,7 @@ impl Connection {
     ///
     /// # Errors
     /// Any: the connection must not be used again after one.
-    pub async fn send<R: Request>(&mut self, request: &R) -> Result<R::Response, Error> {
+    pub(crate) async fn send<R: Request>(&mut self, request: &R) -> Result<R::Response, Error> {
         let (low, high) = self.versions.get(&(R::KEY as i16)).copied().unwrap_or((0, -1));
         let version = high.min(R::VERSIONS.max);
         if version < low.max(R::VERSIONS.min) {

@@ -24,7 +24,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn cordon(
+    pub(crate) async fn cordon(
         &self,
         brokers: &[i32],
         cordoned: bool,
@@ -42,7 +42,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn places_on_at_most(&self, brokers: usize) -> Result<bool, Error> {
+    pub(crate) async fn places_on_at_most(&self, brokers: usize) -> Result<bool, Error> {
         let features = self.send(&introduction()).await?.finalized_features;
         let version = features.iter().find(|feature| feature.name == METADATA_VERSION);
         if version.is_none_or(|version| version.max_version_level < CORDONS_FROM) {

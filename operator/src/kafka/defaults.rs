@@ -20,7 +20,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn defaults(&self, names: &[&str]) -> Result<BTreeMap<String, String>, Error> {
+    pub(crate) async fn defaults(&self, names: &[&str]) -> Result<BTreeMap<String, String>, Error> {
         let resource = DescribeConfigsResource {
             resource_type: BROKER,
             resource_name: String::new(),
@@ -43,7 +43,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn set_defaults(&self, change: &ConfigChange) -> Result<Result<(), Refusal>, Error> {
+    pub(crate) async fn set_defaults(
+        &self,
+        change: &ConfigChange,
+    ) -> Result<Result<(), Refusal>, Error> {
         self.set_on_brokers([String::new()].into_iter(), change).await
     }
 

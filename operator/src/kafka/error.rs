@@ -6,7 +6,7 @@ use barnabas_wire::{ApiKey, DecodeError, EncodeError, ErrorCode};
 /// another try.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Error {
+pub(crate) enum Error {
     /// The broker could not be reached or hung up.
     #[error("cannot talk to {address}: {source}")]
     Io {
@@ -46,7 +46,7 @@ pub enum Error {
 /// The broker refused one item of a request, such as one topic.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{code}: {message}")]
-pub struct Refusal {
+pub(crate) struct Refusal {
     /// Kafka's code.
     pub code: ErrorCode,
     /// The broker's words; empty if it had none.

@@ -14,7 +14,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn group_configs(&self, ids: &[String]) -> Result<Answers<Configs>, Error> {
+    pub(crate) async fn group_configs(&self, ids: &[String]) -> Result<Answers<Configs>, Error> {
         self.configs_of((GROUP, SET_ON_GROUP), ids).await
     }
 
@@ -22,7 +22,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn alter_group_configs(
+    pub(crate) async fn alter_group_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<Answers<()>, Error> {

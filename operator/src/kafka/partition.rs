@@ -6,7 +6,7 @@ use barnabas_wire::api::metadata::MetadataResponsePartition;
 
 /// A partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Partition {
+pub(crate) struct Partition {
     /// Name of its topic, which all of them share.
     pub topic: Arc<str>,
     /// Its number.
@@ -24,19 +24,19 @@ pub struct Partition {
 impl Partition {
     /// Whether fewer replicas are in sync than there ought to be.
     #[must_use]
-    pub fn under_replicated(&self) -> bool {
+    pub(crate) fn under_replicated(&self) -> bool {
         self.missing().next().is_some()
     }
 
     /// How many replicas have to be in sync where `min.insync.replicas` is `wanted`: at most all
     /// that there are, without those that a move has made.
     #[must_use]
-    pub fn min_isr(&self, wanted: usize) -> usize {
+    pub(crate) fn min_isr(&self, wanted: usize) -> usize {
         wanted.min(self.replicas.len().saturating_sub(self.adding.len()))
     }
 
     /// The replicas that ought to be in sync and are not.
-    pub fn missing(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn missing(&self) -> impl Iterator<Item = i32> {
         let known = |id: &i32| self.isr.contains(id) || self.adding.contains(id);
         self.replicas.iter().copied().filter(move |id| !known(id))
     }

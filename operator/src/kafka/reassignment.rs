@@ -14,14 +14,14 @@ use super::admin::change_ms;
 use super::{Admin, Answers, Error, Partition, Refusal};
 
 /// Replicas by partition of a topic.
-pub type Assignment = BTreeMap<i32, Vec<i32>>;
+pub(crate) type Assignment = BTreeMap<i32, Vec<i32>>;
 
 impl Admin {
     /// Where the replicas of these partitions are going, of those that are being moved.
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn reassignments(
+    pub(crate) async fn reassignments(
         &self,
         partitions: &BTreeMap<String, Vec<i32>>,
     ) -> Result<BTreeMap<String, Assignment>, Error> {
@@ -42,7 +42,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn note_moves(&self, partitions: &mut [Partition]) -> Result<(), Error> {
+    pub(crate) async fn note_moves(&self, partitions: &mut [Partition]) -> Result<(), Error> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: change_ms(), topics: None };
         let response = match self.send(&request).await {
             // Brokers that cannot move replicas are not moving any.
@@ -67,7 +67,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn reassign(
+    pub(crate) async fn reassign(
         &self,
         topics: &BTreeMap<String, Assignment>,
     ) -> Result<Answers<()>, Error> {

@@ -15,18 +15,18 @@ use crate::pki::Identity;
 use crate::poison::Unpoisoned;
 
 /// A connection, encrypted or not.
-pub trait Stream: AsyncRead + AsyncWrite + fmt::Debug + Send + Unpin {}
+pub(super) trait Stream: AsyncRead + AsyncWrite + fmt::Debug + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + fmt::Debug + Send + Unpin> Stream for T {}
 
 /// How a cluster is talked to from now on. It changes while the cluster runs, for all who have a
 /// clone of it.
 #[derive(Clone, Default)]
-pub struct Transport(Arc<Mutex<Option<Tls>>>);
+pub(crate) struct Transport(Arc<Mutex<Option<Tls>>>);
 
 /// What connections with TLS need.
 #[derive(Clone)]
-pub struct Tls {
+pub(crate) struct Tls {
     connector: TlsConnector,
     server: ServerName<'static>,
 }
@@ -34,7 +34,7 @@ pub struct Tls {
 /// Why there can be no such connection.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum TlsError {
+pub(crate) enum TlsError {
     /// A certificate or a key cannot be read.
     #[error("malformed certificate or key: {0}")]
     Pem(#[from] pem::Error),
@@ -51,7 +51,7 @@ impl Tls {
     ///
     /// # Errors
     /// [`TlsError`].
-    pub fn new(own: &Identity, trusted: &str, server: &str) -> Result<Self, TlsError> {
+    pub(crate) fn new(own: &Identity, trusted: &str, server: &str) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(trusted.as_bytes()) {
             roots.add(certificate?)?;
@@ -70,13 +70,13 @@ impl Tls {
 
 impl Transport {
     /// Changes how new connections are made; `None` for plaintext.
-    pub fn set(&self, tls: Option<Tls>) {
+    pub(crate) fn set(&self, tls: Option<Tls>) {
         *self.0.lock().unpoisoned() = tls;
     }
 
     /// Whether somebody else has a clone.
     #[must_use]
-    pub fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.0) > 1
     }
 

@@ -33,7 +33,7 @@ const SPECIFIED: i8 = 2;
 
 /// An ACL of a user, with Kafka's codes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct AclEntry {
+pub(crate) struct AclEntry {
     /// `ResourceType`.
     pub resource_type: i8,
     /// The resource's name.
@@ -49,18 +49,18 @@ pub struct AclEntry {
 }
 
 /// ACLs, each with the name of its user.
-pub type UserAcls = Vec<(String, AclEntry)>;
+pub(crate) type UserAcls = Vec<(String, AclEntry)>;
 /// The quotas of a user by Kafka's names.
-pub type Quotas = BTreeMap<String, f64>;
+pub(crate) type Quotas = BTreeMap<String, f64>;
 /// Quotas to set (`Some`) or to take away (`None`).
-pub type QuotaChange = BTreeMap<String, Option<f64>>;
+pub(crate) type QuotaChange = BTreeMap<String, Option<f64>>;
 
 impl Admin {
     /// The ACLs of a user, or of all, by the users' names.
     ///
     /// # Errors
     /// When the cluster does not answer, or has no access control (`SECURITY_DISABLED`).
-    pub async fn acls(
+    pub(crate) async fn acls(
         &self,
         user: Option<&str>,
     ) -> Result<BTreeMap<String, BTreeSet<AclEntry>>, Error> {
@@ -97,7 +97,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn create_acls(&self, acls: &[(String, AclEntry)]) -> Result<Answers<()>, Error> {
+    pub(crate) async fn create_acls(
+        &self,
+        acls: &[(String, AclEntry)],
+    ) -> Result<Answers<()>, Error> {
         let creation = |(user, acl): &(String, AclEntry)| AclCreation {
             resource_type: acl.resource_type,
             resource_name: acl.resource_name.clone(),
@@ -117,7 +120,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn delete_acls(&self, acls: &[(String, AclEntry)]) -> Result<Answers<()>, Error> {
+    pub(crate) async fn delete_acls(
+        &self,
+        acls: &[(String, AclEntry)],
+    ) -> Result<Answers<()>, Error> {
         let filter = |(user, acl): &(String, AclEntry)| DeleteAclsFilter {
             resource_type_filter: acl.resource_type,
             resource_name_filter: Some(acl.resource_name.clone()),
@@ -137,7 +143,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn credentials(
+    pub(crate) async fn credentials(
         &self,
         users: &[String],
     ) -> Result<BTreeMap<String, BTreeMap<ScramMechanism, i32>>, Error> {
@@ -168,7 +174,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn set_credentials(
+    pub(crate) async fn set_credentials(
         &self,
         upsertions: Vec<ScramCredentialUpsertion>,
     ) -> Result<Answers<()>, Error> {
@@ -183,7 +189,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn drop_credentials(
+    pub(crate) async fn drop_credentials(
         &self,
         mechanism: ScramMechanism,
         users: &[String],
@@ -213,7 +219,10 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn quotas(&self, user: Option<&str>) -> Result<BTreeMap<String, Quotas>, Error> {
+    pub(crate) async fn quotas(
+        &self,
+        user: Option<&str>,
+    ) -> Result<BTreeMap<String, Quotas>, Error> {
         let component = ComponentData {
             entity_type: USER.to_owned(),
             match_type: if user.is_some() { EXACT } else { SPECIFIED },
@@ -236,7 +245,7 @@ impl Admin {
     ///
     /// # Errors
     /// When the cluster does not answer.
-    pub async fn alter_quotas(
+    pub(crate) async fn alter_quotas(
         &self,
         changes: &BTreeMap<String, QuotaChange>,
     ) -> Result<Answers<()>, Error> {

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 /// What to do about a lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(super) enum Step {
     /// Somebody else holds it.
     Wait,
     /// There is none.
@@ -21,13 +21,13 @@ pub enum Step {
 /// A lease as this process saw it last. The time that is written in it is that of another clock,
 /// which may be wrong: what counts is for how long nobody has renewed it by this one.
 #[derive(Debug, Default)]
-pub struct Sight {
+pub(super) struct Sight {
     last: Option<(Option<LeaseSpec>, Instant)>,
 }
 
 impl Sight {
     /// How long the lease has been as it was found at `now`.
-    pub fn unchanged(&mut self, found: Option<&Lease>, now: Instant) -> Duration {
+    pub(super) fn unchanged(&mut self, found: Option<&Lease>, now: Instant) -> Duration {
         let spec = found.and_then(|lease| lease.spec.clone());
         match &self.last {
             Some((last, since)) if *last == spec => now.duration_since(*since),
@@ -40,7 +40,7 @@ impl Sight {
 }
 
 /// What `identity` may do with a lease that has been as it was found for so long.
-pub fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration) -> Step {
+pub(super) fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration) -> Step {
     let Some(spec) = found.map(|lease| lease.spec.clone().unwrap_or_default()) else {
         return Step::Create;
     };
@@ -56,7 +56,7 @@ pub fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration) -> Ste
 
 /// The lease held by `identity` from now on. It keeps the version that was read, so that of two
 /// processes that take it at once, one is refused.
-pub fn renewed(
+pub(super) fn renewed(
     found: Option<Lease>,
     name: &str,
     identity: &str,
@@ -82,7 +82,7 @@ pub fn renewed(
 }
 
 /// The lease without a holder, if `identity` holds it.
-pub fn released(mut lease: Lease, identity: &str) -> Option<Lease> {
+pub(super) fn released(mut lease: Lease, identity: &str) -> Option<Lease> {
     let spec = lease.spec.as_mut()?;
     if spec.holder_identity.as_deref() != Some(identity) {
         return None;

@@ -24,7 +24,7 @@ const CERTIFICATES_MAX: usize = 16 * 1024;
 
 /// An authority of somebody else, with its key.
 #[derive(Clone, Debug)]
-pub struct Parent {
+pub(crate) struct Parent {
     /// Its certificate, and those that lead further up.
     certificates: String,
     key: Secret,
@@ -34,7 +34,7 @@ pub struct Parent {
 /// Why an authority cannot vouch for others, as the end of a sentence about its Secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Unfit {
+pub(crate) enum Unfit {
     /// Clients would refuse what the others sign.
     #[error(
         "has a tls.crt that may not vouch for other authorities: make it with isCA: true, and \
@@ -57,7 +57,7 @@ impl Parent {
     ///
     /// # Errors
     /// It cannot vouch for others.
-    pub fn new(certificates: &str, key: &str) -> Result<Self, Unfit> {
+    pub(crate) fn new(certificates: &str, key: &str) -> Result<Self, Unfit> {
         let certificate = |block: &String| Some(format!("{BEGIN}{}", block.split_once(BEGIN)?.1));
         let certificates: String = blocks(certificates).iter().filter_map(certificate).collect();
         if certificates.len() > CERTIFICATES_MAX {
@@ -95,7 +95,7 @@ impl Parent {
 impl Authorities {
     /// Takes over what [`Authorities::chains`] wrote.
     #[must_use]
-    pub fn with_chains(mut self, text: &str) -> Self {
+    pub(crate) fn with_chains(mut self, text: &str) -> Self {
         let mut last = None;
         for block in blocks(text) {
             let key = first(&block, |it| Some(it.public_key().subject_public_key.data.to_vec()));
@@ -110,7 +110,7 @@ impl Authorities {
 
     /// What leads from these to an authority of somebody else; empty if there is none.
     #[must_use]
-    pub fn chains(&self) -> String {
+    pub(crate) fn chains(&self) -> String {
         self.all.iter().map(|authority| authority.chain.as_str()).collect()
     }
 
@@ -119,7 +119,7 @@ impl Authorities {
     ///
     /// # Errors
     /// The library refuses.
-    pub fn follow(&mut self, parent: Option<&Parent>, now: i64) -> Result<bool, Error> {
+    pub(crate) fn follow(&mut self, parent: Option<&Parent>, now: i64) -> Result<bool, Error> {
         let mut has_changed = false;
         for authority in &mut self.all {
             let chain = authority.chain.as_str();
@@ -140,7 +140,7 @@ impl Authorities {
 
     /// A certificate that one of these signed, with what leads to an authority of somebody else.
     #[must_use]
-    pub fn complete(&self, own: Identity) -> Identity {
+    pub(crate) fn complete(&self, own: Identity) -> Identity {
         let Some(certificate) = blocks(&own.certificate).into_iter().next() else { return own };
         let issuer = read(&certificate).map(|facts| facts.issuer);
         let authority = self.all.iter().find(|it| Some(&it.facts.subject) == issuer.as_ref());
@@ -152,7 +152,7 @@ impl Authorities {
 impl Identity {
     /// The authority of somebody else to which the certificate leads, if there is one.
     #[must_use]
-    pub fn parent(&self) -> Option<Outline> {
+    pub(crate) fn parent(&self) -> Option<Outline> {
         // After its own certificate and that of the operator's authority.
         outline(&blocks(&self.certificate).into_iter().nth(2)?)
     }

@@ -22,7 +22,7 @@ const READ: i64 = 2 * 60;
 
 /// How far the new authorities of a cluster are. Its text is for people, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Replacement {
+pub(crate) struct Replacement {
     step: Step,
     /// When the operator took this step.
     since: i64,
@@ -67,13 +67,13 @@ impl Step {
 impl Replacement {
     /// Whether people ask for a replacement by this text.
     #[must_use]
-    pub fn is_asked(said: &str) -> bool {
+    pub(crate) fn is_asked(said: &str) -> bool {
         said == ASKED
     }
 
     /// Reads the text of a replacement.
     #[must_use]
-    pub fn parse(said: &str) -> Option<Self> {
+    pub(crate) fn parse(said: &str) -> Option<Self> {
         let (name, since) = said.split_once(SINCE)?;
         let step = Step::ALL.into_iter().find(|step| step.name() == name)?;
         Some(Self { step, since: since.parse::<Timestamp>().ok()?.as_second() })
@@ -81,13 +81,13 @@ impl Replacement {
 
     /// Whether there are steps left.
     #[must_use]
-    pub fn goes_on(self) -> bool {
+    pub(crate) fn goes_on(self) -> bool {
         self.step != Step::Done
     }
 
     /// Whether the nodes are to have a certificate of the new authority.
     #[must_use]
-    pub fn signs_for_nodes(self) -> bool {
+    pub(crate) fn signs_for_nodes(self) -> bool {
         self.step == Step::ForNodes
     }
 
@@ -95,7 +95,7 @@ impl Replacement {
     /// `said` is the text of the last step, or that of people who ask for it.
     /// `is_distributed` is whether the nodes have been given all authorities that there are, and
     /// the certificate that this step is for.
-    pub fn advance(
+    pub(crate) fn advance(
         said: Option<&str>,
         is_distributed: bool,
         [nodes, clients]: [&mut Authorities; 2],

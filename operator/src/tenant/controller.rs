@@ -31,7 +31,7 @@ const STATUS_EVERY: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// The watch ended, which it never does by itself.
-pub async fn run(
+pub(crate) async fn run(
     client: Client,
     namespaces: &[Option<String>],
     (tenants, writer): (Arc<Tenants>, Writer<KafkaTenant>),

@@ -12,7 +12,7 @@ use crate::key::Key;
 
 /// A rule that a resource breaks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub(crate) struct Broken {
     /// Its name, which is the reason of the condition.
     pub rule: &'static str,
     /// What to do about it.
@@ -22,18 +22,18 @@ pub struct Broken {
 impl Broken {
     /// How a resource stands that breaks it.
     #[must_use]
-    pub fn health(&self) -> Health {
+    pub(crate) fn health(&self) -> Health {
         Health::stalled(self.rule, self.message.clone())
     }
 }
 
 /// What namespaces may have of a cluster: nothing, without a grant. Those that nothing is known of
 /// at the moment are not in it.
-pub type Grants = BTreeMap<String, Option<Grant>>;
+pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
 /// What a namespace may have of a cluster.
 #[derive(Clone, Debug)]
-pub struct Grant {
+pub(crate) struct Grant {
     /// The KafkaTenant.
     pub tenant: Arc<KafkaTenant>,
     topic_prefixes: Vec<String>,
@@ -43,7 +43,7 @@ pub struct Grant {
 impl Grant {
     /// What a KafkaTenant allows a namespace.
     #[must_use]
-    pub fn new(tenant: Arc<KafkaTenant>, namespace: &str) -> Self {
+    pub(crate) fn new(tenant: Arc<KafkaTenant>, namespace: &str) -> Self {
         let topic_prefixes = tenant.spec.topic_prefixes_of(namespace).collect();
         let group_prefixes = tenant.spec.group_prefixes_of(namespace).collect();
         Self { tenant, topic_prefixes, group_prefixes }
@@ -51,7 +51,7 @@ impl Grant {
 
     /// What the KafkaTenants of a cluster allow a namespace with these labels.
     #[must_use]
-    pub fn find(
+    pub(crate) fn find(
         tenants: &[Arc<KafkaTenant>],
         key: &Key,
         namespace: &str,
@@ -69,56 +69,56 @@ impl Grant {
 
     /// Whether the names of topics may begin so.
     #[must_use]
-    pub fn has_topics(&self, name: &str) -> bool {
+    pub(crate) fn has_topics(&self, name: &str) -> bool {
         self.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
     /// The same for consumer groups and transactional ids.
     #[must_use]
-    pub fn has_groups(&self, name: &str) -> bool {
+    pub(crate) fn has_groups(&self, name: &str) -> bool {
         self.group_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
     /// How topics have to begin, for people.
     #[must_use]
-    pub fn topic_prefixes(&self) -> String {
+    pub(crate) fn topic_prefixes(&self) -> String {
         self.topic_prefixes.join(" or ")
     }
 
     /// The same for consumer groups and transactional ids.
     #[must_use]
-    pub fn group_prefixes(&self) -> String {
+    pub(crate) fn group_prefixes(&self) -> String {
         self.group_prefixes.join(" or ")
     }
 
     /// Whether there are rules that only KafkaTopics keep to, and not topics that clients make.
     #[must_use]
-    pub fn has_rules_for_topics(&self) -> bool {
+    pub(crate) fn has_rules_for_topics(&self) -> bool {
         self.tenant.spec.topic_configs.is_some() || self.has_limits_for_topics()
     }
 
     /// Whether topics are counted.
     #[must_use]
-    pub fn has_limits_for_topics(&self) -> bool {
+    pub(crate) fn has_limits_for_topics(&self) -> bool {
         let limits = self.limits();
         [limits.topics, limits.partitions, limits.storage_bytes].iter().any(Option::is_some)
     }
 
     /// How much the namespace may have.
     #[must_use]
-    pub fn limits(&self) -> TenantLimits {
+    pub(crate) fn limits(&self) -> TenantLimits {
         self.tenant.spec.limits.unwrap_or_default()
     }
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(super) mod tests {
     use serde_json::{Value, json};
 
     use super::*;
 
     /// A tenant of the cluster `events` for the team `shop`.
-    pub fn tenant(name: &str, spec: &Value) -> Arc<KafkaTenant> {
+    pub(crate) fn tenant(name: &str, spec: &Value) -> Arc<KafkaTenant> {
         let mut tenant = json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTenant",
             "metadata": {"name": name, "namespace": "kafka"},

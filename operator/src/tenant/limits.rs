@@ -10,7 +10,7 @@ use super::grant::Broken;
 
 /// Amounts of what has limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Amounts {
+pub(crate) struct Amounts {
     /// KafkaTopics.
     pub topics: i64,
     /// Their partitions.
@@ -26,11 +26,11 @@ pub struct Amounts {
 }
 
 /// What is used, by the name of the KafkaTenant and the namespace.
-pub type Used = BTreeMap<(String, String), Amounts>;
+pub(crate) type Used = BTreeMap<(String, String), Amounts>;
 
 /// How a resource stands with what it asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClaimState {
+pub(crate) enum ClaimState {
     /// It has that.
     Has,
     /// It has something else.
@@ -41,7 +41,7 @@ pub enum ClaimState {
 
 /// What a resource asks for.
 #[derive(Clone, Debug)]
-pub struct Claim {
+pub(super) struct Claim {
     /// Uid of the resource.
     pub uid: String,
     /// How much it is to have.
@@ -55,7 +55,7 @@ pub struct Claim {
 impl Amounts {
     /// Both together.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub(crate) fn and(self, other: Self) -> Self {
         Self {
             topics: self.topics.saturating_add(other.topics),
             partitions: self.partitions.saturating_add(other.partitions),
@@ -68,7 +68,7 @@ impl Amounts {
 
     /// The same as the status of a KafkaTenant says it.
     #[must_use]
-    pub fn of(self, namespace: &str) -> TenantUse {
+    pub(crate) fn of(self, namespace: &str) -> TenantUse {
         TenantUse {
             name: namespace.to_owned(),
             topics: self.topics,
@@ -85,7 +85,7 @@ impl ClaimState {
     /// How a resource stands that looks after something in Kafka (`is_adopted`), and whose status
     /// is about its present spec (`is_current`).
     #[must_use]
-    pub fn new(is_adopted: bool, is_current: bool, conditions: &[Condition]) -> Self {
+    pub(crate) fn new(is_adopted: bool, is_current: bool, conditions: &[Condition]) -> Self {
         match (is_adopted, is_current) {
             (false, _) => Self::New,
             // A spec that was refused changed nothing. Each other status is about a spec that was
@@ -104,7 +104,7 @@ impl ClaimState {
 /// A spec that breaks a rule is not carried out, and the last one is not known any more. Until it
 /// is corrected, nobody gets more quota: only the specs show how much is used.
 #[must_use]
-pub fn judge(
+pub(super) fn judge(
     limits: &TenantLimits,
     unclaimed: Amounts,
     claims: &[Claim],

@@ -19,7 +19,7 @@ const READ_EVERY: Duration = Duration::from_secs(30);
 
 /// Namespaces that were read lately.
 #[derive(Debug, Default)]
-pub struct Namespaces(BTreeMap<String, Read>);
+pub(super) struct Namespaces(BTreeMap<String, Read>);
 
 #[derive(Debug)]
 struct Read {
@@ -30,7 +30,7 @@ struct Read {
 
 impl Namespaces {
     /// Whether the namespace that a selector names is known not to exist, or to lack a label.
-    pub async fn lack(&mut self, client: &Client, selector: &NamespaceSelector) -> bool {
+    pub(super) async fn lack(&mut self, client: &Client, selector: &NamespaceSelector) -> bool {
         let Some(name) = selector.namespace() else { return false };
         let is_fresh = |read: &Read| read.at.elapsed() < READ_EVERY;
         let read = match self.0.remove(name).filter(is_fresh) {

@@ -13,7 +13,7 @@ use crate::condition::Health;
 
 /// What a resource asks for.
 #[derive(Clone, Debug)]
-pub enum Asked {
+pub(crate) enum Asked {
     /// Something that belongs to others: it has no say about that.
     Foreign(Broken),
     /// That much, and perhaps something that is not granted.
@@ -22,7 +22,7 @@ pub enum Asked {
 
 /// What is said of the resources of other namespaces, by uid.
 #[derive(Debug, Default)]
-pub struct Rulings {
+pub(crate) struct Rulings {
     /// Why nothing is done for them.
     pub refused: BTreeMap<String, Broken>,
     /// Those that name what belongs to others. Nothing is ever done for them.
@@ -38,13 +38,13 @@ pub struct Rulings {
 impl Rulings {
     /// How a resource stands that nothing is done for, because what it names belongs to others.
     #[must_use]
-    pub fn foreign(&self, uid: &str) -> Option<Health> {
+    pub(crate) fn foreign(&self, uid: &str) -> Option<Health> {
         self.refused.get(uid).filter(|_| self.foreign.contains(uid)).map(Broken::health)
     }
 
     /// How a resource stands that is left as it is, because nothing is known of its namespace.
     #[must_use]
-    pub fn unknown(&self, uid: &str) -> Option<Health> {
+    pub(crate) fn unknown(&self, uid: &str) -> Option<Health> {
         let message = "it is not known yet what this namespace may have of the KafkaCluster";
         let health = || Health::reconciling("WaitingForTenant", message).unseen_for(Duration::ZERO);
         self.unknown.contains(uid).then(health)
@@ -54,7 +54,7 @@ impl Rulings {
     /// nothing is known of its namespace. A status about the present spec would say that it was
     /// allowed: see [`ClaimState::new`].
     #[must_use]
-    pub fn leaves<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
+    pub(crate) fn leaves<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
         is_adopted
             && resource.meta().deletion_timestamp.is_none()
             && resource.uid().is_some_and(|uid| self.unknown.contains(&uid))
@@ -63,7 +63,7 @@ impl Rulings {
     /// How a resource stands when Kafka is not asked about it: as `health` says, unless it breaks a
     /// rule. None if it keeps its status.
     #[must_use]
-    pub fn unasked<'a, K: Resource>(
+    pub(crate) fn unasked<'a, K: Resource>(
         &self,
         resource: &K,
         is_adopted: bool,
@@ -81,7 +81,7 @@ impl Rulings {
 /// Rules about resources of other namespaces than their cluster's. `ask` says what one asks for,
 /// `state` what it has, and `unclaimed` what a namespace uses without any.
 #[must_use]
-pub fn rule<K: Resource>(
+pub(crate) fn rule<K: Resource>(
     resources: &[Arc<K>],
     grants: Grants,
     ask: impl Fn(&K, &Grant) -> Asked,

@@ -9,7 +9,7 @@ use crate::condition::Health;
 
 /// What a status follows from, beside the spec.
 #[derive(Debug)]
-pub struct Seen<'a> {
+pub(super) struct Seen<'a> {
     /// The KafkaCluster, if there is one.
     pub cluster: Option<&'a KafkaCluster>,
     /// The namespaces that the operator looks after. None stands for all.
@@ -22,7 +22,7 @@ pub struct Seen<'a> {
 
 /// The status of a KafkaTenant.
 #[must_use]
-pub fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> KafkaTenantStatus {
+pub(super) fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> KafkaTenantStatus {
     let before = tenant.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let generation = tenant.metadata.generation;
     KafkaTenantStatus {

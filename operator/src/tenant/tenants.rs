@@ -39,7 +39,7 @@ type Labels = BTreeMap<String, String>;
 
 /// The kind of resources that use something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// KafkaTopics.
     Topics,
     /// KafkaUsers.
@@ -47,7 +47,7 @@ pub enum Kind {
 }
 
 /// The KafkaTenants that there are.
-pub struct Tenants {
+pub(crate) struct Tenants {
     /// What a watch knows of them.
     pub store: Store<KafkaTenant>,
     clusters: OnceLock<Store<KafkaCluster>>,
@@ -75,7 +75,7 @@ impl Known {
 impl Tenants {
     /// None yet, and what a watch writes them with.
     #[must_use]
-    pub fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
+    pub(crate) fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
         let (store, writer) = reflector::store();
         let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LISTED_MAX);
         let (clusters, labels, used) = Default::default();
@@ -88,7 +88,7 @@ impl Tenants {
     }
 
     /// Notes where all KafkaClusters are, once they are known. Each watch of them says so.
-    pub fn note_clusters(&self, clusters: &Store<KafkaCluster>) {
+    pub(crate) fn note_clusters(&self, clusters: &Store<KafkaCluster>) {
         self.clusters.get_or_init(|| clusters.clone());
     }
 
@@ -106,7 +106,12 @@ impl Tenants {
     }
 
     /// What these namespaces may have of a cluster. Those that cannot be read are left out.
-    pub async fn grants(&self, client: &Client, key: &Key, namespaces: BTreeSet<String>) -> Grants {
+    pub(crate) async fn grants(
+        &self,
+        client: &Client,
+        key: &Key,
+        namespaces: BTreeSet<String>,
+    ) -> Grants {
         if namespaces.is_empty() || !self.are_listed().await {
             return Grants::new();
         }
@@ -148,7 +153,7 @@ impl Tenants {
     }
 
     /// Notes what resources of a kind use of a cluster.
-    pub fn note(&self, key: &Key, kind: Kind, used: Used) {
+    pub(crate) fn note(&self, key: &Key, kind: Kind, used: Used) {
         let mut all = lock(&self.used);
         if used.is_empty() {
             all.remove(&(key.clone(), kind));
@@ -159,7 +164,7 @@ impl Tenants {
 
     /// What namespaces use of a KafkaTenant.
     #[must_use]
-    pub fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUse> {
+    pub(crate) fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUse> {
         let namespace = tenant.namespace().unwrap_or_default();
         let key = Key { namespace, cluster: tenant.spec.cluster_ref.name.clone() };
         let (name, all) = (tenant.name_any(), lock(&self.used));

@@ -16,7 +16,10 @@ const DEFAULT_PARTITIONS: usize = 100;
 ///
 /// # Errors
 /// The cluster did not answer; some requests may have been carried out.
-pub async fn apply(admin: &Admin, requests: Requests) -> Result<BTreeMap<String, Refusal>, Error> {
+pub(super) async fn apply(
+    admin: &Admin,
+    requests: Requests,
+) -> Result<BTreeMap<String, Refusal>, Error> {
     let mut refusals = BTreeMap::new();
     let count = |partitions: i32| usize::try_from(partitions).unwrap_or(DEFAULT_PARTITIONS);
     let created = |topic: &NewTopic| 1 + topic.configs.len() + count(topic.partitions);

@@ -4,7 +4,7 @@ use super::step::Step;
 
 /// Stalls a topic whose resource may not have the finalizer, in the words of Kubernetes.
 #[must_use]
-pub fn refused(words: &str) -> Step {
+pub(super) fn refused(words: &str) -> Step {
     let message = format!(
         "deletionPolicy: Delete needs a finalizer, which Kubernetes refuses: {words}. Allow it, or \
          set deletionPolicy: Retain"

@@ -15,7 +15,7 @@ const CONFIG_BYTES_MAX: usize = 16 << 20;
 
 /// Topics as Kafka has them.
 #[derive(Debug, Default)]
-pub struct Observed {
+pub(super) struct Observed {
     /// What exists; absent is what does not.
     pub topics: Answers<TopicState>,
     /// The configs that are set on those.
@@ -32,7 +32,7 @@ pub struct Observed {
 
 /// What of a cluster's spec concerns the places of topics.
 #[derive(Clone, Debug, Default)]
-pub struct Layout {
+pub(super) struct Layout {
     /// Ids of the brokers of each node pool that has any.
     pub pools: BTreeMap<String, BTreeSet<i32>>,
     /// Ids of the brokers that are drained.
@@ -44,7 +44,7 @@ pub struct Layout {
 impl Observed {
     /// Brokers that serve, and are in no pool of the spec any more or are drained.
     #[must_use]
-    pub fn leaving(&self) -> BTreeSet<i32> {
+    pub(super) fn leaving(&self) -> BTreeSet<i32> {
         let pools = &self.layout.pools;
         let stays = |id: &i32| pools.is_empty() || pools.values().any(|ids| ids.contains(id));
         let leaves = |id: &i32| !stays(id) || self.layout.drained.contains(id);
@@ -53,7 +53,7 @@ impl Observed {
 
     /// Takes the configs of a topic for those that a step has set. What is not known of one that
     /// somebody else has made meanwhile stays unknown.
-    pub fn set(&mut self, name: &str, step: Option<&Step>) {
+    pub(super) fn set(&mut self, name: &str, step: Option<&Step>) {
         match step {
             Some(Step::Create(topic)) => {
                 self.configs.insert(name.to_owned(), Ok(topic.configs.clone()));
@@ -76,7 +76,11 @@ impl Observed {
 ///
 /// # Errors
 /// The cluster did not answer.
-pub async fn observe(admin: &Admin, wanted: &[&Topic], layout: Layout) -> Result<Observed, Error> {
+pub(super) async fn observe(
+    admin: &Admin,
+    wanted: &[&Topic],
+    layout: Layout,
+) -> Result<Observed, Error> {
     if wanted.is_empty() {
         return Ok(Observed::default());
     }
@@ -103,7 +107,7 @@ pub async fn observe(admin: &Admin, wanted: &[&Topic], layout: Layout) -> Result
 ///
 /// # Errors
 /// The cluster did not answer.
-pub async fn moves(
+pub(super) async fn moves(
     admin: &Admin,
     wanted: &[&Topic],
     topics: &Answers<TopicState>,

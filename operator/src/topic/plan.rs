@@ -24,7 +24,7 @@ const PARTITIONS_MAX: u16 = 9_900;
 
 /// The next step of a topic.
 #[must_use]
-pub fn plan(topic: &Topic, observed: &Observed) -> Step {
+pub(super) fn plan(topic: &Topic, observed: &Observed) -> Step {
     let state = match observed.topics.get(&topic.name) {
         Some(Err(refusal)) => return refused(refusal, observed),
         Some(Ok(state)) => Some(state),
@@ -69,7 +69,7 @@ fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
 
 /// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
 #[must_use]
-pub fn refused(refusal: &Refusal, observed: &Observed) -> Step {
+pub(super) fn refused(refusal: &Refusal, observed: &Observed) -> Step {
     let starting = observed.brokers.len() < observed.brokers_wanted;
     let passes = match refusal.code {
         ErrorCode::INVALID_REPLICATION_FACTOR => starting,
@@ -316,13 +316,13 @@ fn config_change(wanted: &Configs, found: &Configs, throttle: Option<bool>) -> C
 
 /// Whether a step does nothing but to begin or end the throttling of replicas.
 #[must_use]
-pub fn only_throttles(step: &Step) -> bool {
+pub(super) fn only_throttles(step: &Step) -> bool {
     only_moves(step) && matches!(step, Step::Change { replicas, .. } if replicas.is_empty())
 }
 
 /// Whether a step does nothing but to move replicas, or to wait for those that move.
 #[must_use]
-pub fn only_moves(step: &Step) -> bool {
+pub(super) fn only_moves(step: &Step) -> bool {
     match step {
         Step::Change { partitions: None, configs, .. } => {
             configs.keys().all(|name| THROTTLED.contains(&&**name))
@@ -352,7 +352,7 @@ fn reason(code: ErrorCode) -> String {
 
 /// The steps of many topics, gathered into one request of each kind.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Requests {
+pub(super) struct Requests {
     /// Topics to create.
     pub create: Vec<NewTopic>,
     /// New totals of partitions.
@@ -369,7 +369,7 @@ pub struct Requests {
 
 /// Gathers steps into requests.
 #[must_use]
-pub fn gather(steps: &BTreeMap<String, Step>) -> Requests {
+pub(super) fn gather(steps: &BTreeMap<String, Step>) -> Requests {
     let mut requests = Requests::default();
     for (name, step) in steps {
         match step {

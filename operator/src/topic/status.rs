@@ -14,7 +14,7 @@ use crate::kafka::{Assignment, Partition, TopicState};
 
 /// How a topic stands when nothing of it is known: `health` says why.
 #[must_use]
-pub fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTopicStatus {
+pub(super) fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTopicStatus {
     let mut status = topic.resource.status.clone().unwrap_or_default();
     // The resource may not show yet what was written last.
     status.topic_id.clone_from(&topic.adopted);
@@ -23,7 +23,12 @@ pub fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTopicStat
 
 /// How a topic stands. `step` is what it still needs after the pass.
 #[must_use]
-pub fn status(topic: &Topic, observed: &Observed, step: &Step, now: Timestamp) -> KafkaTopicStatus {
+pub(super) fn status(
+    topic: &Topic,
+    observed: &Observed,
+    step: &Step,
+    now: Timestamp,
+) -> KafkaTopicStatus {
     let state = observed.topics.get(&topic.name).and_then(|state| state.as_ref().ok());
     let mut health = match step {
         Step::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),

@@ -5,14 +5,14 @@ use barnabas_wire::Uuid;
 use crate::kafka::{Assignment, ConfigChange, NewTopic};
 
 /// The reason of a step that Kafka refused and may take later.
-pub const TRYING_AGAIN: &str = "TryingAgain";
+pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
 /// The reason of a step that waits for replicas that move.
-pub const MOVING: &str = "MovingReplicas";
+pub(super) const MOVING: &str = "MovingReplicas";
 
 /// What one topic needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(super) enum Step {
     /// It is as its spec says.
     Nothing,
     /// It does not exist yet.

@@ -15,7 +15,7 @@ const POLICY: &str = "cleanup.policy";
 /// What a topic asks for. It counts with what it `has` in Kafka, if that is more: a spec that asks
 /// for less may be refused.
 #[must_use]
-pub fn ask(topic: &KafkaTopic, grant: &Grant, has: &Amounts) -> Asked {
+pub(super) fn ask(topic: &KafkaTopic, grant: &Grant, has: &Amounts) -> Asked {
     let name = topic.topic_name();
     if !grant.has_topics(name) {
         let message = format!(
@@ -71,7 +71,11 @@ fn retention_bytes(topic: &KafkaTopic) -> Option<i64> {
 
 /// What a topic has, as its status says. `exists` says whether Kafka has a topic of its name.
 #[must_use]
-pub fn state(topic: &KafkaTopic, said: Option<&KafkaTopicStatus>, exists: bool) -> ClaimState {
+pub(super) fn state(
+    topic: &KafkaTopic,
+    said: Option<&KafkaTopicStatus>,
+    exists: bool,
+) -> ClaimState {
     let Some(said) = said.filter(|said| said.topic_id.is_some()) else {
         // The topic of an earlier resource needs its room, even if this one never gets it.
         return if exists { ClaimState::Changes } else { ClaimState::New };
@@ -82,7 +86,7 @@ pub fn state(topic: &KafkaTopic, said: Option<&KafkaTopicStatus>, exists: bool) 
 
 /// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
 #[must_use]
-pub fn refused(topics: &[&Topic], rulings: &Rulings) -> BTreeMap<String, Step> {
+pub(super) fn refused(topics: &[&Topic], rulings: &Rulings) -> BTreeMap<String, Step> {
     let refused = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
         let broken = rulings.refused.get(&topic.resource.uid()?)?;
         let (reason, message) = (broken.rule.to_owned(), broken.message.clone());

@@ -16,7 +16,7 @@ const CONFIGS_MAX: usize = 500;
 
 /// The topics within the prefixes of tenants, with what they use.
 #[derive(Debug, Default)]
-pub struct TenantTopics {
+pub(super) struct TenantTopics {
     topics: BTreeMap<String, Amounts>,
 }
 
@@ -25,7 +25,7 @@ impl TenantTopics {
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub async fn read(admin: &Admin, grants: &Grants) -> Result<Self, Error> {
+    pub(super) async fn read(admin: &Admin, grants: &Grants) -> Result<Self, Error> {
         let mut topics = BTreeMap::new();
         for (name, state) in admin.topics().await? {
             let Ok(state) = state else { continue };
@@ -52,13 +52,13 @@ impl TenantTopics {
 
     /// What a topic uses: nothing if it is none of these.
     #[must_use]
-    pub fn uses(&self, name: &str) -> Amounts {
+    pub(super) fn uses(&self, name: &str) -> Amounts {
         self.topics.get(name).copied().unwrap_or_default()
     }
 
     /// What those use that a namespace may name and that are not `claimed`.
     #[must_use]
-    pub fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
+    pub(super) fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
         let counts = |name: &String| grant.has_topics(name) && !claimed.contains(name);
         let unclaimed = self.topics.iter().filter(|(name, _)| counts(name));
         unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.and(*amounts))
@@ -73,7 +73,7 @@ fn retention_bytes(configs: &Configs) -> i64 {
 
 /// The topics that count with their KafkaTopics, or go with them.
 #[must_use]
-pub fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSet<String> {
+pub(super) fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSet<String> {
     let claims = |topic: &&Arc<KafkaTopic>| {
         let stays = topic.metadata.deletion_timestamp.is_none();
         let namespace = topic.metadata.namespace.as_deref().unwrap_or_default();

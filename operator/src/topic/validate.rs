@@ -12,7 +12,7 @@ use crate::kafka::{Configs, TopicState};
 
 /// A topic as its spec wants it.
 #[derive(Clone, Debug)]
-pub struct Topic {
+pub(super) struct Topic {
     /// The resource, for its status and metadata.
     pub resource: Arc<KafkaTopic>,
     /// Name in Kafka.
@@ -33,7 +33,7 @@ pub struct Topic {
 
 /// What is to become of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Intent {
+pub(super) enum Intent {
     /// It is to be as the spec says.
     Exist,
     /// The resource goes, the topic stays.
@@ -45,13 +45,13 @@ pub enum Intent {
 impl Topic {
     /// Whether the resource looks after this topic already.
     #[must_use]
-    pub fn has_adopted(&self, state: &TopicState) -> bool {
+    pub(super) fn has_adopted(&self, state: &TopicState) -> bool {
         self.adopted.as_ref() == Some(&state.id.to_string())
     }
 
     /// Whether the resource carries the operator's finalizer.
     #[must_use]
-    pub fn has_finalizer(&self) -> bool {
+    pub(super) fn has_finalizer(&self) -> bool {
         self.resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER)
     }
 
@@ -59,7 +59,7 @@ impl Topic {
     /// `looks_after` says that it has a topic, or is about to create it: one that it never had must
     /// outlive it.
     #[must_use]
-    pub fn finalizer_change(&self, looks_after: bool) -> Option<bool> {
+    pub(super) fn finalizer_change(&self, looks_after: bool) -> Option<bool> {
         if self.intent != Intent::Exist {
             return None;
         }
@@ -74,7 +74,7 @@ impl Topic {
 
 /// The typed form of a resource.
 #[must_use]
-pub fn validate(resource: &Arc<KafkaTopic>) -> Topic {
+pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
     let spec = &resource.spec;
     let intent = match (&resource.metadata.deletion_timestamp, spec.deletion_policy) {
         (None, _) => Intent::Exist,
@@ -101,7 +101,7 @@ pub fn validate(resource: &Arc<KafkaTopic>) -> Topic {
 /// oldest one owns it. A resource that is being deleted gives the topic up, so that a renamed
 /// resource keeps the records.
 #[must_use]
-pub fn superseded(resources: &[Arc<KafkaTopic>]) -> BTreeMap<String, String> {
+pub(super) fn superseded(resources: &[Arc<KafkaTopic>]) -> BTreeMap<String, String> {
     let mut by_age: Vec<&Arc<KafkaTopic>> = resources.iter().collect();
     by_age.sort_by_cached_key(|resource| {
         let is_leaving = resource.metadata.deletion_timestamp.is_some();

@@ -46,7 +46,7 @@ const REPORTED_MAX: usize = 100;
 const WRITES: usize = 16;
 
 /// Looks after one cluster's topics. Ends when `changed` is closed.
-pub struct Worker {
+pub(super) struct Worker {
     key: Key,
     context: Arc<Context<KafkaTopic>>,
     admin: Admin,
@@ -59,13 +59,13 @@ pub struct Worker {
 impl Worker {
     /// A worker of a cluster.
     #[must_use]
-    pub fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
+    pub(super) fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
         let admin = context.reach.admin(&key);
         Self { key, context, admin, written: BTreeMap::new(), found: None }
     }
 
     /// Works on the names that come through `changed`.
-    pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
+    pub(super) async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
         let mut outage = Outage::default();

@@ -9,11 +9,11 @@ use crate::fingerprint;
 use crate::reach::Trust;
 
 /// The reason of users for whom [`listener`] finds none.
-pub const NO_LISTENER: &str = "NoListener";
+pub(super) const NO_LISTENER: &str = "NoListener";
 
 /// Where the clients of a user connect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Access {
+pub(super) struct Access {
     /// `bootstrap.servers`.
     pub bootstrap: String,
     /// The certificates of the authorities that vouch for the brokers, as PEM.
@@ -24,7 +24,10 @@ pub struct Access {
 ///
 /// # Errors
 /// There is none: what to do about it, for people.
-pub fn listener(cluster: &KafkaCluster, type_: AuthenticationType) -> Result<&Listener, String> {
+pub(super) fn listener(
+    cluster: &KafkaCluster,
+    type_: AuthenticationType,
+) -> Result<&Listener, String> {
     let wanted = match type_ {
         AuthenticationType::ScramSha512 => ListenerAuthenticationType::ScramSha512,
         AuthenticationType::ScramSha256 => ListenerAuthenticationType::ScramSha256,
@@ -45,7 +48,7 @@ pub fn listener(cluster: &KafkaCluster, type_: AuthenticationType) -> Result<&Li
 
 /// Where clients connect to a listener.
 #[must_use]
-pub fn access(cluster: &KafkaCluster, listener: &Listener, authorities: String) -> Access {
+pub(super) fn access(cluster: &KafkaCluster, listener: &Listener, authorities: String) -> Access {
     Access { bootstrap: bootstrap(cluster, listener), authorities }
 }
 
@@ -62,7 +65,7 @@ fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
 
 /// Makes a number for each authentication that differs when the Secrets of its users have to: their
 /// clients connect elsewhere, or there is another authority.
-pub fn marks(cluster: &KafkaCluster, trust: &Trust) -> impl Fn(AuthenticationType) -> u64 {
+pub(super) fn marks(cluster: &KafkaCluster, trust: &Trust) -> impl Fn(AuthenticationType) -> u64 {
     use AuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls, TlsExternal};
     let clients = trust.clients.certificates() + &trust.clients.chains();
     let types = [ScramSha512, ScramSha256, Tls, TlsExternal, ServiceAccount];

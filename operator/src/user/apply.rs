@@ -20,7 +20,7 @@ const GROUPS_MAX: usize = 500;
 ///
 /// # Errors
 /// The cluster did not answer; some requests may have been carried out.
-pub async fn apply(
+pub(super) async fn apply(
     admin: &Admin,
     requests: Requests,
     mut credentials: Credentials,

@@ -14,7 +14,7 @@ use crate::member::Member;
 
 /// Something that belongs to one KafkaUser at a time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Thing {
+pub(super) enum Thing {
     /// A user, by its name in Kafka.
     User(String),
     /// The configs of a group, by its id.
@@ -23,7 +23,7 @@ pub enum Thing {
 
 /// What a resource has to do with a thing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub(super) struct Claim {
     /// The thing.
     pub thing: Thing,
     /// Whether the resource is to have it. Otherwise it gives back what it has of it.
@@ -34,7 +34,7 @@ pub struct Claim {
 
 /// A resource with all that it claims.
 #[derive(Clone, Debug)]
-pub struct Rival {
+pub(super) struct Rival {
     /// The resource.
     pub resource: Arc<KafkaUser>,
     /// What it claims.
@@ -45,7 +45,7 @@ pub struct Rival {
 
 /// The resource that has what another one claims, too.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Owner {
+pub(super) struct Owner {
     /// Its name.
     pub name: String,
     /// Whether it is about to give it back.
@@ -53,12 +53,12 @@ pub struct Owner {
 }
 
 /// What belongs to others, by the uid of the resource that claims it.
-pub type Lost = BTreeMap<(String, Thing), Owner>;
+pub(super) type Lost = BTreeMap<(String, Thing), Owner>;
 
 /// What a resource claims: all that its spec names, and what it has from earlier specs. `said` is
 /// its last status.
 #[must_use]
-pub fn claims(
+pub(super) fn claims(
     resource: &KafkaUser,
     said: Option<&KafkaUserStatus>,
     is_adopted: bool,
@@ -109,7 +109,7 @@ fn held_users(resource: &KafkaUser, said: Option<&KafkaUserStatus>) -> BTreeSet<
 /// Who has what several resources claim. Those beside the KafkaCluster come first, then those that
 /// have it already, then the oldest.
 #[must_use]
-pub fn lost<'a>(rivals: impl Iterator<Item = &'a Rival>) -> Lost {
+pub(super) fn lost<'a>(rivals: impl Iterator<Item = &'a Rival>) -> Lost {
     let claims = rivals.flat_map(|rival| rival.claims.iter().map(move |claim| (rival, claim)));
     let mut claims: Vec<(&Rival, &Claim)> = claims.collect();
     claims.sort_by_cached_key(|(rival, claim)| {
@@ -138,7 +138,7 @@ pub fn lost<'a>(rivals: impl Iterator<Item = &'a Rival>) -> Lost {
 /// The last status of a resource with all that it `has` or is about to get. None if that says
 /// nothing new, or follows from the spec, where a name cannot change.
 #[must_use]
-pub fn ahead(
+pub(super) fn ahead(
     resource: &KafkaUser,
     said: Option<&KafkaUserStatus>,
     has: &BTreeSet<Thing>,
@@ -169,7 +169,7 @@ pub fn ahead(
 
 /// Has the next status of a resource say what it has: all that the last one said, without what was
 /// given back.
-pub fn carry(
+pub(super) fn carry(
     status: &mut KafkaUserStatus,
     resource: &KafkaUser,
     said: Option<&KafkaUserStatus>,

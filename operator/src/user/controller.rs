@@ -22,7 +22,7 @@ use crate::workers;
 ///
 /// # Errors
 /// A watch ended, which it never does by itself.
-pub async fn run(
+pub(crate) async fn run(
     client: Client,
     namespaces: &[Option<String>],
     site: (Arc<Reach>, Arc<Tenants>),

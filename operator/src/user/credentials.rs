@@ -11,13 +11,13 @@ use tokio::task::spawn_blocking;
 use super::password::Password;
 
 /// By name in Kafka.
-pub type Credentials = BTreeMap<String, ScramCredentialUpsertion>;
+pub(super) type Credentials = BTreeMap<String, ScramCredentialUpsertion>;
 /// A user, and the password that Kafka is to learn for a mechanism.
-pub type Lesson = (String, ScramMechanism, Password);
+pub(super) type Lesson = (String, ScramMechanism, Password);
 
 /// Begins at once, on a thread of its own: each takes milliseconds, and the operator has one thread
 /// for all that it asks others meanwhile.
-pub fn compute(lessons: Vec<Lesson>) -> impl Future<Output = Credentials> {
+pub(super) fn compute(lessons: Vec<Lesson>) -> impl Future<Output = Credentials> {
     let computed = (!lessons.is_empty())
         .then(|| spawn_blocking(|| lessons.into_iter().map(credential).collect::<Credentials>()));
     async move {

@@ -20,7 +20,7 @@ const ALL: &str = "*";
 
 /// A group whose configs a resource looks after.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Group {
+pub(super) struct Group {
     /// The configs that it is to have. None if it is given back, without any.
     pub configs: Option<Configs>,
     /// Whether the resource looks after them already.
@@ -28,7 +28,7 @@ pub struct Group {
 }
 
 /// Groups by their ids.
-pub type Groups = BTreeMap<String, Group>;
+pub(super) type Groups = BTreeMap<String, Group>;
 
 impl Group {
     /// The configs that the group has from others, which the spec does not name: to take them for
@@ -41,7 +41,7 @@ impl Group {
 
 /// Whether ACLs let a user be a member of a group.
 #[must_use]
-pub fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
+pub(super) fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
     let is_for = |acl: &AclEntry| {
         let name = acl.resource_name.as_str();
         let is_named = if acl.pattern_type == PREFIXED {
@@ -58,7 +58,7 @@ pub fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
 
 /// What turns the configs that groups have into those that they are to have.
 #[must_use]
-pub fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<String, ConfigChange> {
+pub(super) fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<String, ConfigChange> {
     let none = Configs::new();
     let change = |(id, group): (&String, &Group)| {
         let found = found.get(id)?.as_ref().ok()?;
@@ -70,7 +70,7 @@ pub fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<String, Co
 }
 
 /// The groups that a resource looks after, or is about to.
-pub fn held<'a>(
+pub(super) fn held<'a>(
     groups: &'a Groups,
     found: &'a Answers<Configs>,
 ) -> impl Iterator<Item = &'a String> {
@@ -83,7 +83,7 @@ pub fn held<'a>(
 
 /// What to report of a group that has configs from others.
 #[must_use]
-pub fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<Step> {
+pub(super) fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<Step> {
     groups.iter().find_map(|(id, group)| {
         let found = found.get(id)?.as_ref().ok()?;
         let strange = group.strange(found).into_iter();

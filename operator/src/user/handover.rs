@@ -33,7 +33,7 @@ type Steps = BTreeMap<String, Step>;
 ///
 /// # Errors
 /// The API server or the cluster did not answer.
-pub async fn hand_over(
+pub(super) async fn hand_over(
     (client, admin): (&Client, &Admin),
     prepared: &AllPrepared,
     steps: &mut Steps,
@@ -57,7 +57,7 @@ fn due<'a>(prepared: &'a AllPrepared, steps: &Steps) -> Vec<(String, &'a Prepare
 }
 
 /// The passwords that Kafka learns after the Secrets have them.
-pub fn lessons(prepared: &AllPrepared, steps: &Steps) -> Vec<Lesson> {
+pub(super) fn lessons(prepared: &AllPrepared, steps: &Steps) -> Vec<Lesson> {
     let others = prepared.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
     let others = others.filter(|(_, prepared)| prepared.added().is_none());
     others.filter_map(|(name, prepared)| lesson(name, prepared, steps)).collect()

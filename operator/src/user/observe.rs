@@ -19,7 +19,7 @@ const GROUPS_MAX: usize = 500;
 ///
 /// # Errors
 /// The cluster did not answer.
-pub async fn observe(admin: &Admin, users: &[&User]) -> Result<Observed, Error> {
+pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<Observed, Error> {
     if users.is_empty() {
         return Ok(Observed::default());
     }

@@ -6,7 +6,7 @@ use super::plan::Expected;
 use crate::fingerprint;
 
 /// Random bytes for a password, and for its mark.
-pub type Random = [[u8; 32]; 2];
+pub(super) type Random = [[u8; 32]; 2];
 
 /// How many numbers of iterations there are to choose from. Each one more would make clients, which
 /// have to take them all, a little slower.
@@ -16,7 +16,7 @@ const LENGTH_MAX: usize = 256;
 
 /// The password of a user, and a text that only its Secret has.
 #[derive(Clone, Debug)]
-pub struct Password {
+pub(super) struct Password {
     /// The password.
     pub text: Secret,
     /// Keeps the iterations from revealing anything about the password.
@@ -28,7 +28,7 @@ pub struct Password {
 impl Password {
     /// A new password: the `chosen` one, or else one that is made of random bytes.
     #[must_use]
-    pub fn new(chosen: Option<Secret>, random: &Random) -> Self {
+    pub(super) fn new(chosen: Option<Secret>, random: &Random) -> Self {
         let is_chosen = chosen.is_some();
         let [text, nonce] = random.map(|bytes| Secret::new(random_text(&bytes)));
         Self { text: chosen.unwrap_or(text), nonce, is_chosen }
@@ -37,7 +37,7 @@ impl Password {
     /// The same password with other iterations than `others`, which Kafka may have: otherwise it
     /// would be taken for one of them, and Kafka would never learn it.
     #[must_use]
-    pub fn distinct_from(self, others: &[i32]) -> Self {
+    pub(super) fn distinct_from(self, others: &[i32]) -> Self {
         let is_distinct = |it: &Self| !others.contains(&it.expected().iterations);
         if is_distinct(&self) {
             return self;
@@ -54,7 +54,7 @@ impl Password {
     /// The iterations of its credential, which Kafka returns. They follow from the password and the
     /// nonce: so they show whether Kafka has this password, and to others they are any number.
     #[must_use]
-    pub fn iterations(&self) -> u32 {
+    pub(super) fn iterations(&self) -> u32 {
         let mark = fingerprint::fnv(&format!("{}/{}", self.nonce.reveal(), self.text.reveal()));
         // The least number is that of credentials which others make.
         ITERATIONS_MIN + 1 + u32::try_from(mark % MARKS).unwrap_or_default()
@@ -62,7 +62,7 @@ impl Password {
 
     /// What the plan has to know of it.
     #[must_use]
-    pub fn expected(&self) -> Expected {
+    pub(super) fn expected(&self) -> Expected {
         let iterations = i32::try_from(self.iterations()).unwrap_or(i32::MAX);
         Expected { iterations, is_chosen: self.is_chosen, is_swapped: false, last: None }
     }
@@ -72,7 +72,7 @@ impl Password {
 ///
 /// # Errors
 /// Clients could not use it: the reason, without the password.
-pub fn chosen(bytes: &[u8]) -> Result<Secret, &'static str> {
+pub(super) fn chosen(bytes: &[u8]) -> Result<Secret, &'static str> {
     let text = std::str::from_utf8(bytes).unwrap_or_default();
     if bytes.is_empty() {
         Err("is empty")

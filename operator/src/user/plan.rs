@@ -14,7 +14,7 @@ use crate::kafka::{
 
 /// Users as Kafka has them.
 #[derive(Clone, Debug, Default)]
-pub struct Observed {
+pub(super) struct Observed {
     /// What users may do; `None` if the cluster has no access control.
     pub acls: Option<BTreeMap<String, BTreeSet<AclEntry>>>,
     /// The credentials of users, with their iterations.
@@ -27,7 +27,7 @@ pub struct Observed {
 
 /// What the operator knows of the password that a user is to have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Expected {
+pub(super) struct Expected {
     /// Its iterations. They are drawn anew with each password, and Kafka returns them: so they show
     /// whether Kafka has this password.
     pub iterations: i32,
@@ -42,14 +42,14 @@ pub struct Expected {
 
 /// The mechanism of the password that a user is to have.
 #[must_use]
-pub fn mechanism(user: &User, password: Option<Expected>) -> Option<ScramMechanism> {
+pub(super) fn mechanism(user: &User, password: Option<Expected>) -> Option<ScramMechanism> {
     let is_swapped = password.is_some_and(|password| password.is_swapped);
     user.mechanism.map(|mechanism| if is_swapped { other(mechanism) } else { mechanism })
 }
 
 /// The other mechanism of SCRAM.
 #[must_use]
-pub fn other(mechanism: ScramMechanism) -> ScramMechanism {
+pub(super) fn other(mechanism: ScramMechanism) -> ScramMechanism {
     match mechanism {
         ScramMechanism::Sha256 => ScramMechanism::Sha512,
         ScramMechanism::Sha512 => ScramMechanism::Sha256,
@@ -58,7 +58,7 @@ pub fn other(mechanism: ScramMechanism) -> ScramMechanism {
 
 /// The next step of a user. `password` is known of users that have one.
 #[must_use]
-pub fn plan(user: &User, observed: &Observed, password: Option<Expected>) -> Step {
+pub(super) fn plan(user: &User, observed: &Observed, password: Option<Expected>) -> Step {
     let change = change(user, observed, password);
     if user.is_leaving {
         // A resource that has not adopted the user gave it nothing.
@@ -83,7 +83,7 @@ pub fn plan(user: &User, observed: &Observed, password: Option<Expected>) -> Ste
 
 /// What is in the way of some configs of a user's groups. Everything else is done all the same.
 #[must_use]
-pub fn obstacle(user: &User, observed: &Observed) -> Option<Step> {
+pub(super) fn obstacle(user: &User, observed: &Observed) -> Option<Step> {
     let refusal = |id: &String| observed.groups.get(id)?.as_ref().err().map(refused);
     let refusal = || user.groups.keys().find_map(refusal);
     let obstacle = user.obstacle.clone().or_else(refusal);
@@ -158,7 +158,7 @@ fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Chang
 
 /// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
 #[must_use]
-pub fn refused(refusal: &Refusal) -> Step {
+pub(super) fn refused(refusal: &Refusal) -> Step {
     let passes = match refusal.code {
         // Somebody else removed the credential first, or a controller is still to be restarted to
         // control access: the next pass plans again.
@@ -173,7 +173,7 @@ pub fn refused(refusal: &Refusal) -> Step {
 
 /// The changes of many users, gathered into one request of each kind.
 #[derive(Debug, Default, PartialEq)]
-pub struct Requests {
+pub(super) struct Requests {
     /// ACLs to create.
     pub given: UserAcls,
     /// ACLs to delete.
@@ -190,7 +190,7 @@ pub struct Requests {
 
 /// Gathers steps into requests.
 #[must_use]
-pub fn gather(steps: &BTreeMap<String, Step>) -> Requests {
+pub(super) fn gather(steps: &BTreeMap<String, Step>) -> Requests {
     let mut requests = Requests::default();
     for (name, step) in steps {
         let Step::Change(change) = step else { continue };
@@ -211,4 +211,4 @@ pub fn gather(steps: &BTreeMap<String, Step>) -> Requests {
 }
 
 #[cfg(test)]
-pub mod tests;
+pub(super) mod tests;

@@ -23,7 +23,7 @@ const OVERLAP_HOURS: i32 = 24;
 /// What is noted of a password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Turn {
+pub(super) struct Turn {
     /// When it was made, in seconds since 1970.
     made_at: i64,
     /// The `request` that the spec had then.
@@ -44,38 +44,38 @@ impl Turn {
 
     /// What a Secret says of its password.
     #[must_use]
-    pub fn noted(found: &Secret) -> Option<Self> {
+    pub(super) fn noted(found: &Secret) -> Option<Self> {
         serde_json::from_str(text(found, KEY)?).ok()
     }
 
     /// The same of a Secret that was made before anybody asked for a rotation.
     #[must_use]
-    pub fn unnoted(found: &Secret, now: i64) -> Self {
+    pub(super) fn unnoted(found: &Secret, now: i64) -> Self {
         let created = found.metadata.creation_timestamp.as_ref();
         Self::first(None, created.map_or(now, |created| created.0.as_second()))
     }
 
     /// Writes it into a Secret.
-    pub fn note(&self, secret: &mut Secret) {
+    pub(super) fn note(&self, secret: &mut Secret) {
         let text = serde_json::to_vec(self).unwrap_or_default();
         secret.data.get_or_insert_default().insert(KEY.to_owned(), ByteString(text));
     }
 
     /// The mechanism of the password.
     #[must_use]
-    pub fn mechanism(&self, of_spec: ScramMechanism) -> ScramMechanism {
+    pub(super) fn mechanism(&self, of_spec: ScramMechanism) -> ScramMechanism {
         if self.is_swapped { other(of_spec) } else { of_spec }
     }
 
     /// The iterations of the last password, while that is valid.
     #[must_use]
-    pub fn last(&self, rotation: Option<&Rotation>, now: i64) -> Option<i32> {
+    pub(super) fn last(&self, rotation: Option<&Rotation>, now: i64) -> Option<i32> {
         self.last.filter(|_| now < self.overlap_ends(rotation))
     }
 
     /// When there will be something to do.
     #[must_use]
-    pub fn next(&self, rotation: Option<&Rotation>, now: i64) -> Option<i64> {
+    pub(super) fn next(&self, rotation: Option<&Rotation>, now: i64) -> Option<i64> {
         let overlap_ends = self.last(rotation, now).map(|_| self.overlap_ends(rotation));
         overlap_ends.into_iter().chain(self.ends(rotation)).min()
     }
@@ -100,7 +100,7 @@ impl Turn {
 /// The password that a user is to have: the one that its Secret has, or the `new` one when it is
 /// time. A password that the resource's owner chose is due as soon as it is another one.
 #[must_use]
-pub fn rotate(
+pub(super) fn rotate(
     rotation: Option<&Rotation>,
     kept: Option<(Password, Turn)>,
     new: Password,

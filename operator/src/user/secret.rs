@@ -30,15 +30,15 @@ const BEARER: &str = "org.apache.kafka.common.security.oauthbearer";
 /// The text that marks the password's iterations.
 const NONCE: &str = "nonce";
 /// The authorities that vouch for the brokers.
-pub const AUTHORITIES: &str = "ca.crt";
+pub(super) const AUTHORITIES: &str = "ca.crt";
 /// The certificate of a user that has one.
-pub const CERTIFICATE: &str = "user.crt";
+pub(super) const CERTIFICATE: &str = "user.crt";
 /// Its key.
-pub const KEY: &str = "user.key";
+pub(super) const KEY: &str = "user.key";
 
 /// What a user shows to say who it is.
 #[derive(Clone, Debug)]
-pub enum Proof {
+pub(super) enum Proof {
     /// A password.
     Password(ScramMechanism, Password),
     /// A certificate that the operator made.
@@ -54,7 +54,7 @@ type Entries = BTreeMap<&'static str, String>;
 /// The Secret of a user. Files for all, a file of properties for Java, and keys with the names that
 /// librdkafka has for them.
 #[must_use]
-pub fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret {
+pub(super) fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret {
     let labels = [MANAGED_BY, (CLUSTER, user.spec.cluster_ref.name.as_str())];
     let labels = labels.map(|(name, value)| (name.to_owned(), value.to_owned()));
     let data = entries(&user.user_name(), access, proof).into_iter();
@@ -157,33 +157,33 @@ fn jaas(user: &str, password: &str) -> String {
 /// Password and nonce that a Secret has, unless somebody has written a password that clients cannot
 /// use.
 #[must_use]
-pub fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secret)> {
+pub(super) fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secret)> {
     let password = password::chosen(text(found, PASSWORD)?.as_bytes()).ok()?;
     Some((password, sasl::Secret::new(text(found, NONCE)?)))
 }
 
 /// Whether the clients of a Secret log in by this mechanism.
 #[must_use]
-pub fn is_for(found: &Secret, mechanism: ScramMechanism) -> bool {
+pub(super) fn is_for(found: &Secret, mechanism: ScramMechanism) -> bool {
     text(found, MECHANISMS) == Some(mechanism.name())
 }
 
 /// The certificate that a Secret has.
 #[must_use]
-pub fn kept_certificate(found: &Secret) -> Option<Identity> {
+pub(super) fn kept_certificate(found: &Secret) -> Option<Identity> {
     let certificate = text(found, CERTIFICATE)?.to_owned();
     Some(Identity { certificate, key: sasl::Secret::new(text(found, KEY)?) })
 }
 
 /// A text that a Secret has, and that is not empty.
-pub fn text<'a>(found: &'a Secret, key: &str) -> Option<&'a str> {
+pub(super) fn text<'a>(found: &'a Secret, key: &str) -> Option<&'a str> {
     let bytes = &found.data.as_ref()?.get(key)?.0;
     std::str::from_utf8(bytes).ok().filter(|text| !text.is_empty())
 }
 
 /// Whether a Secret has all that it is to have, and nothing else.
 #[must_use]
-pub fn holds(found: &Secret, wanted: &Secret) -> bool {
+pub(super) fn holds(found: &Secret, wanted: &Secret) -> bool {
     let owners = |secret: &Secret| {
         let owners = secret.metadata.owner_references.iter().flatten();
         owners.map(|owner| owner.uid.clone()).collect::<Vec<_>>()
@@ -199,7 +199,7 @@ fn is_of_a_user(found: &Secret) -> bool {
 
 /// What is in the way of a user whose Secret would have the name of somebody else's.
 #[must_use]
-pub fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
+pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
     let owners = found.metadata.owner_references.as_deref().unwrap_or_default();
     if owners.iter().any(|owner| Some(&owner.uid) == user.metadata.uid.as_ref()) {
         return None;

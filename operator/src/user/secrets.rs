@@ -40,13 +40,13 @@ const CONFLICT: u16 = 409;
 
 /// What is remembered of Secrets, by the uid of the resource.
 #[derive(Debug, Default)]
-pub struct Secrets {
+pub(super) struct Secrets {
     known: BTreeMap<String, Known>,
 }
 
 /// What is remembered of a Secret that is as it is to be: never the password itself.
 #[derive(Clone, Copy, Debug)]
-pub struct Known {
+pub(super) struct Known {
     /// None of a user without a password.
     expected: Option<Expected>,
     /// When the certificate ends, if there is one.
@@ -72,7 +72,7 @@ impl Known {
 
 /// What a cluster has to do with the Secrets of its users.
 #[derive(Clone, Copy)]
-pub struct Site<'a> {
+pub(super) struct Site<'a> {
     /// The cluster.
     pub cluster: &'a KafkaCluster,
     /// Whom it trusts.
@@ -80,7 +80,7 @@ pub struct Site<'a> {
 }
 
 /// The Secret that a user is to have.
-pub struct Prepared {
+pub(super) struct Prepared {
     /// What the user shows.
     pub proof: Proof,
     wanted: Secret,
@@ -116,12 +116,12 @@ impl PasswordTurn {
 }
 
 /// By name in Kafka: what was prepared, or what is in the way of it.
-pub type AllPrepared = BTreeMap<String, Result<Prepared, Step>>;
+pub(super) type AllPrepared = BTreeMap<String, Result<Prepared, Step>>;
 
 impl Prepared {
     /// What the plan has to know of the user's password.
     #[must_use]
-    pub fn expected(&self) -> Option<Expected> {
+    pub(super) fn expected(&self) -> Option<Expected> {
         match &self.proof {
             Proof::Password(_, password) => Some(Expected {
                 is_swapped: self.turn.is_some_and(|turn| turn.is_swapped),
@@ -135,7 +135,7 @@ impl Prepared {
     /// The password, if Kafka can have it beside the one that clients use until they take this
     /// Secret.
     #[must_use]
-    pub fn added(&self) -> Option<&Password> {
+    pub(super) fn added(&self) -> Option<&Password> {
         match &self.proof {
             Proof::Password(_, password) if self.is_added => Some(password),
             _ => None,
@@ -144,7 +144,7 @@ impl Prepared {
 
     /// What to remember of it once it is written.
     #[must_use]
-    pub fn known(&self) -> Known {
+    pub(super) fn known(&self) -> Known {
         let expires = match &self.proof {
             Proof::Certificate(own) => own.expires(),
             Proof::Password(..) | Proof::Token | Proof::Unknown => None,
@@ -166,7 +166,7 @@ impl Secrets {
     ///
     /// # Errors
     /// The API server did not answer.
-    pub async fn prepare(
+    pub(super) async fn prepare(
         &self,
         (client, site): (&Client, Site<'_>),
         users: &[&User],
@@ -191,12 +191,12 @@ impl Secrets {
     }
 
     /// Remembers the Secret of a user: it is written, and Kafka has its password.
-    pub fn remember(&mut self, user: &User, known: Known) {
+    pub(super) fn remember(&mut self, user: &User, known: Known) {
         self.known.insert(user.resource.uid().unwrap_or_default(), known);
     }
 
     /// Has the Secret of a resource read in the next pass.
-    pub fn forget(&mut self, uid: &str) {
+    pub(super) fn forget(&mut self, uid: &str) {
         self.known.remove(uid);
     }
 
@@ -227,18 +227,18 @@ impl Secrets {
 
     /// What is remembered of a user's password.
     #[must_use]
-    pub fn expected(&self, user: &User) -> Option<Expected> {
+    pub(super) fn expected(&self, user: &User) -> Option<Expected> {
         self.known.get(&user.resource.uid()?)?.expected
     }
 
     /// When the certificate of a user ends, if it has one.
     #[must_use]
-    pub fn expires(&self, user: &User) -> Option<Timestamp> {
+    pub(super) fn expires(&self, user: &User) -> Option<Timestamp> {
         self.known.get(&user.resource.uid()?)?.expires
     }
 
     /// Forgets all but the resources of these uids.
-    pub fn retain(&mut self, uids: &BTreeSet<String>) {
+    pub(super) fn retain(&mut self, uids: &BTreeSet<String>) {
         self.known.retain(|uid, _| uids.contains(uid));
     }
 }
@@ -393,7 +393,7 @@ async fn chosen(
 ///
 /// # Errors
 /// The API server did not answer.
-pub async fn store(
+pub(super) async fn store(
     client: &Client,
     prepared: &Prepared,
     is_trial: bool,

@@ -11,7 +11,7 @@ use crate::condition::Health;
 /// How a user stands. `step` is what it still needs after the pass, `open` a listener of the
 /// cluster where nobody is asked who they are, and `expires` the end of the user's certificate.
 #[must_use]
-pub fn status(
+pub(super) fn status(
     user: &User,
     step: &Step,
     (open, expires): (Option<&str>, Option<Timestamp>),
@@ -43,7 +43,7 @@ pub fn status(
 
 /// The same with a health that does not follow from a step.
 #[must_use]
-pub fn with_health(user: &User, health: &Health, now: Timestamp) -> KafkaUserStatus {
+pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> KafkaUserStatus {
     let resource = &user.resource;
     let before = resource.status.clone().unwrap_or_default();
     let generation = resource.metadata.generation;
@@ -60,7 +60,10 @@ pub fn with_health(user: &User, health: &Health, now: Timestamp) -> KafkaUserSta
 
 /// What to report of the user's certificate if it is another one than `before`.
 #[must_use]
-pub fn new_certificate(before: Option<&KafkaUserStatus>, now: &KafkaUserStatus) -> Option<String> {
+pub(super) fn new_certificate(
+    before: Option<&KafkaUserStatus>,
+    now: &KafkaUserStatus,
+) -> Option<String> {
     let (old, new) = (before?.certificate_expires.as_ref()?, now.certificate_expires.as_ref()?);
     let note = || format!("the Secret has a new certificate, which lasts until {new}");
     (old != new).then(note)

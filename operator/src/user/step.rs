@@ -7,11 +7,11 @@ use barnabas_security::sasl::ScramMechanism;
 use crate::kafka::{AclEntry, ConfigChange, QuotaChange};
 
 /// The reason of a step that Kafka refused and may take later.
-pub const TRYING_AGAIN: &str = "TryingAgain";
+pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
 /// What one user needs.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Step {
+pub(super) enum Step {
     /// It is as its spec says.
     Nothing,
     /// It differs from its spec.
@@ -36,7 +36,7 @@ pub enum Step {
 
 /// What turns a user into what it is to be.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Change {
+pub(super) struct Change {
     /// ACLs that it lacks.
     pub given: BTreeSet<AclEntry>,
     /// ACLs that it is not to have.
@@ -53,7 +53,7 @@ pub struct Change {
 
 /// What turns the values that are `found` into those that are `wanted`, by name.
 #[must_use]
-pub fn difference<V: Clone + PartialEq>(
+pub(super) fn difference<V: Clone + PartialEq>(
     wanted: &BTreeMap<String, V>,
     found: &BTreeMap<String, V>,
 ) -> BTreeMap<String, Option<V>> {
@@ -65,12 +65,12 @@ pub fn difference<V: Clone + PartialEq>(
 
 impl Step {
     /// Somebody has to change something.
-    pub fn stall(reason: &str, message: impl Into<String>) -> Self {
+    pub(super) fn stall(reason: &str, message: impl Into<String>) -> Self {
         Self::Stall { reason: reason.to_owned(), message: message.into() }
     }
 
     /// Notes that Kafka has learnt the password.
-    pub fn note_password(&mut self) {
+    pub(super) fn note_password(&mut self) {
         if let Self::Change(change) = self {
             change.password = None;
             if *change == Change::default() {
@@ -82,6 +82,6 @@ impl Step {
 
 /// Whether a user gets, or has, what its spec says.
 #[must_use]
-pub fn gives(step: Option<&Step>) -> bool {
+pub(super) fn gives(step: Option<&Step>) -> bool {
     matches!(step, Some(Step::Nothing | Step::Change(_)))
 }

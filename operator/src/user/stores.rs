@@ -19,7 +19,7 @@ const KEY_STORE: &str = "user.p12";
 ///
 /// # Errors
 /// The certificates are malformed.
-pub fn add(
+pub(super) fn add(
     wanted: &mut Secret,
     found: Option<&Secret>,
     random: impl FnOnce() -> [u8; 32],

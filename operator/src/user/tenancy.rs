@@ -28,7 +28,7 @@ const COMMON_NAME_MAX: usize = 64;
 /// What a user asks for. Its name is always its own. Each of several ServiceAccounts has the quotas
 /// for itself.
 #[must_use]
-pub fn ask(user: &KafkaUser, grant: &Grant) -> Asked {
+pub(super) fn ask(user: &KafkaUser, grant: &Grant) -> Asked {
     let quotas = user.spec.quotas.clone().unwrap_or_default();
     let users = i64::try_from(user.user_names().len()).unwrap_or(i64::MAX);
     let request_percentage = quotas.request_percentage.map(i64::from);
@@ -114,7 +114,11 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
 
 /// What a user has, as its status says.
 #[must_use]
-pub fn state(user: &KafkaUser, is_adopted: bool, said: Option<&KafkaUserStatus>) -> ClaimState {
+pub(super) fn state(
+    user: &KafkaUser,
+    is_adopted: bool,
+    said: Option<&KafkaUserStatus>,
+) -> ClaimState {
     let Some(said) = said else { return ClaimState::New };
     let is_current = said.observed_generation == user.metadata.generation;
     ClaimState::new(is_adopted, is_current, &said.conditions)
@@ -123,14 +127,14 @@ pub fn state(user: &KafkaUser, is_adopted: bool, said: Option<&KafkaUserStatus>)
 /// How a user stands that never was one, since its namespace had no KafkaTenant. Nothing is ever
 /// done for it.
 #[must_use]
-pub fn stranger(user: &User, rulings: &Rulings) -> Option<Health> {
+pub(super) fn stranger(user: &User, rulings: &Rulings) -> Option<Health> {
     rulings.foreign(&user.resource.uid()?).filter(|_| !had_access(user))
 }
 
 /// What to do about a resource whose user has rights that its namespace cannot give: somebody else
 /// has made the user. Whoever sets its password would have these rights.
 #[must_use]
-pub fn usurped(user: &User, observed: &Observed, rulings: &Rulings) -> Option<Step> {
+pub(super) fn usurped(user: &User, observed: &Observed, rulings: &Rulings) -> Option<Step> {
     let is_own = !user.resource.is_elsewhere() || had_access(user);
     if is_own || not_granted(user, observed, rulings).is_empty() {
         return None;
@@ -166,7 +170,7 @@ fn not_granted(user: &User, observed: &Observed, rulings: &Rulings) -> BTreeSet<
 
 /// Stalls a user that breaks a rule. A user that is leaving is not stalled.
 #[must_use]
-pub fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
+pub(super) fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
     let broken = rulings.refused.get(&user.resource.uid()?)?;
     (!user.is_leaving).then(|| Step::stall(broken.rule, broken.message.clone()))
 }
@@ -174,7 +178,7 @@ pub fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
 /// Takes back what a user that breaks a rule may do beyond what its namespace is granted now, and
 /// the configs of groups that are not its own any more. Everything else stays as it was.
 #[must_use]
-pub fn revoke(user: &User, observed: &Observed, rulings: &Rulings) -> Step {
+pub(super) fn revoke(user: &User, observed: &Observed, rulings: &Rulings) -> Step {
     let taken = not_granted(user, observed, rulings);
     let grant = grant_of(user, rulings);
     let is_foreign = |id: &String| grant.is_none_or(|grant| !grant.has_groups(id));

@@ -24,7 +24,7 @@ const CLUSTER: &str = "kafka-cluster";
 
 /// A user as its spec wants it.
 #[derive(Clone, Debug)]
-pub struct User {
+pub(super) struct User {
     /// The resource, for its status and metadata.
     pub resource: Arc<KafkaUser>,
     /// Name in Kafka.
@@ -52,7 +52,7 @@ pub struct User {
 /// The users of a resource: one, or one for each ServiceAccount. Those that it claims no longer are
 /// to have nothing. The configs of groups are looked after with one of the users.
 #[must_use]
-pub fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) -> Vec<User> {
+pub(super) fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) -> Vec<User> {
     let uid = resource.uid().unwrap_or_default();
     let is_known = claims.iter().any(|claim| claim.is_held);
     let owner = |thing: &Thing| lost.get(&(uid.clone(), thing.clone())).cloned();
@@ -138,7 +138,7 @@ fn nothing(resource: &Arc<KafkaUser>) -> User {
 /// The typed form of a resource with one user. One that is being deleted wants its user to have
 /// nothing.
 #[must_use]
-pub fn validate(resource: &Arc<KafkaUser>) -> User {
+pub(super) fn validate(resource: &Arc<KafkaUser>) -> User {
     let spec = &resource.spec;
     let user = nothing(resource);
     if user.is_leaving {
@@ -172,7 +172,7 @@ fn quotas(resource: &KafkaUser) -> Quotas {
 }
 
 /// The entries of an ACL: one for each name and operation.
-pub fn entries(acl: &Acl) -> Vec<AclEntry> {
+pub(super) fn entries(acl: &Acl) -> Vec<AclEntry> {
     let of = |kind: ResourceKind, names: &[String]| -> Vec<(i8, String, i8)> {
         names.iter().map(|name| pattern(kind, name)).collect()
     };

@@ -51,7 +51,7 @@ const REPORTED_MAX: usize = 100;
 const WRITES: usize = 16;
 
 /// Looks after one cluster's users. Ends when `changed` is closed.
-pub struct Worker {
+pub(super) struct Worker {
     key: Key,
     context: Arc<Context<KafkaUser>>,
     admin: Admin,
@@ -67,14 +67,14 @@ pub struct Worker {
 impl Worker {
     /// A worker of a cluster.
     #[must_use]
-    pub fn new(key: Key, context: Arc<Context<KafkaUser>>) -> Self {
+    pub(super) fn new(key: Key, context: Arc<Context<KafkaUser>>) -> Self {
         let admin = context.reach.admin(&key);
         let (secrets, written, adopted, tenants) = Default::default();
         Self { key, context, admin, secrets, written, adopted, tenants }
     }
 
     /// Works on the names that come through `changed`.
-    pub async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
+    pub(super) async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
         let mut dirty = BTreeSet::new();
         let mut full_pass_at = Instant::now();
         let mut outage = Outage::default();

@@ -14,7 +14,7 @@ mod unknown;
 pub use self::participants::Joining;
 pub use self::settings::TransactionSettings;
 pub use self::topic::{TRANSACTIONS_TOPIC, transaction_partition_for};
-pub use self::unknown::Suspects;
+pub(crate) use self::unknown::Suspects;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

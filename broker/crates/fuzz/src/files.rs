@@ -8,7 +8,7 @@ use barnabas_storage::disk::OpenMode;
 use barnabas_storage::{Disk, DiskError, SimDisk};
 
 /// Splits an input into file numbers below `names` and contents.
-pub fn split(mut data: &[u8], names: usize) -> Vec<(usize, Vec<u8>)> {
+pub(crate) fn split(mut data: &[u8], names: usize) -> Vec<(usize, Vec<u8>)> {
     let mut files = Vec::new();
     while let Some((head, rest)) = data.split_first_chunk::<3>() {
         let [name, high, low] = *head;
@@ -21,7 +21,7 @@ pub fn split(mut data: &[u8], names: usize) -> Vec<(usize, Vec<u8>)> {
 }
 
 /// Appends a file to an input.
-pub fn push(data: &mut Vec<u8>, name: u8, content: &[u8]) {
+pub(crate) fn push(data: &mut Vec<u8>, name: u8, content: &[u8]) {
     let length = content.len().min(usize::from(u16::MAX));
     data.push(name);
     data.extend_from_slice(&(length as u16).to_be_bytes());
@@ -29,7 +29,7 @@ pub fn push(data: &mut Vec<u8>, name: u8, content: &[u8]) {
 }
 
 /// Writes a file.
-pub fn write(disk: &SimDisk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
+pub(crate) fn write(disk: &SimDisk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Truncate)?;
     file.write_at(&[IoSlice::new(content)], 0)
 }

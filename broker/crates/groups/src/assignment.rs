@@ -8,7 +8,7 @@ use barnabas_wire::Uuid;
 pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// Partitions by topic, each with the epoch in which the member got it. No topic has an empty map.
-pub type OwnedPartitions = BTreeMap<Uuid, BTreeMap<i32, i32>>;
+pub(crate) type OwnedPartitions = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
 /// Where a member is on its way to its target assignment (`MemberState` in Kafka).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -14,13 +14,15 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use consumer::{
+pub(crate) use consumer::{
     ClassicMember, ClassicProtocol, ConsumerRecord, GroupEpoch, MatchedTopics, MemberSubscription,
 };
 pub use group_metadata::{GroupMetadataValue as GroupMetadata, MemberMetadata};
-pub use share::{ShareAssignment, ShareGroupEpoch, ShareRecord, ShareSubscription};
-pub use streams::{AssignmentConfig, StreamsEpoch, StreamsMember, StreamsRecord, StreamsTopology};
-pub use target::TargetEpoch;
+pub(crate) use share::{ShareAssignment, ShareGroupEpoch, ShareRecord, ShareSubscription};
+pub(crate) use streams::{
+    AssignmentConfig, StreamsEpoch, StreamsMember, StreamsRecord, StreamsTopology,
+};
+pub(crate) use target::TargetEpoch;
 
 pub(crate) use consumer::consumer;
 pub(crate) use share::share;

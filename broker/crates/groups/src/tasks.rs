@@ -8,11 +8,11 @@ use barnabas_wire::api::streams_group_heartbeat::TaskIds;
 use crate::assignment::MemberState;
 
 /// Partitions by subtopology. No subtopology has an empty set.
-pub type Tasks = BTreeMap<String, BTreeSet<i32>>;
+pub(crate) type Tasks = BTreeMap<String, BTreeSet<i32>>;
 
 /// Partitions by subtopology, each with the epoch in which the member got it. No subtopology has an
 /// empty map.
-pub type OwnedTasks = BTreeMap<String, BTreeMap<i32, i32>>;
+pub(crate) type OwnedTasks = BTreeMap<String, BTreeMap<i32, i32>>;
 
 /// Something for each role in which a member may have a task.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

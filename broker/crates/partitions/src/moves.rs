@@ -17,7 +17,7 @@ const PREFERRED_MAX: usize = 10_000;
 
 /// The moves under way.
 #[derive(Debug)]
-pub struct Moves {
+pub(crate) struct Moves {
     moves: Mutex<BTreeMap<PartitionKey, Arc<Move>>>,
     /// Where replicas go that are not here yet.
     preferred: Mutex<BTreeMap<TopicPartition, PathBuf>>,

@@ -5,8 +5,6 @@
 //! fills steadily and may be overdrawn once: changes of topics are measured so. [`Meters`] keeps
 //! one of them for each share of a limit. [`Arrivals`] are the connections that come.
 
-#![warn(unreachable_pub)]
-
 mod bucket;
 mod connections;
 mod limits;

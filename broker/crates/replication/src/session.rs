@@ -18,7 +18,7 @@ use state::Session;
 pub struct SessionId(pub i32);
 
 /// No session is made for more partitions: the client goes on with full requests.
-pub const SESSION_PARTITIONS_MAX: usize = 100_000;
+pub(crate) const SESSION_PARTITIONS_MAX: usize = 100_000;
 
 /// Sessions idle or alive for less are not evicted by their equals, in milliseconds
 /// (`FetchSessionCache`'s MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).

@@ -6,7 +6,7 @@ use barnabas_replication::SessionCache;
 use barnabas_wire::Uuid;
 
 /// The fetch sessions of a broker.
-pub type FetchSessions = SessionCache<SessionKey>;
+pub(crate) type FetchSessions = SessionCache<SessionKey>;
 
 /// A topic as a client names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

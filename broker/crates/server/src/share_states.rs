@@ -7,8 +7,8 @@
 mod ends;
 mod requests;
 
-pub use ends::ends;
-pub use requests::{StateSummary, delete, initialize, summaries, summaries_of};
+pub(crate) use ends::ends;
+pub(crate) use requests::{StateSummary, delete, initialize, summaries, summaries_of};
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,9 +22,9 @@ use futures::future::join_all;
 use crate::node::Node;
 
 /// A partition of a topic.
-pub type Partition = (Uuid, i32);
+pub(crate) type Partition = (Uuid, i32);
 /// What came of a request, for each partition.
-pub type Results<T> = BTreeMap<Partition, Result<T, ErrorCode>>;
+pub(crate) type Results<T> = BTreeMap<Partition, Result<T, ErrorCode>>;
 
 /// What a response says about partitions.
 type Answers<T> = Vec<(Partition, Result<T, ErrorCode>)>;
@@ -105,7 +105,7 @@ where
 
 /// Partitions by topic.
 #[must_use]
-pub fn by_topic(partitions: impl IntoIterator<Item = Partition>) -> Partitions {
+pub(crate) fn by_topic(partitions: impl IntoIterator<Item = Partition>) -> Partitions {
     let mut topics = Partitions::new();
     for (topic, number) in partitions {
         topics.entry(topic).or_default().insert(number);

@@ -13,7 +13,7 @@ use barnabas_runtime::Unpoisoned;
 use tokio::sync::oneshot;
 
 /// A partition, and the id of a producer.
-pub type Line = (PartitionKey, i64);
+pub(crate) type Line = (PartitionKey, i64);
 
 /// The lines of requests that wait. Clones share them.
 #[derive(Clone, Debug, Default)]

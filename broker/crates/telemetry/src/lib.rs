@@ -4,8 +4,6 @@
 //! [`Instances`] answers as `ClientMetricsManager` of Apache Kafka does. The metrics themselves are
 //! decompressed and sent by the shell.
 
-#![warn(unreachable_pub)]
-
 mod client;
 mod instances;
 mod otlp;

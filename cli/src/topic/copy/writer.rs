@@ -24,7 +24,7 @@ const HEADER_OVERHEAD: usize = 10;
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 
 /// Writes to one topic.
-pub struct Writer<'a> {
+pub(super) struct Writer<'a> {
     cluster: &'a Cluster,
     topic: &'a str,
     metadata: Metadata,
@@ -40,7 +40,7 @@ pub struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    pub fn new(
+    pub(super) fn new(
         cluster: &'a Cluster,
         topic: &'a str,
         metadata: Metadata,
@@ -62,7 +62,7 @@ impl<'a> Writer<'a> {
     }
 
     /// How many records the topic surely has.
-    pub fn copied(&self) -> u64 {
+    pub(super) fn copied(&self) -> u64 {
         self.copied
     }
 

@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 
 /// How a client connects to a cluster with TLS and passwords.
-pub struct Access {
+pub(super) struct Access {
     connector: Arc<TlsConnector>,
     /// With a password.
     pub to_brokers: Arc<dyn Dialer>,
@@ -29,7 +29,7 @@ pub struct Access {
 
 impl Access {
     /// Reads the certificate of a user.
-    pub fn new(certificates: &Certificates, user: &User) -> Result<Self> {
+    pub(super) fn new(certificates: &Certificates, user: &User) -> Result<Self> {
         let path = |path: PathBuf| Some(path.display().to_string());
         let settings = TlsSettings::read(|name| match name {
             "ssl.keystore.location" => path(certificates.key_store(user.name)),
@@ -55,7 +55,7 @@ impl Access {
 ///
 /// # Errors
 /// When the work fails, or one connection.
-pub fn while_connecting(
+pub(super) fn while_connecting(
     nodes: &[Node],
     access: &Access,
     work: impl FnOnce() -> Result<()>,

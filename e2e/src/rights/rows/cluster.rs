@@ -26,7 +26,7 @@ use crate::rights::row::{Row, row};
 /// A broker that does not exist.
 const BROKER: i32 = 77;
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::Cluster;
     use Operation::{Alter, ClusterAction, Describe};
     vec![

@@ -24,7 +24,7 @@ const RESOURCES: &[(i8, &str, &str, &str)] = &[
     (32, GROUP, "consumer.session.timeout.ms", "45000"),
 ];
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Group, Topic};
     use Operation::{AlterConfigs, DescribeConfigs};
     const SEE: [&[Right]; 3] =

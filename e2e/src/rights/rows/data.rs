@@ -22,7 +22,7 @@ use crate::rights::place::{ABSENT, Place, both};
 use crate::rights::right::{Kind, Operation};
 use crate::rights::row::{Row, row};
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Topic};
     use Operation::{Alter, ClusterAction, Delete, Describe, IdempotentWrite, Read, Write};
     vec![

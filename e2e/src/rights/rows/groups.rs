@@ -48,7 +48,7 @@ const ONE_GROUP: i16 = 7;
 /// The last version that asks for one coordinator.
 const ONE_COORDINATOR: i16 = 3;
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Group, Topic};
     use Operation::{Delete, Describe, Read};
     let mut rows = offsets();

@@ -24,7 +24,7 @@ const READING: &str = "reading";
 /// How long it may take until the member has its partition.
 const ASSIGNED_MAX: Duration = Duration::from_secs(30);
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Group, Topic};
     use Operation::{Describe, Read};
     const BEAT: [(&[Right], &str); 2] = [

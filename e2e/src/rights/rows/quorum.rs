@@ -14,7 +14,7 @@ use barnabas_wire::api::vote::VoteRequest;
 use crate::rights::right::{Kind, Operation};
 use crate::rights::row::{Row, row};
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::Cluster;
     use Operation::{Alter, ClusterAction, Describe};
     vec![

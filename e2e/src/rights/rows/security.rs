@@ -32,7 +32,7 @@ fn unknown() -> SecretBytes {
     SecretBytes(vec![1; 64].into())
 }
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Topic};
     use Operation::{Alter, Describe, Read};
     let mut rows = vec![

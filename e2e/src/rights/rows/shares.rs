@@ -34,7 +34,7 @@ const STATE: (&str, i32) = ("__share_group_state", 50);
 /// How long it may take until [`SHARING`] has offsets.
 const OFFSETS_MAX: Duration = Duration::from_secs(30);
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Group, Topic};
     use Operation::{ClusterAction, Delete, Read};
     vec![

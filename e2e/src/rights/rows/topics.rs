@@ -20,7 +20,7 @@ const METADATA_OF_CLUSTER: i16 = 10;
 /// The last version that names topics only.
 const DELETE_BY_NAME: i16 = 5;
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     use Kind::{Cluster, Topic};
     use Operation::{Alter, Create, Delete, Describe};
     let mut rows = metadata();

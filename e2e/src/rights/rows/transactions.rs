@@ -39,7 +39,7 @@ const OF_CLIENTS: i16 = 3;
 /// A version of InitProducerId that both systems serve.
 const INIT_VERSION: i16 = 4;
 
-pub fn rows() -> Vec<Row> {
+pub(super) fn rows() -> Vec<Row> {
     let mut rows = records();
     rows.extend(steps());
     rows.extend(coordinated());

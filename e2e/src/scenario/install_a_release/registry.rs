@@ -36,7 +36,7 @@ impl Registry {
     ///
     /// # Errors
     /// When it cannot be fetched, or does not start.
-    pub fn start(bed: &Bed, folder: &Path) -> Result<Self> {
+    pub(super) fn start(bed: &Bed, folder: &Path) -> Result<Self> {
         let users = folder.join("users");
         fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
         let login = format!("auth: {{htpasswd: {{realm: all, path: '{}'}}}}\n", users.display());
@@ -47,7 +47,7 @@ impl Registry {
     }
 
     /// The options by which `skopeo login` and `helm registry login` ask nothing.
-    pub fn account() -> String {
+    pub(super) fn account() -> String {
         format!("--username {USER} --password {PASSWORD}")
     }
 }

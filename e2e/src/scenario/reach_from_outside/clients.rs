@@ -20,7 +20,7 @@ const SAMPLE: &str = "orders-app";
 const BARNABAS: &str = "barnabas --properties /user --bootstrap";
 
 /// A client with the Secret of a KafkaUser.
-pub trait Client {
+pub(super) trait Client {
     /// Sends a record to each partition.
     fn send(&self, servers: &str, record: &str) -> Result<()>;
 
@@ -29,14 +29,14 @@ pub trait Client {
 }
 
 /// kcat on the host.
-pub struct Outside<'a> {
+pub(super) struct Outside<'a> {
     user: &'a User<'a>,
     hosts: PathBuf,
 }
 
 impl<'a> Outside<'a> {
     /// A client that connects as this user.
-    pub fn new(stage: &Stage<'_>, user: &'a User<'a>) -> Result<Self> {
+    pub(super) fn new(stage: &Stage<'_>, user: &'a User<'a>) -> Result<Self> {
         let (router, names) = (stage.bed.slot().host(), names().join(" "));
         let hosts = user.files.path("hosts");
         fs::write(&hosts, format!("127.0.0.1 localhost\n{router} {names}\n"))?;
@@ -69,12 +69,12 @@ impl Client for Outside<'_> {
 }
 
 /// The command line in the pod of `manifests/client.yaml`.
-pub struct Pod<'a>(&'a Stage<'a>);
+pub(super) struct Pod<'a>(&'a Stage<'a>);
 
 impl<'a> Pod<'a> {
     /// Loads an image with the command line and a shell, in the place of the one with Kafka's
     /// tools, which is on the internet.
-    pub fn load_image(stage: &Stage<'_>) -> Result<()> {
+    pub(super) fn load_image(stage: &Stage<'_>) -> Result<()> {
         let mut image = Image::of_binary(IMAGE, &checkout::command_line()?, "bin/barnabas");
         for path in ["bin/sh", "bin/sleep"] {
             image.entries.push(Entry { path: path.to_owned(), from: "/bin/busybox".into() });
@@ -88,7 +88,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Starts the pod with the Secret of this user.
-    pub fn start(stage: &'a Stage<'a>, user: &str) -> Result<Self> {
+    pub(super) fn start(stage: &'a Stage<'a>, user: &str) -> Result<Self> {
         let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
         let mut pod: Value = serde_yaml::from_str(&manifest.replace(SAMPLE, user))?;
         let router = stage.bed.slot().host();

@@ -14,12 +14,12 @@ use crate::scenario::stage::Stage;
 const FREE_MAX: Duration = Duration::from_secs(5);
 
 /// A Gateway, which goes by TLSRoutes.
-pub fn gateway(stage: &Stage<'_>) -> Result<Router> {
+pub(super) fn gateway(stage: &Stage<'_>) -> Result<Router> {
     start(stage, "tlsroute", of_tls_route)
 }
 
 /// An Ingress controller that passes TLS through.
-pub fn ingress_controller(stage: &Stage<'_>) -> Result<Router> {
+pub(super) fn ingress_controller(stage: &Stage<'_>) -> Result<Router> {
     start(stage, "ingress", of_ingress)
 }
 

@@ -29,7 +29,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The same PEM text with certificates that are older by this many `days`. `keys` has the private
 /// key of the issuer of each, in the same order.
-pub fn older(text: &str, keys: &str, days: u32) -> Result<String> {
+pub(super) fn older(text: &str, keys: &str, days: u32) -> Result<String> {
     let mut certificates = text.split(BEGIN);
     let mut aged = certificates.next().unwrap_or_default().to_owned();
     let mut keys = PrivateKeyDer::pem_slice_iter(keys.as_bytes());

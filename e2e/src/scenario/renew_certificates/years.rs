@@ -18,7 +18,7 @@ const PURPOSES: [[&str; 4]; 2] = [
 
 /// Has the authorities grow older by this many days, and if `with_signed`, what the oldest ones
 /// signed, too.
-pub fn pass(stage: &Stage<'_>, days: u32, with_signed: bool) -> Result<()> {
+pub(super) fn pass(stage: &Stage<'_>, days: u32, with_signed: bool) -> Result<()> {
     let authorities = read(stage, AUTHORITIES)?;
     let mut texts = Map::new();
     for [certificates, keys, ..] in PURPOSES {

@@ -18,7 +18,7 @@ const UNTRUSTED: [&str; 2] = ["client2.certificate.pem", "client2.certificate.in
 /// Settings of the broker. The listener of [`Way::Tls`] asks for certificates: a client whose
 /// authority is unknown there sends none. That of [`Way::Mtls`] lets nobody in without one, and
 /// trusts those that the test has, too: each of its clients has to show what it read.
-pub fn properties(security: &Security, built: &Path) -> Result<[String; 2]> {
+pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2]> {
     let mut trusted = fs::read_to_string(security.authorities())?;
     for name in UNTRUSTED {
         let file = built.join("tests/fixtures/ssl").join(name);
@@ -33,7 +33,7 @@ pub fn properties(security: &Security, built: &Path) -> Result<[String; 2]> {
 }
 
 /// The test, whose clients find a listener with this `ssl.client.auth` at the address.
-pub fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
+pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
     let file = |name: &str| security.folder().join(name).display().to_string();
     let own = |ending: &str| file(&format!("{}.{ending}", Way::Mtls.name()));
     Test {
@@ -58,7 +58,7 @@ pub fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
 }
 
 /// Writes those of its files that are in other formats than PEM.
-pub fn convert(folder: &Path) -> Result<()> {
+pub(super) fn convert(folder: &Path) -> Result<()> {
     packages::ensure(&[("openssl", "openssl")])?;
     let user = Way::Mtls.name();
     for name in ["ca", user] {

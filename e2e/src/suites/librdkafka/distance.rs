@@ -15,7 +15,7 @@ use crate::failure::Result;
 const DELAY: Duration = Duration::from_millis(5);
 
 /// A port that leads to another one of this host.
-pub struct Distance {
+pub(super) struct Distance {
     address: SocketAddr,
     /// Ends what is on the way.
     _runtime: Runtime,
@@ -23,7 +23,7 @@ pub struct Distance {
 
 impl Distance {
     /// Accepts connections for a port.
-    pub fn to(port: u16) -> Result<Self> {
+    pub(super) fn to(port: u16) -> Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).enable_all().build()?;
         let listener = runtime.block_on(TcpListener::bind(("127.0.0.1", 0)))?;
@@ -38,7 +38,7 @@ impl Distance {
     }
 
     /// Where to connect.
-    pub fn address(&self) -> String {
+    pub(super) fn address(&self) -> String {
         self.address.to_string()
     }
 }

@@ -45,7 +45,7 @@ const PROPERTIES: &[&str] = &[
 ];
 
 /// Runs the tests with these numbers.
-pub fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Result<()> {
+pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Result<()> {
     let security = Security::create(&runner.folder.join("security"))?;
     one_broker(runner, binary, numbers, &security)?;
     far_away(runner, binary)?;

@@ -24,7 +24,7 @@ const WHOLE: [&str; 34] = [
 const KAFKA_VERSION: &str = "4.2.0";
 
 /// What all tests need.
-pub struct Runner<'a> {
+pub(super) struct Runner<'a> {
     /// The folder of librdkafka.
     pub built: &'a Path,
     /// The folder of Kafka's scripts.
@@ -41,7 +41,7 @@ pub struct Runner<'a> {
 
 /// A test, and how its clients connect.
 #[derive(Clone)]
-pub struct Test {
+pub(super) struct Test {
     /// What it is called in reports.
     pub name: String,
     /// Its number.
@@ -61,7 +61,7 @@ enum Outcome {
 
 impl Test {
     /// A test whose clients need nothing but an address.
-    pub fn plaintext(number: &str, bootstrap: &str) -> Self {
+    pub(super) fn plaintext(number: &str, bootstrap: &str) -> Self {
         Self {
             name: number.to_owned(),
             number: number.to_owned(),
@@ -72,14 +72,14 @@ impl Test {
     }
 
     /// The same test with consumers that join groups by the protocol of KIP-848.
-    pub fn with_consumer_protocol(mut self) -> Self {
+    pub(super) fn with_consumer_protocol(mut self) -> Self {
         self.name += " consumer";
         self.environment.push(("TEST_CONSUMER_GROUP_PROTOCOL", "consumer".to_owned()));
         self
     }
 
     /// Those parts of a test that want a broker which makes topics only when it is asked to.
-    pub fn without_auto_create(mut self) -> Self {
+    pub(super) fn without_auto_create(mut self) -> Self {
         self.name += " noautocreate";
         self.environment.push(("TEST_SCENARIO", "noautocreate".to_owned()));
         self
@@ -88,13 +88,13 @@ impl Test {
 
 impl Runner<'_> {
     /// Whether a test is run.
-    pub fn wants(&self, test: &Test) -> bool {
+    pub(super) fn wants(&self, test: &Test) -> bool {
         let is_asked_for = self.only.iter().any(|only| test.name.contains(only.as_str()));
         (self.only.is_empty() || is_asked_for) && !self.skipped.contains_key(&test.number)
     }
 
     /// Runs the tests that were asked for, so many at a time.
-    pub fn run(&self, tests: Vec<Test>, workers: usize) {
+    pub(super) fn run(&self, tests: Vec<Test>, workers: usize) {
         let queue: VecDeque<Test> = tests.into_iter().filter(|test| self.wants(test)).collect();
         let queue = Mutex::new(queue);
         std::thread::scope(|scope| {

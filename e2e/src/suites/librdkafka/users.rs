@@ -7,7 +7,7 @@ use crate::failure::Result;
 use crate::kafka::Connection;
 
 /// Makes a user for each mechanism. Asks every broker, for each answers when it knows them itself.
-pub fn add(bootstrap: &[String]) -> Result<()> {
+pub(super) fn add(bootstrap: &[String]) -> Result<()> {
     for address in bootstrap {
         let mut connection = Connection::open(address)?;
         for (way, mechanism) in [(Way::ScramSha256, Sha256), (Way::ScramSha512, Sha512)] {

@@ -6,7 +6,7 @@ use super::super::validate::Cluster;
 use super::{headless_service, labels};
 
 /// The bootstrap Service.
-pub fn build(cluster: &Cluster) -> Service {
+pub(super) fn build(cluster: &Cluster) -> Service {
     let ports = cluster.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
     Service {
         metadata: super::metadata(cluster, &cluster.bootstrap_service(), None),

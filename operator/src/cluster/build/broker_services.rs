@@ -11,19 +11,19 @@ use super::super::validate::{Cluster, Pool};
 use super::{headless_service, network_policy};
 
 /// Label with the name of the listener that a Service or a route leads to.
-pub const LISTENER: &str = "kafka.barnabas.dev/listener";
+pub(crate) const LISTENER: &str = "kafka.barnabas.dev/listener";
 /// Label that Kubernetes puts on the pods of a StatefulSet.
 const POD: &str = "statefulset.kubernetes.io/pod-name";
 /// The ports that Kubernetes nodes have for Services, as nearly every cluster has them.
 const NODE_PORTS: std::ops::RangeInclusive<i32> = 30_000..=32_767;
 
 /// The name of the Service that leads to a broker.
-pub fn name(cluster: &Cluster, listener: &Listener, id: i32) -> String {
+pub(crate) fn name(cluster: &Cluster, listener: &Listener, id: i32) -> String {
     format!("{}-{id}-{}", cluster.name, listener.name)
 }
 
 /// The listeners that have a Service for each broker, with each broker.
-pub fn all(cluster: &Cluster) -> Vec<(&Listener, i32, &Pool)> {
+pub(crate) fn all(cluster: &Cluster) -> Vec<(&Listener, i32, &Pool)> {
     let is_outside = |listener: &&Listener| listener.reach() != ListenerType::Internal;
     let mut all = Vec::new();
     for listener in cluster.listeners.iter().filter(is_outside) {
@@ -34,7 +34,11 @@ pub fn all(cluster: &Cluster) -> Vec<(&Listener, i32, &Pool)> {
 }
 
 /// The metadata of what leads to a broker.
-pub fn metadata(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> ObjectMeta {
+pub(crate) fn metadata(
+    cluster: &Cluster,
+    listener: &Listener,
+    (id, pool): (i32, &Pool),
+) -> ObjectMeta {
     let mut metadata = super::metadata(cluster, &name(cluster, listener, id), Some(pool));
     let label = (LISTENER.to_owned(), listener.name.clone());
     metadata.labels.get_or_insert_default().extend([label]);
@@ -42,7 +46,7 @@ pub fn metadata(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)
 }
 
 /// The Service that leads to a broker.
-pub fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Service {
+pub(crate) fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Service {
     let reach = listener.reach();
     let node_port = (reach == ListenerType::NodePort).then(|| node_port(listener, id)).flatten();
     let port = headless_service::port((listener.name.clone(), listener.port));

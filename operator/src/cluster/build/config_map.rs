@@ -9,12 +9,12 @@ use super::super::validate::{Cluster, Pool};
 use super::quorum;
 
 /// Where controllers are found.
-pub const CONTROLLERS: &str = "controllers";
+pub(super) const CONTROLLERS: &str = "controllers";
 /// The first voters; empty once they have formed the quorum.
-pub const INITIAL_CONTROLLERS: &str = "initial-controllers";
+pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
 
 /// The ConfigMap of a pool.
-pub fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
+pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
     let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(cluster))]);
     if pool.controller {
         data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(cluster));
@@ -27,7 +27,7 @@ pub fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
 }
 
 /// The ids of the voters that a pool's ConfigMap names, if it does.
-pub fn voters_of(config_map: &Value) -> Vec<i32> {
+pub(crate) fn voters_of(config_map: &Value) -> Vec<i32> {
     let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
     text.split(',').filter_map(|voter| voter.split_once('@')?.0.parse().ok()).collect()
 }

@@ -8,7 +8,7 @@ use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
 
 /// The headless Service. It names pods that are not ready too: brokers find each other while they
 /// start.
-pub fn build(cluster: &Cluster) -> Service {
+pub(super) fn build(cluster: &Cluster) -> Service {
     let own = [
         ("http".to_owned(), HTTP_PORT),
         ("controller".to_owned(), CONTROLLER_PORT),
@@ -40,6 +40,6 @@ pub(super) fn port((name, port): (String, i32)) -> ServicePort {
 }
 
 /// DNS name of a pod, from anywhere in the Kubernetes cluster.
-pub fn host(cluster: &Cluster, pod: &str) -> String {
+pub(super) fn host(cluster: &Cluster, pod: &str) -> String {
     format!("{pod}.{}.{}.svc", cluster.headless_service(), cluster.namespace)
 }

@@ -16,7 +16,11 @@ const PASSTHROUGH: [&str; 2] =
     ["nginx.ingress.kubernetes.io/ssl-passthrough", "ingress.kubernetes.io/ssl-passthrough"];
 
 /// The Ingress for a broker, if the listener names an IngressClass.
-pub fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Option<Ingress> {
+pub(super) fn build(
+    cluster: &Cluster,
+    listener: &Listener,
+    (id, pool): (i32, &Pool),
+) -> Option<Ingress> {
     let class = listener.ingress_class.clone()?;
     let host = listeners::name_in(listeners::domain(listener)?, &id.to_string());
     let service = IngressServiceBackend {

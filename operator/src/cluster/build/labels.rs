@@ -7,22 +7,22 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use super::super::validate::{Cluster, Pool};
 
 /// Label with the name of the KafkaCluster.
-pub const CLUSTER: &str = "kafka.barnabas.dev/cluster";
+pub(crate) const CLUSTER: &str = "kafka.barnabas.dev/cluster";
 /// Label with the name of the node pool.
-pub const POOL: &str = "kafka.barnabas.dev/pool";
+pub(crate) const POOL: &str = "kafka.barnabas.dev/pool";
 /// Label of pods that serve clients.
-pub const BROKER: &str = "kafka.barnabas.dev/broker";
+pub(crate) const BROKER: &str = "kafka.barnabas.dev/broker";
 /// Label of pods that vote about the metadata.
-pub const CONTROLLER: &str = "kafka.barnabas.dev/controller";
+pub(crate) const CONTROLLER: &str = "kafka.barnabas.dev/controller";
 /// Selects everything that this operator makes.
-pub const MANAGED: &str = "app.kubernetes.io/managed-by=barnabas-operator";
+pub(crate) const MANAGED: &str = "app.kubernetes.io/managed-by=barnabas-operator";
 
 const INSTANCE: &str = "app.kubernetes.io/instance";
 
 type Labels = BTreeMap<String, String>;
 
 /// Labels of an object; of a pool's, if one is given.
-pub fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
+pub(crate) fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     let mut labels = selected(cluster, pool);
     for (name, value) in [
         ("app.kubernetes.io/name", "barnabas"),
@@ -38,14 +38,14 @@ pub fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
 /// Labels of disks and pods. Disks have no owner, and pods none while their StatefulSet is
 /// replaced; Argo CD takes what has none for a part of the application that the instance names, and
 /// deletes what is not in git.
-pub fn of_parts(cluster: &Cluster, pool: &Pool) -> Labels {
+pub(crate) fn of_parts(cluster: &Cluster, pool: &Pool) -> Labels {
     let mut labels = all(cluster, Some(pool));
     labels.remove(INSTANCE);
     labels
 }
 
 /// The labels that pods are selected by: they never change.
-pub fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
+pub(crate) fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     let mut labels = Labels::from([(CLUSTER.to_owned(), cluster.name.clone())]);
     if let Some(pool) = pool {
         labels.insert(POOL.to_owned(), pool.name.clone());
@@ -54,31 +54,31 @@ pub fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
 }
 
 /// What the nodes of a pool are, as labels of their pods.
-pub fn roles(pool: &Pool) -> Labels {
+pub(crate) fn roles(pool: &Pool) -> Labels {
     let roles = [(BROKER, pool.broker), (CONTROLLER, pool.controller)].into_iter();
     roles.map(|(role, has)| (role.to_owned(), has.to_string())).collect()
 }
 
 /// The labels that the pods of nodes with a role, [`BROKER`] or [`CONTROLLER`], are selected by.
-pub fn of_role(cluster: &Cluster, role: &str) -> Labels {
+pub(crate) fn of_role(cluster: &Cluster, role: &str) -> Labels {
     let mut labels = selected(cluster, None);
     labels.insert(role.to_owned(), true.to_string());
     labels
 }
 
 /// Selects the pods of all nodes with a role.
-pub fn selector_of_role(cluster: &Cluster, role: &str) -> LabelSelector {
+pub(crate) fn selector_of_role(cluster: &Cluster, role: &str) -> LabelSelector {
     LabelSelector { match_labels: Some(of_role(cluster, role)), match_expressions: None }
 }
 
 /// Selects a cluster's pods, or a pool's.
-pub fn selector(cluster: &Cluster, pool: Option<&Pool>) -> LabelSelector {
+pub(crate) fn selector(cluster: &Cluster, pool: Option<&Pool>) -> LabelSelector {
     LabelSelector { match_labels: Some(selected(cluster, pool)), match_expressions: None }
 }
 
 /// The same as text.
 #[must_use]
-pub fn selector_text(cluster: &Cluster, pool: Option<&Pool>) -> String {
+pub(crate) fn selector_text(cluster: &Cluster, pool: Option<&Pool>) -> String {
     let terms: Vec<String> =
         selected(cluster, pool).iter().map(|(name, value)| format!("{name}={value}")).collect();
     terms.join(",")

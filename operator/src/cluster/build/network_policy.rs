@@ -15,7 +15,7 @@ use super::super::validate::Cluster;
 use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
 
 /// The NetworkPolicy of a cluster's pods.
-pub fn build(cluster: &Cluster) -> NetworkPolicy {
+pub(super) fn build(cluster: &Cluster) -> NetworkPolicy {
     let brokers = NetworkPolicyPeer {
         pod_selector: Some(labels::selector(cluster, None)),
         ..NetworkPolicyPeer::default()
@@ -43,7 +43,7 @@ pub fn build(cluster: &Cluster) -> NetworkPolicy {
 }
 
 /// The IP ranges that may connect to a listener.
-pub fn ranges(listener: &Listener) -> impl Iterator<Item = &String> {
+pub(super) fn ranges(listener: &Listener) -> impl Iterator<Item = &String> {
     listener.network_policy.iter().filter(|peer| peer.contains('/'))
 }
 

@@ -26,12 +26,12 @@ use super::{
 use crate::fingerprint;
 
 /// Annotation with the configuration file of a pod.
-pub const CONFIG: &str = "kafka.barnabas.dev/server.properties";
+pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
 /// Annotation with the fingerprint of what the user asked for: pods that differ in anything else
 /// were made by another version of the operator.
-pub const ASKED: &str = "kafka.barnabas.dev/asked";
+pub(crate) const ASKED: &str = "kafka.barnabas.dev/asked";
 /// Name of the disk.
-pub const DATA_VOLUME: &str = "data";
+pub(crate) const DATA_VOLUME: &str = "data";
 const DATA_MOUNT: &str = "/var/lib/barnabas";
 const PLACE_VOLUME: &str = "place";
 const PLACE_MOUNT: &str = "/etc/barnabas-place";
@@ -58,7 +58,7 @@ const HOST: &str = "kubernetes.io/hostname";
 const GRACE_SECONDS: i64 = 120;
 
 /// The template of a pool's pods.
-pub fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
+pub(crate) fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
     let added = pool.template.metadata.clone().unwrap_or_default();
     let mut all_labels = added.labels;
     all_labels.extend(labels::of_parts(cluster, pool));
@@ -177,7 +177,7 @@ fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
 }
 
 /// Whether a pod's broker waits for the annotation with its rack.
-pub fn waits_for_rack(pod: &Pod) -> bool {
+pub(crate) fn waits_for_rack(pod: &Pod) -> bool {
     let volumes = pod.spec.as_ref().and_then(|spec| spec.volumes.as_ref());
     let asks = volumes.is_some_and(|volumes| volumes.iter().any(|v| v.name == PLACE_VOLUME));
     asks && !pod.annotations().contains_key(RACK)

@@ -12,7 +12,7 @@ use super::labels;
 /// All nodes are selected, also those of a new pool that cannot start, which count as gone. Nodes
 /// that were left out would have no protection from their start until the budget is applied again,
 /// and that may take long: the operator can be away, or the budget refused.
-pub fn build(cluster: &Cluster) -> PodDisruptionBudget {
+pub(super) fn build(cluster: &Cluster) -> PodDisruptionBudget {
     PodDisruptionBudget {
         metadata: super::metadata(cluster, &cluster.name, None),
         spec: Some(PodDisruptionBudgetSpec {

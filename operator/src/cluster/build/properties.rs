@@ -15,7 +15,7 @@ use super::listeners::{self, CONTROLLER, REPLICATION};
 use super::{DATA_DIR, security};
 
 /// The file's text; the same properties give the same text.
-pub fn text(cluster: &Cluster, pool: &Pool) -> String {
+pub(super) fn text(cluster: &Cluster, pool: &Pool) -> String {
     let mut text = String::new();
     for (name, value) in properties(cluster, pool) {
         let _ = writeln!(text, "{name}={}", escaped(&value));

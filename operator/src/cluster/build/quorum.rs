@@ -11,13 +11,13 @@ use super::super::validate::Cluster;
 use super::{CONTROLLER_PORT, headless_service};
 
 /// Where controllers are found: `controller.quorum.bootstrap.servers`.
-pub fn bootstrap_servers(cluster: &Cluster) -> String {
+pub(super) fn bootstrap_servers(cluster: &Cluster) -> String {
     let servers = controllers(cluster).into_iter().map(|(_, address)| address);
     servers.collect::<Vec<_>>().join(",")
 }
 
 /// What `--initial-controllers` is given: the first voters, none once the quorum was formed.
-pub fn initial_controllers(cluster: &Cluster) -> String {
+pub(super) fn initial_controllers(cluster: &Cluster) -> String {
     if cluster.quorum_formed {
         return String::new();
     }

@@ -9,16 +9,16 @@ use super::listeners::{CONTROLLER, REPLICATION, name_of};
 use super::service_account;
 
 /// Where a node finds keys and certificates.
-pub const MOUNT: &str = "/etc/barnabas-tls";
+pub(super) const MOUNT: &str = "/etc/barnabas-tls";
 /// The file, and the key of the Secret, with a node's key and certificate.
-pub const NODE: &str = "node.pem";
+pub(crate) const NODE: &str = "node.pem";
 /// The same with whom nodes trust.
-pub const NODES_CA: &str = "nodes-ca.crt";
+pub(crate) const NODES_CA: &str = "nodes-ca.crt";
 /// The same with whom clients are trusted by.
-pub const CLIENTS_CA: &str = "clients-ca.crt";
+pub(crate) const CLIENTS_CA: &str = "clients-ca.crt";
 
 /// How the files begin, and the keys of the Secret, that are for one listener.
-pub const GIVEN: &str = "listener-";
+pub(crate) const GIVEN: &str = "listener-";
 
 /// Where Kubernetes publishes the keys that sign the tokens of ServiceAccounts.
 const ACCOUNT_KEYS: &str = "https://kubernetes.default.svc/openid/v1/jwks";
@@ -52,7 +52,7 @@ impl Stage {
 
 /// The stage of a node with this configuration.
 #[must_use]
-pub fn stage_of(config: &str) -> Stage {
+pub(crate) fn stage_of(config: &str) -> Stage {
     let value = |name: &str| {
         let mut lines = config.lines().filter_map(|line| line.split_once('='));
         lines.find(|(found, _)| *found == name).map(|(_, value)| value)
@@ -68,7 +68,7 @@ pub fn stage_of(config: &str) -> Stage {
 }
 
 /// The protocol of each listener: `listener.security.protocol.map`.
-pub fn protocols(cluster: &Cluster) -> String {
+pub(super) fn protocols(cluster: &Cluster) -> String {
     let own = [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", cluster.stage.protocol()));
     let clients = cluster
         .listeners
@@ -87,7 +87,7 @@ fn protocol(listener: &Listener) -> &'static str {
 }
 
 /// The other security properties of a pool's nodes.
-pub fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
+pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
     if cluster.stage == Stage::Open {
         return properties;
@@ -148,7 +148,7 @@ pub fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
 }
 
 /// The file with the key and the certificate that somebody else makes for a listener.
-pub fn given_file(listener: &str) -> String {
+pub(crate) fn given_file(listener: &str) -> String {
     format!("{GIVEN}{listener}.pem")
 }
 
@@ -165,7 +165,7 @@ fn given(listener: &Listener) -> Vec<(&'static str, String)> {
 }
 
 /// The file with the authorities of clients where somebody else names one of them.
-pub fn trusted_file(listener: &str) -> String {
+pub(crate) fn trusted_file(listener: &str) -> String {
     format!("{GIVEN}{listener}.clients")
 }
 

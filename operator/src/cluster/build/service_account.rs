@@ -10,20 +10,20 @@ use k8s_openapi::api::core::v1::{
 use super::super::validate::{Cluster, Pool};
 
 /// Where the token is mounted, and whom the API server is known by.
-pub const MOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+pub(super) const MOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// Name of the volume.
-pub const VOLUME: &str = "account";
+pub(super) const VOLUME: &str = "account";
 /// The file with the token.
-pub const TOKEN: &str = "token";
+pub(super) const TOKEN: &str = "token";
 /// The file with the authority of the API server.
-pub const AUTHORITY: &str = "ca.crt";
+pub(super) const AUTHORITY: &str = "ca.crt";
 /// The ConfigMap with it, which Kubernetes puts into each namespace.
 const AUTHORITY_MAP: &str = "kube-root-ca.crt";
 /// How long a token is valid, s: the kubelet replaces it in time.
 const TOKEN_SECONDS: i64 = 3600;
 
 /// The ServiceAccount of a cluster's pods.
-pub fn build(cluster: &Cluster) -> ServiceAccount {
+pub(super) fn build(cluster: &Cluster) -> ServiceAccount {
     ServiceAccount {
         metadata: super::metadata(cluster, &name(cluster), None),
         automount_service_account_token: Some(false),
@@ -32,23 +32,23 @@ pub fn build(cluster: &Cluster) -> ServiceAccount {
 }
 
 /// Its name.
-pub fn name(cluster: &Cluster) -> String {
+pub(super) fn name(cluster: &Cluster) -> String {
     format!("{}-broker", cluster.name)
 }
 
 /// Where a file of the volume is.
-pub fn file(name: &str) -> String {
+pub(super) fn file(name: &str) -> String {
     format!("{MOUNT}/{name}")
 }
 
 /// Whether the nodes of a pool need the token.
-pub fn is_mounted(cluster: &Cluster, pool: &Pool) -> bool {
+pub(super) fn is_mounted(cluster: &Cluster, pool: &Pool) -> bool {
     let tokens = Some(ListenerAuthenticationType::ServiceAccount);
     pool.broker && cluster.listeners.iter().any(|it| it.authentication_type() == tokens)
 }
 
 /// The volume with the token.
-pub fn volume() -> Volume {
+pub(super) fn volume() -> Volume {
     let token = VolumeProjection {
         service_account_token: Some(ServiceAccountTokenProjection {
             expiration_seconds: Some(TOKEN_SECONDS),

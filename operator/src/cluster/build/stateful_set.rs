@@ -17,7 +17,7 @@ use super::super::validate::{Cluster, Pool};
 use super::{CLUSTER_ID, labels, pod};
 
 /// The StatefulSet of a pool. The ordinal of a pod is the id of its node.
-pub fn build(cluster: &Cluster, pool: &Pool) -> StatefulSet {
+pub(super) fn build(cluster: &Cluster, pool: &Pool) -> StatefulSet {
     let when_deleted = if pool.delete_claim { "Delete" } else { "Retain" };
     let mut metadata = super::metadata(cluster, &pool.full_name, Some(pool));
     if !pool.default_images.is_empty() {

@@ -10,7 +10,7 @@ use super::{APPLIED, Rendered, broker_services, listeners};
 use crate::fingerprint;
 
 /// The API of such routes, as it is since Gateway API 1.5.
-pub fn api() -> ApiResource {
+pub(super) fn api() -> ApiResource {
     let (group, version) = ("gateway.networking.k8s.io", "v1");
     ApiResource {
         group: group.to_owned(),
@@ -22,7 +22,11 @@ pub fn api() -> ApiResource {
 }
 
 /// The route to a broker, if the listener names a Gateway.
-pub fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Option<Rendered> {
+pub(super) fn build(
+    cluster: &Cluster,
+    listener: &Listener,
+    (id, pool): (i32, &Pool),
+) -> Option<Rendered> {
     let (namespace, gateway) = listener.gateway.as_deref()?.split_once('/')?;
     let host = listeners::name_in(listeners::domain(listener)?, &id.to_string());
     let (api, name) = (api(), broker_services::name(cluster, listener, id));

@@ -7,7 +7,7 @@ use super::{Next, Node, NodePod, Phase, next};
 use crate::kafka::{Broker, Partition, Quorum};
 
 /// Three nodes that are both, three partitions of a topic `t` on all of them, controller 1 active.
-pub fn well() -> Live {
+pub(crate) fn well() -> Live {
     let broker = |id: i32| (id, Broker { rack: Some(format!("zone-{id}")), fenced: false });
     let partition = |index: i32| Partition {
         topic: "t".into(),

@@ -10,7 +10,7 @@ use super::super::validate::{Topic, superseded, validate};
 use super::{Requests, Step, THROTTLED, gather, only_throttles, plan, refused};
 use crate::kafka::{Assignment, ConfigChange, Partition, Refusal, TopicState};
 
-pub fn resource(spec: &Value) -> Arc<KafkaTopic> {
+pub(crate) fn resource(spec: &Value) -> Arc<KafkaTopic> {
     Arc::new(
         serde_json::from_value(json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1",
@@ -28,7 +28,7 @@ fn topic(spec: &Value) -> Topic {
 }
 
 /// Three brokers in three racks, and a topic with one replica of each partition.
-pub fn observed(partitions: i32, configs: &[(&str, &str)]) -> Observed {
+pub(crate) fn observed(partitions: i32, configs: &[(&str, &str)]) -> Observed {
     let partition = |index: i32| Partition {
         topic: "orders".into(),
         index,

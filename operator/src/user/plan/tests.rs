@@ -11,7 +11,7 @@ use super::*;
 const PASSWORD: Expected =
     Expected { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
 
-pub fn resource(metadata: &Value, spec: &Value) -> Arc<KafkaUser> {
+pub(crate) fn resource(metadata: &Value, spec: &Value) -> Arc<KafkaUser> {
     let mut user = json!({
         "apiVersion": "kafka.barnabas.dev/v1alpha1",
         "kind": "KafkaUser",

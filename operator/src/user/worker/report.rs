@@ -16,7 +16,7 @@ use crate::condition::{self, Health};
 use crate::tenant::Rulings;
 
 /// How a user stands after a pass, or a resource with all of its users.
-pub struct Report {
+pub(super) struct Report {
     /// The user.
     pub user: User,
     /// Whether the resource may go.
@@ -29,12 +29,12 @@ pub struct Report {
 
 impl Report {
     /// A user that goes on.
-    pub fn new(user: &User, status: KafkaUserStatus) -> Self {
+    pub(super) fn new(user: &User, status: KafkaUserStatus) -> Self {
         Self { user: user.clone(), release: false, given_back: BTreeSet::new(), status }
     }
 
     /// How a user stands that still needs `step`. `facts` are those of [`status::status`].
-    pub fn after(
+    pub(super) fn after(
         user: &User,
         step: &Step,
         observed: &Observed,
@@ -58,7 +58,7 @@ impl Report {
     }
 
     /// How a user stands that its resource does not look after.
-    pub fn apart(user: &User, health: &Health, now: Timestamp) -> Self {
+    pub(super) fn apart(user: &User, health: &Health, now: Timestamp) -> Self {
         let status = status::with_health(user, health, now);
         let is_lost = user.is_leaving && user.owner.is_some();
         let given_back = is_lost.then(|| Thing::User(user.name.clone())).into_iter().collect();
@@ -66,7 +66,7 @@ impl Report {
     }
 
     /// How a user stands when Kafka is not asked about it, if there is anything to say.
-    pub fn unasked(
+    pub(super) fn unasked(
         user: &User,
         rulings: &Rulings,
         health: &Health,
@@ -77,12 +77,12 @@ impl Report {
     }
 
     /// Whether Kafka refused a step that it may take later.
-    pub fn is_refused(&self) -> bool {
+    pub(super) fn is_refused(&self) -> bool {
         self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
     }
 
     /// One report for each resource: it stands as the worst of its users.
-    pub fn by_resource(reports: impl IntoIterator<Item = Self>) -> Vec<Self> {
+    pub(super) fn by_resource(reports: impl IntoIterator<Item = Self>) -> Vec<Self> {
         let mut all: BTreeMap<String, Vec<Self>> = BTreeMap::new();
         for report in reports {
             all.entry(report.user.resource.uid().unwrap_or_default()).or_default().push(report);
@@ -112,7 +112,7 @@ fn is_leaving(resource: &KafkaUser) -> bool {
 }
 
 /// How a resource stands whose user another one looks after.
-pub fn taken(user: &User, owner: &Owner) -> Health {
+pub(super) fn taken(user: &User, owner: &Owner) -> Health {
     let (name, Owner { name: owner, gives_back }) = (&user.name, owner);
     if *gives_back {
         let message = format!("KafkaUser {owner} gives back user {name}");
@@ -132,7 +132,7 @@ pub fn taken(user: &User, owner: &Owner) -> Health {
 }
 
 /// Whether two statuses say the same; when they began to is left aside.
-pub fn same(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
+pub(super) fn same(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
     let timeless = |status: &KafkaUserStatus| {
         let conditions = condition::timeless(&status.conditions);
         KafkaUserStatus { conditions, ..status.clone() }

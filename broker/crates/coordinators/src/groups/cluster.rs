@@ -66,7 +66,7 @@ const STANDBYS: (&str, &str) =
 
 /// The latest cluster, for all shards.
 #[derive(Clone, Debug)]
-pub struct CurrentCluster(Arc<RwLock<Arc<View>>>);
+pub(super) struct CurrentCluster(Arc<RwLock<Arc<View>>>);
 
 /// An image, and how often its topics have changed.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ struct View {
 
 /// The lowest and the highest value with an effect of each config that a group may have for itself.
 #[derive(Clone, Debug)]
-pub struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
+pub(super) struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
 
 impl ConfigBounds {
     pub(super) fn new(file: &Properties<'_>) -> Self {

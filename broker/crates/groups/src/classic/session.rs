@@ -83,7 +83,7 @@ impl Group {
             ClassicState::Empty => {}
             ClassicState::PreparingRebalance => self.maybe_complete_join(context),
             ClassicState::CompletingRebalance | ClassicState::Stable => {
-                self.prepare_rebalance(context)
+                self.prepare_rebalance(context);
             }
         }
     }

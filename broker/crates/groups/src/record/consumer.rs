@@ -7,8 +7,8 @@ mod member;
 #[cfg(test)]
 mod tests;
 
-pub use group::{GroupEpoch, MatchedTopics};
-pub use member::{ClassicMember, ClassicProtocol, MemberSubscription};
+pub(crate) use group::{GroupEpoch, MatchedTopics};
+pub(crate) use member::{ClassicMember, ClassicProtocol, MemberSubscription};
 
 use barnabas_wire::Decoder;
 use bytes::Bytes;

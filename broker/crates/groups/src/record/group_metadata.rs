@@ -6,7 +6,7 @@ use bytes::Bytes;
 /// Names the group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
-pub struct GroupMetadataKey {
+pub(super) struct GroupMetadataKey {
     /// The group.
     pub group: String,
 }

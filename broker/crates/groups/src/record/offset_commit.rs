@@ -7,7 +7,7 @@ use crate::committed_offset::CommittedOffset;
 /// Names a partition of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
-pub struct OffsetCommitKey {
+pub(super) struct OffsetCommitKey {
     /// The group.
     pub group: String,
     /// The topic.

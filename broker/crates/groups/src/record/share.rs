@@ -6,8 +6,8 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-pub use current::ShareAssignment;
-pub use group::{ShareGroupEpoch, ShareSubscription};
+pub(crate) use current::ShareAssignment;
+pub(crate) use group::{ShareGroupEpoch, ShareSubscription};
 
 use barnabas_wire::Decoder;
 use bytes::Bytes;

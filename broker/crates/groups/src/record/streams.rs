@@ -8,8 +8,8 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use group::{AssignmentConfig, StreamsEpoch, StreamsTopology};
-pub use member::StreamsMember;
+pub(crate) use group::{AssignmentConfig, StreamsEpoch, StreamsTopology};
+pub(crate) use member::StreamsMember;
 
 use barnabas_wire::Decoder;
 use bytes::Bytes;

@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::disk::{Disk, Entry, decode, encode};
 
-pub struct Faults {
+pub(crate) struct Faults {
     /// Out of 1000 messages, how many are lost.
     lost: u64,
     /// Out of 1000 milliseconds, how many see a fault begin.
@@ -23,15 +23,15 @@ pub struct Faults {
 }
 
 impl Faults {
-    pub fn none() -> Self {
+    pub(crate) fn none() -> Self {
         Self { lost: 0, events: 0, upgrades: 0 }
     }
 
-    pub fn some() -> Self {
+    pub(crate) fn some() -> Self {
         Self { lost: 20, events: 2, upgrades: 0 }
     }
 
-    pub fn with_upgrades() -> Self {
+    pub(crate) fn with_upgrades() -> Self {
         Self { upgrades: 3, ..Self::some() }
     }
 }
@@ -50,7 +50,7 @@ enum Message {
     Response { to: usize, id: RequestId, incarnation: u64, response: Response },
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     now: u64,
     random: u64,
     nodes: Vec<Node>,
@@ -70,12 +70,17 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(count: usize, seed: u64, faults: Faults) -> Self {
+    pub(crate) fn new(count: usize, seed: u64, faults: Faults) -> Self {
         Self::with_voters(count, count, seed, faults)
     }
 
     /// The nodes beyond the first `static_voters` start as observers.
-    pub fn with_voters(count: usize, static_voters: usize, seed: u64, faults: Faults) -> Self {
+    pub(crate) fn with_voters(
+        count: usize,
+        static_voters: usize,
+        seed: u64,
+        faults: Faults,
+    ) -> Self {
         let nodes = (0..count)
             .map(|_| Node {
                 raft: None,
@@ -106,34 +111,34 @@ impl Cluster {
         cluster
     }
 
-    pub fn leaders(&self) -> usize {
+    pub(crate) fn leaders(&self) -> usize {
         self.nodes.iter().filter(|n| n.raft.as_ref().is_some_and(|r| r.leading().is_some())).count()
     }
 
-    pub fn leader(&self) -> Option<usize> {
+    pub(crate) fn leader(&self) -> Option<usize> {
         (0..self.nodes.len())
             .filter(|n| self.raft(*n).is_some_and(|raft| raft.leading().is_some()))
             .max_by_key(|n| self.epoch(*n))
     }
 
-    pub fn epoch(&self, node: usize) -> Epoch {
+    pub(crate) fn epoch(&self, node: usize) -> Epoch {
         self.raft(node).map_or(Epoch(0), Raft::epoch)
     }
 
-    pub fn deadline(&self, node: usize) -> Option<u64> {
+    pub(crate) fn deadline(&self, node: usize) -> Option<u64> {
         self.raft(node).and_then(|raft| raft.deadline(self.now))
     }
 
-    pub fn committed(&self) -> usize {
+    pub(crate) fn committed(&self) -> usize {
         self.committed.len()
     }
 
-    pub fn all_caught_up(&self) -> bool {
+    pub(crate) fn all_caught_up(&self) -> bool {
         self.nodes.iter().all(|node| node.high_watermark == self.committed.len() as i64)
     }
 
     /// How many nodes have the voters in their log, all the same and each with its directory.
-    pub fn upgraded(&self) -> usize {
+    pub(crate) fn upgraded(&self) -> usize {
         let complete = |raft: &Raft| {
             raft.history().kraft_version() == 1
                 && raft.voters().len() == self.nodes.len()
@@ -142,7 +147,7 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.raft.as_ref().is_some_and(complete)).count()
     }
 
-    pub fn upgrade(&mut self) {
+    pub(crate) fn upgrade(&mut self) {
         if let Some(leader) = self.leader() {
             let epoch = self.epoch(leader);
             self.step(leader, Event::UpgradeKraftVersion { epoch, version: 1 });
@@ -150,7 +155,7 @@ impl Cluster {
     }
 
     /// Asks the leader to make a node a voter, as `kafka-metadata-quorum add-controller` does.
-    pub fn add_voter(&mut self, n: usize) {
+    pub(crate) fn add_voter(&mut self, n: usize) {
         let Some(leader) = self.leader() else { return };
         let voter = Voter {
             key: key(n),
@@ -169,27 +174,27 @@ impl Cluster {
     }
 
     /// How many voters the leader knows.
-    pub fn voters(&self) -> usize {
+    pub(crate) fn voters(&self) -> usize {
         self.leader().and_then(|leader| self.raft(leader)).map_or(0, |raft| raft.voters().len())
     }
 
-    pub fn trace(&self) -> u64 {
+    pub(crate) fn trace(&self) -> u64 {
         self.trace.finish()
     }
 
-    pub fn isolate(&mut self, node: usize) {
+    pub(crate) fn isolate(&mut self, node: usize) {
         self.isolated.insert(node);
     }
 
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         self.isolated.clear();
     }
 
-    pub fn disturb(&mut self, faults: Faults) {
+    pub(crate) fn disturb(&mut self, faults: Faults) {
         self.faults = faults;
     }
 
-    pub fn calm(&mut self) {
+    pub(crate) fn calm(&mut self) {
         self.heal();
         self.faults = Faults::none();
         for n in 0..self.nodes.len() {
@@ -197,16 +202,16 @@ impl Cluster {
         }
     }
 
-    pub fn restart(&mut self, n: usize) {
+    pub(crate) fn restart(&mut self, n: usize) {
         self.crash(n, 0);
         self.start(n);
     }
 
-    pub fn shut_down(&mut self, n: usize) {
+    pub(crate) fn shut_down(&mut self, n: usize) {
         self.step(n, Event::Shutdown);
     }
 
-    pub fn propose(&mut self) {
+    pub(crate) fn propose(&mut self) {
         let Some(leader) = self.leader() else { return };
         self.proposals += 1;
         let batch = Bytes::from(format!("proposal {}", self.proposals));
@@ -217,7 +222,7 @@ impl Cluster {
         }
     }
 
-    pub fn run_ms(&mut self, ms: u64) {
+    pub(crate) fn run_ms(&mut self, ms: u64) {
         for _ in 0..ms {
             self.now += 1;
             self.inject();

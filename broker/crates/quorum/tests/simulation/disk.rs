@@ -4,7 +4,7 @@ use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub epoch: Epoch,
     pub data: Bytes,
     pub control: Option<ControlRecord>,
@@ -37,13 +37,13 @@ impl Entry {
     }
 }
 
-pub fn encode(entries: &[Entry]) -> Bytes {
+pub(crate) fn encode(entries: &[Entry]) -> Bytes {
     let mut out = BytesMut::new();
     entries.iter().for_each(|entry| entry.write(&mut out));
     out.freeze()
 }
 
-pub fn decode(mut bytes: Bytes) -> Vec<Entry> {
+pub(crate) fn decode(mut bytes: Bytes) -> Vec<Entry> {
     let mut entries = Vec::new();
     while !bytes.is_empty() {
         entries.push(Entry::read(&mut bytes));
@@ -52,7 +52,7 @@ pub fn decode(mut bytes: Bytes) -> Vec<Entry> {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Disk {
+pub(crate) struct Disk {
     pub election: Election,
     /// All entries from offset 0, those below the start only for the checks.
     pub entries: Vec<Entry>,
@@ -63,23 +63,23 @@ pub struct Disk {
 }
 
 impl Disk {
-    pub fn end_offset(&self) -> i64 {
+    pub(crate) fn end_offset(&self) -> i64 {
         self.entries.len() as i64
     }
 
-    pub fn crash(&mut self) {
+    pub(crate) fn crash(&mut self) {
         self.entries.truncate(self.flushed as usize);
         self.partial = None;
     }
 
-    pub fn truncate(&mut self, end: i64) {
+    pub(crate) fn truncate(&mut self, end: i64) {
         assert!(end >= self.start, "the log is cut below its start");
         self.entries.truncate(end as usize);
         self.flushed = self.flushed.min(end);
     }
 
     /// A snapshot of everything below the offset; the log then starts there.
-    pub fn snapshot(&mut self, end: i64) {
+    pub(crate) fn snapshot(&mut self, end: i64) {
         let epoch = self.entries[end as usize - 1].epoch;
         let bytes = encode(&self.entries[..end as usize]);
         self.snapshots.retain(|(id, _)| id.offset < end);
@@ -90,7 +90,7 @@ impl Disk {
         self.start = end;
     }
 
-    pub fn install(&mut self, id: LogPosition) -> Vec<ControlRecord> {
+    pub(crate) fn install(&mut self, id: LogPosition) -> Vec<ControlRecord> {
         let (partial, bytes) = self.partial.take().expect("a fetched snapshot");
         assert_eq!(partial, id);
         let bytes = bytes.freeze();

@@ -47,7 +47,7 @@ pub(super) enum BadRequest {
 }
 
 /// What a route's function gets.
-pub struct Call {
+pub(super) struct Call {
     pub(super) node: Arc<Node>,
     pub(super) context: RequestContext,
     pub(super) body: Decoder,

@@ -25,7 +25,7 @@ const LATEST: i64 = -1;
 const CONSUMER: i32 = -1;
 
 /// The ends of partitions; errors for those whose leader does not return one.
-pub async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
+pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
     let image = node.image.load_full();
     let mut results = Results::new();
     let mut by_leader = BTreeMap::<i32, Vec<ListOffsetsTopic>>::new();

@@ -17,7 +17,7 @@ use crate::node::Node;
 
 /// How far a share group is in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StateSummary {
+pub(crate) struct StateSummary {
     /// The first offset that is not done; -1 if the partition was never consumed.
     pub start_offset: i64,
     /// The epoch of the leader that wrote it.
@@ -27,7 +27,7 @@ pub struct StateSummary {
 }
 
 /// Starts the state of partitions anew (InitializeShareGroupState).
-pub async fn initialize(node: &Node, group: &str, initial: &InitialStates) -> Results<()> {
+pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates) -> Results<()> {
     let topics = initial.start_offsets.iter();
     let pending = topics.flat_map(|(topic, offsets)| {
         offsets.iter().map(move |(number, offset)| ((*topic, *number), *offset))
@@ -59,7 +59,7 @@ pub async fn initialize(node: &Node, group: &str, initial: &InitialStates) -> Re
 }
 
 /// Deletes the state of partitions (DeleteShareGroupState).
-pub async fn delete(node: &Node, group: &str, partitions: &Partitions) -> Results<()> {
+pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) -> Results<()> {
     let build = |topics: BTreeMap<Uuid, Vec<(i32, ())>>| {
         use delete_share_group_state::{DeleteStateData, PartitionData};
         let data = |(partition, ())| PartitionData { partition };
@@ -83,7 +83,11 @@ pub async fn delete(node: &Node, group: &str, partitions: &Partitions) -> Result
 }
 
 /// How far a group is in its partitions (ReadShareGroupStateSummary).
-pub async fn summaries(node: &Node, group: &str, partitions: &Partitions) -> Results<StateSummary> {
+pub(crate) async fn summaries(
+    node: &Node,
+    group: &str,
+    partitions: &Partitions,
+) -> Results<StateSummary> {
     let build = |topics: BTreeMap<Uuid, Vec<(i32, ())>>| {
         let topics = topics.into_iter().map(|(topic_id, partitions)| {
             (topic_id, partitions.into_iter().map(|(number, ())| number).collect())
@@ -96,7 +100,7 @@ pub async fn summaries(node: &Node, group: &str, partitions: &Partitions) -> Res
 
 /// The same for partitions with this coordinator, which is asked once; `None` if it does not
 /// answer.
-pub async fn summaries_of(
+pub(crate) async fn summaries_of(
     node: &Node,
     image: &Image,
     coordinator: i32,

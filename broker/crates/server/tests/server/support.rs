@@ -6,7 +6,7 @@ mod log;
 mod member;
 mod page;
 mod quorum;
-pub mod records;
+pub(crate) mod records;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::node::{Identity, NodeParts};
 
-pub use alone::{Alone, registration};
-pub use listener::{listen, listen_with_tls};
-pub use log::Log;
-pub use member::Member;
-pub use page::Page;
-pub use quorum::{Quorum, TOKEN_SECRET};
+pub(crate) use alone::{Alone, registration};
+pub(crate) use listener::{listen, listen_with_tls};
+pub(crate) use log::Log;
+pub(crate) use member::Member;
+pub(crate) use page::Page;
+pub(crate) use quorum::{Quorum, TOKEN_SECRET};
 
 /// Node 1 with Kafka's defaults and delegation tokens, and without log directories.
-pub fn parts() -> NodeParts {
+pub(crate) fn parts() -> NodeParts {
     NodeParts {
         identity: Identity { node_id: 1, cluster_id: "cluster".into() },
         clock: Arc::new(SystemClock::default()),
@@ -39,7 +39,7 @@ pub fn parts() -> NodeParts {
 }
 
 /// A properties file.
-pub fn properties(lines: &[(&str, &str)]) -> Arc<BTreeMap<String, String>> {
+pub(crate) fn properties(lines: &[(&str, &str)]) -> Arc<BTreeMap<String, String>> {
     let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
     Arc::new(lines.iter().map(owned).collect())
 }

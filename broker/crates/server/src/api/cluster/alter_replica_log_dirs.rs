@@ -16,7 +16,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Serves the API. The answer comes when the moves begin; DescribeLogDirs shows their progress.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterReplicaLogDirsRequest,

@@ -26,7 +26,7 @@ const MAX_SOFTWARE_LEN: usize = 255;
 const UNKNOWN: &str = "unknown";
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ApiVersionsRequest,

@@ -12,7 +12,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: AssignReplicasToDirsRequest,

@@ -20,7 +20,7 @@ const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
 /// Serves the API. Each kind of listener knows its own kind of nodes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeClusterRequest,

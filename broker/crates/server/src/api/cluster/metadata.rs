@@ -25,7 +25,7 @@ const NULL_NAMES_SINCE: i16 = 12;
 const LISTENERS_SINCE: i16 = 6;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: MetadataRequest,

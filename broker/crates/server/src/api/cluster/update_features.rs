@@ -16,7 +16,7 @@ use crate::node::Node;
 const SAFE_DOWNGRADE: i8 = 2;
 
 /// Serves the API; the controller decides and writes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: UpdateFeaturesRequest,

@@ -17,7 +17,7 @@ use crate::api::refused::Refused;
 use crate::node::Node;
 
 /// Serves the API from this broker's image.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeClientQuotasRequest,

@@ -18,7 +18,7 @@ use crate::api::refused::Refused;
 use crate::node::Node;
 
 /// Serves the API; the controller decides and writes, except for log levels: each node has its own.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,

@@ -16,7 +16,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Serves the API from this broker's image. Version 0 knows client metrics only.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ListConfigResourcesRequest,

@@ -24,7 +24,7 @@ use crate::node::Node;
 const NO_LOW_WATERMARK: i64 = -1;
 
 /// Serves the API: deletes, and waits until the live followers have deleted, too.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DeleteRecordsRequest,

@@ -22,7 +22,7 @@ use crate::node::Node;
 use round::Fetch;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: FetchRequest,

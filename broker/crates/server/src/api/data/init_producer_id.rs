@@ -16,7 +16,7 @@ use crate::node::Node;
 const FENCED_SINCE: i16 = 4;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: InitProducerIdRequest,

@@ -30,7 +30,7 @@ const LEADER_EPOCH_SINCE: i16 = 4;
 const NOT_AVAILABLE_SINCE: i16 = 5;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ListOffsetsRequest,

@@ -36,7 +36,7 @@ const ZSTD_SINCE: i16 = 7;
 const LEADERS_SINCE: i16 = 10;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ProduceRequest,

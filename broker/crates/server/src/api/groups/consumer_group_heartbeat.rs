@@ -20,7 +20,7 @@ use crate::node::Node;
 const NAMES_AT_ONCE: usize = 10;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ConsumerGroupHeartbeatRequest,

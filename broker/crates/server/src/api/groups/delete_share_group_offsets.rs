@@ -17,7 +17,7 @@ use crate::node::Node;
 use crate::share_states;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DeleteShareGroupOffsetsRequest,

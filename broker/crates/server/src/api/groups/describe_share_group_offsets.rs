@@ -25,7 +25,7 @@ const LAG_SINCE: i16 = 1;
 const UNKNOWN: i32 = -1;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeShareGroupOffsetsRequest,

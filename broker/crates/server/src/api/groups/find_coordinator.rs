@@ -55,7 +55,7 @@ const SHARES: Coordinated = Coordinated {
 type Refusal = (ErrorCode, Option<&'static str>);
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: FindCoordinatorRequest,

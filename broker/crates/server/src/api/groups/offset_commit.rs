@@ -18,7 +18,7 @@ use crate::node::Node;
 const TOPIC_IDS_SINCE: i16 = 10;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     mut request: OffsetCommitRequest,

@@ -26,7 +26,7 @@ const TOPIC_IDS_SINCE: i16 = 10;
 const GROUP_ERROR_SINCE: i16 = 2;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: OffsetFetchRequest,

@@ -28,7 +28,7 @@ const SHOWN: usize = 3;
 type Refusal = (ErrorCode, Option<String>);
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: StreamsGroupHeartbeatRequest,

@@ -15,7 +15,7 @@ use crate::node::Node;
 const PROTOCOL_SINCE: i16 = 5;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: SyncGroupRequest,

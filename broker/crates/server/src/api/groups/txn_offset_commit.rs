@@ -21,7 +21,7 @@ use crate::node::Node;
 const LOADING_SINCE: i16 = 2;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     mut request: TxnOffsetCommitRequest,

@@ -18,7 +18,7 @@ use crate::node::Node;
 const WITH_NODES: i16 = 2;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeQuorumRequest,

@@ -11,7 +11,7 @@ use crate::controller_link::VoterChange;
 use crate::node::Node;
 
 /// Serves the API; the leader of the quorum decides.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: RemoveRaftVoterRequest,

@@ -15,7 +15,11 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Serves the API.
-pub async fn handle(node: &Arc<Node>, ctx: &RequestContext, request: VoteRequest) -> VoteResponse {
+pub(crate) async fn handle(
+    node: &Arc<Node>,
+    ctx: &RequestContext,
+    request: VoteRequest,
+) -> VoteResponse {
     let refused = |error_code| VoteResponse { error_code, ..VoteResponse::default() };
     if let Err(code) = authorize(node, ctx) {
         return refused(code);

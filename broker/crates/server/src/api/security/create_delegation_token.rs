@@ -15,7 +15,7 @@ use crate::node::Node;
 const WITH_REQUESTER: i16 = 3;
 
 /// Serves the API; the controller decides and writes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: CreateDelegationTokenRequest,

@@ -14,7 +14,7 @@ use crate::node::Node;
 
 /// Serves the API; the controller decides and writes. On return the ACLs count no more on this
 /// node.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DeleteAclsRequest,

@@ -9,7 +9,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Refuses a client that goes on with an authentication that nobody began.
-pub async fn handle(
+pub(crate) async fn handle(
     _: &Arc<Node>,
     _: &RequestContext,
     _: SaslAuthenticateRequest,

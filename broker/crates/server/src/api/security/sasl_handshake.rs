@@ -9,7 +9,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Refuses a client that authenticates to a listener without SASL, or again without need.
-pub async fn handle(
+pub(crate) async fn handle(
     _: &Arc<Node>,
     _: &RequestContext,
     _: SaslHandshakeRequest,

@@ -21,7 +21,7 @@ use crate::node::Node;
 const LAST: i32 = -1;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ShareAcknowledgeRequest,

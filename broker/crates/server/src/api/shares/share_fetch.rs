@@ -27,7 +27,7 @@ const LAST: i32 = -1;
 type Results = BTreeMap<TopicPartition, Result<Fetched, ErrorCode>>;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ShareFetchRequest,

@@ -15,7 +15,7 @@ use crate::node::Node;
 const CODECS: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
 /// Serves the API. A client that has no instance id gets one.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: GetTelemetrySubscriptionsRequest,

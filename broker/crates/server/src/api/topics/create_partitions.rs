@@ -17,7 +17,7 @@ use crate::node::Node;
 const THROTTLED_SINCE: i16 = 3;
 
 /// Serves the API; the controller decides and writes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: CreatePartitionsRequest,

@@ -17,7 +17,7 @@ use crate::node::Node;
 const THROTTLED_SINCE: i16 = 6;
 
 /// Serves the API; the controller decides and writes. On return the topics can be used.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: CreateTopicsRequest,

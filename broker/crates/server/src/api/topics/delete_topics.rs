@@ -18,7 +18,7 @@ use crate::node::Node;
 const THROTTLED_SINCE: i16 = 5;
 
 /// Serves the API; the controller decides and writes.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DeleteTopicsRequest,

@@ -18,7 +18,7 @@ use crate::api::cluster::metadata::partition_error;
 use crate::node::Node;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeTopicPartitionsRequest,

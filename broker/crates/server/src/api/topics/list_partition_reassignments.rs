@@ -13,7 +13,7 @@ use crate::api::refused::no_controller;
 use crate::node::Node;
 
 /// Serves the API; the controller knows.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ListPartitionReassignmentsRequest,

@@ -24,7 +24,7 @@ const BROKERS_SINCE: i16 = 4;
 const FENCED_SINCE: i16 = 2;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: AddPartitionsToTxnRequest,

@@ -13,7 +13,7 @@ use crate::api::questions::once;
 use crate::node::Node;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeTransactionsRequest,

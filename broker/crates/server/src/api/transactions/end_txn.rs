@@ -17,7 +17,7 @@ const FENCED_SINCE: i16 = 2;
 const EPOCH_PER_TRANSACTION_SINCE: i16 = 5;
 
 /// Serves the API. The answer comes when the decision is committed; the markers follow.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: EndTxnRequest,

@@ -23,7 +23,7 @@ const PROGRAM_MAX_BYTES: usize = 256 * 1024;
 const BYTES_AT_ONCE: usize = 600;
 
 /// Serves the API.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ListTransactionsRequest,

@@ -13,7 +13,7 @@ use crate::api::RequestContext;
 use crate::node::Node;
 
 /// Serves the API, for brokers and for administrators that end a hanging transaction.
-pub async fn handle(
+pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: WriteTxnMarkersRequest,

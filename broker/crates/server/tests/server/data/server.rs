@@ -25,12 +25,12 @@ use tokio::sync::watch;
 
 use crate::support::{Member, Quorum, listen, parts, records};
 
-pub const TOPIC: &str = "topic";
-pub const TOPIC_ID: Uuid = Uuid([9; 16]);
+pub(super) const TOPIC: &str = "topic";
+pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
 const BROKER: i32 = 1;
 
 /// A broker that leads all partitions of [`TOPIC`].
-pub struct Server {
+pub(super) struct Server {
     pub node: Arc<Node>,
     pub clock: Arc<SystemClock>,
     address: SocketAddr,
@@ -41,11 +41,15 @@ pub struct Server {
 }
 
 impl Server {
-    pub async fn start(partitions: i32, configs: &[(&str, &str)]) -> Self {
+    pub(super) async fn start(partitions: i32, configs: &[(&str, &str)]) -> Self {
         Self::with_limits(Limits::default(), partitions, configs).await
     }
 
-    pub async fn with_limits(limits: Limits, partitions: i32, configs: &[(&str, &str)]) -> Self {
+    pub(super) async fn with_limits(
+        limits: Limits,
+        partitions: i32,
+        configs: &[(&str, &str)],
+    ) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let clock = Arc::new(SystemClock::default());
         let log_dir = LogDir::open(Arc::new(RealDisk), dir.path(), Uuid([7; 16]), 1).unwrap();
@@ -68,7 +72,7 @@ impl Server {
     }
 
     /// Another broker leads a partition from now on, which clients cannot see yet.
-    pub async fn lose(&self, partition_id: i32, leader: i32) {
+    pub(super) async fn lose(&self, partition_id: i32, leader: i32) {
         let change = PartitionChangeRecord {
             partition_id,
             topic_id: TOPIC_ID,
@@ -81,7 +85,7 @@ impl Server {
         self.node.partitions.apply(&image, &changes).await;
     }
 
-    pub async fn connect(&self) -> Client {
+    pub(super) async fn connect(&self) -> Client {
         let stream = TcpStream::connect(self.address).await.unwrap();
         stream.set_nodelay(true).unwrap();
         Client { stream, correlation_id: 0 }
@@ -89,24 +93,24 @@ impl Server {
 }
 
 /// A connection.
-pub struct Client {
+pub(super) struct Client {
     stream: TcpStream,
     correlation_id: i32,
 }
 
 impl Client {
-    pub async fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+    pub(super) async fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         self.send(version, request).await;
         self.receive::<R>(version, self.correlation_id).await
     }
 
     /// Sends a request without waiting; returns its correlation id.
-    pub async fn send<R: Request>(&mut self, version: i16, request: &R) -> i32 {
+    pub(super) async fn send<R: Request>(&mut self, version: i16, request: &R) -> i32 {
         self.send_while(version, request, async {}).await
     }
 
     /// The same, with something that happens when half of it is sent.
-    pub async fn send_while<R: Request>(
+    pub(super) async fn send_while<R: Request>(
         &mut self,
         version: i16,
         request: &R,
@@ -121,7 +125,7 @@ impl Client {
         self.correlation_id
     }
 
-    pub async fn receive<R: Request>(&mut self, version: i16, id: i32) -> R::Response {
+    pub(super) async fn receive<R: Request>(&mut self, version: i16, id: i32) -> R::Response {
         let size = self.stream.read_i32().await.unwrap();
         let mut frame = vec![0; usize::try_from(size).unwrap()];
         self.stream.read_exact(&mut frame).await.unwrap();
@@ -132,22 +136,26 @@ impl Client {
     }
 
     /// Waits until the broker hangs up; whether it did so without another word.
-    pub async fn is_closed(&mut self) -> bool {
+    pub(super) async fn is_closed(&mut self) -> bool {
         matches!(self.stream.read(&mut [0]).await, Ok(0) | Err(_))
     }
 
     /// Hangs up without a word.
-    pub fn reset(self) {
+    pub(super) fn reset(self) {
         drop(self.stream);
     }
 
-    pub async fn produce(&mut self, partition: i32, records: Bytes) -> PartitionProduceResponse {
+    pub(super) async fn produce(
+        &mut self,
+        partition: i32,
+        records: Bytes,
+    ) -> PartitionProduceResponse {
         let response = self.ask(9, &produce(partition, records)).await;
         response.responses[0].partition_responses[0].clone()
     }
 }
 
-pub fn produce(index: i32, records: Bytes) -> ProduceRequest {
+pub(super) fn produce(index: i32, records: Bytes) -> ProduceRequest {
     ProduceRequest {
         acks: -1,
         timeout_ms: 10_000,
@@ -161,7 +169,7 @@ pub fn produce(index: i32, records: Bytes) -> ProduceRequest {
 }
 
 /// A fetch of partitions from offsets, by topic id, without a session.
-pub fn fetch(partitions: &[(i32, i64)], min_bytes: i32, max_wait_ms: i32) -> FetchRequest {
+pub(super) fn fetch(partitions: &[(i32, i64)], min_bytes: i32, max_wait_ms: i32) -> FetchRequest {
     let partitions = partitions.iter().map(|(partition, fetch_offset)| FetchPartition {
         partition: *partition,
         fetch_offset: *fetch_offset,
@@ -182,7 +190,7 @@ pub fn fetch(partitions: &[(i32, i64)], min_bytes: i32, max_wait_ms: i32) -> Fet
 }
 
 /// A batch of records with these values, stamped `timestamp_ms`.
-pub fn batch(options: BatchOptions, timestamp_ms: i64, values: &[&[u8]]) -> Bytes {
+pub(super) fn batch(options: BatchOptions, timestamp_ms: i64, values: &[&[u8]]) -> Bytes {
     let mut builder = BatchBuilder::new(options);
     for value in values {
         builder.append(timestamp_ms, Some(b"key"), Some(value));

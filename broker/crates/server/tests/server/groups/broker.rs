@@ -21,10 +21,10 @@ use barnabas_wire::{Decoder, Message, Request, ResponseHeader, Uuid, encode_requ
 
 use crate::support::{Member, Quorum, parts, properties, records};
 
-pub const NODE: i32 = 1;
-pub const OTHER_NODE: i32 = 2;
-pub const TOPIC: &str = "t";
-pub const TOPIC_ID: Uuid = Uuid([7; 16]);
+pub(super) const NODE: i32 = 1;
+pub(super) const OTHER_NODE: i32 = 2;
+pub(super) const TOPIC: &str = "t";
+pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
 const OFFSETS_ID: Uuid = Uuid([8; 16]);
 const DIR_ID: Uuid = Uuid([9; 16]);
 
@@ -37,7 +37,7 @@ const QUICK: [(&str, &str); 5] = [
     ("offsets.commit.timeout.ms", "100"),
 ];
 
-pub struct Broker {
+pub(super) struct Broker {
     pub node: Arc<Node>,
     pub disk: SimDisk,
     connection: Box<dyn Session>,
@@ -47,17 +47,17 @@ pub struct Broker {
 
 impl Broker {
     /// A broker on an empty disk that leads all of `__consumer_offsets` alone.
-    pub async fn start() -> Self {
+    pub(super) async fn start() -> Self {
         Self::with(vec![NODE]).await
     }
 
     /// One whose `__consumer_offsets` has these replicas; the first leads, all are in sync.
-    pub async fn with(replicas: Vec<i32>) -> Self {
+    pub(super) async fn with(replicas: Vec<i32>) -> Self {
         Self::new(metadata(&replicas)).await
     }
 
     /// One that reaches other brokers, and itself, by `dialer`.
-    pub async fn with_dialer(dialer: Arc<dyn Dialer>) -> Self {
+    pub(super) async fn with_dialer(dialer: Arc<dyn Dialer>) -> Self {
         let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
         let parts = NodeParts { dialer, ..node_parts(&disk) };
         let member = Member::join(Node::new(parts), &quorum).await;
@@ -66,7 +66,7 @@ impl Broker {
     }
 
     /// One whose clients may do only what ACLs of the metadata allow.
-    pub async fn with_acls() -> Self {
+    pub(super) async fn with_acls() -> Self {
         let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
         let mut guarded = node(&disk);
         let rules = AccessRules::new(SuperUsers::default(), false);
@@ -77,7 +77,7 @@ impl Broker {
     }
 
     /// One that knows no `__consumer_offsets` yet.
-    pub async fn without_offsets_topic() -> Self {
+    pub(super) async fn without_offsets_topic() -> Self {
         Self::new(vec![register(NODE)]).await
     }
 
@@ -103,14 +103,14 @@ impl Broker {
     }
 
     /// What is left after kill -9, started again.
-    pub async fn killed(self) -> Self {
+    pub(super) async fn killed(self) -> Self {
         let (disk, quorum) = self.kill();
         let member = Member::join(node(&disk), &quorum).await;
         Self::serve(disk, quorum, member)
     }
 
     /// As [`Self::killed`]; it hears of the last change of the metadata later than of all others.
-    pub async fn killed_and_behind(self) -> Self {
+    pub(super) async fn killed_and_behind(self) -> Self {
         let (disk, quorum) = self.kill();
         let member = Member::join_behind(node(&disk), &quorum).await;
         Self::serve(disk, quorum, member)
@@ -122,17 +122,17 @@ impl Broker {
     }
 
     /// Publishes more metadata.
-    pub async fn apply(&self, records: Vec<MetadataRecord>) {
+    pub(super) async fn apply(&self, records: Vec<MetadataRecord>) {
         self.quorum.commit(&records).await;
     }
 
     /// Makes another broker lead all of `__consumer_offsets`.
-    pub async fn lose_leadership(&self) {
+    pub(super) async fn lose_leadership(&self) {
         self.elect(OTHER_NODE).await;
     }
 
     /// Makes a broker lead all of `__consumer_offsets` in a new epoch.
-    pub async fn elect(&self, leader: i32) {
+    pub(super) async fn elect(&self, leader: i32) {
         let image = self.node.image.load_full();
         let topic = image.topics.by_name(OFFSETS_TOPIC).expect("known");
         let change = |partition: &i32| {
@@ -147,13 +147,13 @@ impl Broker {
         self.apply(records).await;
     }
 
-    pub async fn delete_topic(&self) {
+    pub(super) async fn delete_topic(&self) {
         let topic_id = TOPIC_ID;
         self.apply(vec![MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id })]).await;
     }
 
     /// Sends a request as its bytes and reads the answer from its bytes.
-    pub async fn ask<R: Request>(&self, version: i16, request: &R) -> R::Response {
+    pub(super) async fn ask<R: Request>(&self, version: i16, request: &R) -> R::Response {
         let frame = encode_request(version, 5, Some("app"), request).expect("encodable");
         let pending = self.connection.start(frame.bytes.slice(4..)).expect("the API is served");
         let answered = pending.await.expect("answerable");

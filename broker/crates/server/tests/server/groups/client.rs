@@ -18,14 +18,14 @@ use bytes::Bytes;
 
 use super::broker::{Broker, TOPIC};
 
-pub const GROUP: &str = "g";
+pub(super) const GROUP: &str = "g";
 
 /// The newest version of a request.
-pub fn newest<R: Message>() -> i16 {
+pub(super) fn newest<R: Message>() -> i16 {
     R::VERSIONS.max
 }
 
-pub fn join_request(member_id: &str) -> JoinGroupRequest {
+pub(super) fn join_request(member_id: &str) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms: 30_000,
@@ -41,7 +41,7 @@ pub fn join_request(member_id: &str) -> JoinGroupRequest {
 }
 
 /// Waits until all groups are loaded; clients try again.
-pub async fn loaded(broker: &Broker) {
+pub(super) async fn loaded(broker: &Broker) {
     for _ in 0..500 {
         let listed = broker.ask(5, &ListGroupsRequest::default()).await;
         if listed.error_code != ErrorCode::COORDINATOR_LOAD_IN_PROGRESS {
@@ -53,14 +53,14 @@ pub async fn loaded(broker: &Broker) {
 }
 
 /// Both halves of KIP-394.
-pub async fn join(broker: &Broker) -> JoinGroupResponse {
+pub(super) async fn join(broker: &Broker) -> JoinGroupResponse {
     let version = newest::<JoinGroupRequest>();
     let first = broker.ask(version, &join_request("")).await;
     assert_eq!(first.error_code, ErrorCode::MEMBER_ID_REQUIRED);
     broker.ask(version, &join_request(&first.member_id)).await
 }
 
-pub fn sync_request(joined: &JoinGroupResponse) -> SyncGroupRequest {
+pub(super) fn sync_request(joined: &JoinGroupResponse) -> SyncGroupRequest {
     let assignments = joined.members.iter().map(|member| SyncGroupRequestAssignment {
         member_id: member.member_id.clone(),
         assignment: Bytes::from(member.member_id.clone()),
@@ -76,13 +76,13 @@ pub fn sync_request(joined: &JoinGroupResponse) -> SyncGroupRequest {
     }
 }
 
-pub async fn sync(broker: &Broker, joined: &JoinGroupResponse) {
+pub(super) async fn sync(broker: &Broker, joined: &JoinGroupResponse) {
     let response = broker.ask(5, &sync_request(joined)).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(response.assignment, joined.member_id);
 }
 
-pub async fn heartbeat(broker: &Broker, joined: &JoinGroupResponse) -> ErrorCode {
+pub(super) async fn heartbeat(broker: &Broker, joined: &JoinGroupResponse) -> ErrorCode {
     let request = HeartbeatRequest {
         group_id: GROUP.into(),
         generation_id: joined.generation_id,
@@ -92,7 +92,7 @@ pub async fn heartbeat(broker: &Broker, joined: &JoinGroupResponse) -> ErrorCode
     broker.ask(newest::<HeartbeatRequest>(), &request).await.error_code
 }
 
-pub async fn leave(broker: &Broker, member_id: &str) -> ErrorCode {
+pub(super) async fn leave(broker: &Broker, member_id: &str) -> ErrorCode {
     let members = vec![MemberIdentity { member_id: member_id.into(), ..Default::default() }];
     let request =
         LeaveGroupRequest { group_id: GROUP.into(), members, ..LeaveGroupRequest::default() };
@@ -102,7 +102,7 @@ pub async fn leave(broker: &Broker, member_id: &str) -> ErrorCode {
 }
 
 /// Commits without being a member.
-pub async fn commit(broker: &Broker, group: &str, topic: &str, offset: i64) -> ErrorCode {
+pub(super) async fn commit(broker: &Broker, group: &str, topic: &str, offset: i64) -> ErrorCode {
     let request = OffsetCommitRequest {
         group_id: group.into(),
         topics: vec![OffsetCommitRequestTopic {
@@ -120,7 +120,7 @@ pub async fn commit(broker: &Broker, group: &str, topic: &str, offset: i64) -> E
 }
 
 /// Version 8: several groups, topics by name.
-pub async fn fetch_response(
+pub(super) async fn fetch_response(
     broker: &Broker,
     group: &str,
     require_stable: bool,
@@ -141,7 +141,7 @@ pub async fn fetch_response(
     broker.ask(8, &request).await.groups.remove(0)
 }
 
-pub async fn committed(broker: &Broker, group: &str) -> i64 {
+pub(super) async fn committed(broker: &Broker, group: &str) -> i64 {
     let found = fetch_response(broker, group, true).await;
     assert_eq!(found.error_code, ErrorCode::NONE);
     assert_eq!(found.topics[0].partitions[0].error_code, ErrorCode::NONE);

@@ -32,8 +32,8 @@ use super::client::{GROUP, fetch_response, loaded};
 use crate::support::records;
 
 const ID: &str = "payments";
-pub const COMMIT: bool = true;
-pub const ABORT: bool = false;
+pub(super) const COMMIT: bool = true;
+pub(super) const ABORT: bool = false;
 const TIMEOUT_MS: i32 = 60_000;
 const STATE_ID: Uuid = Uuid([4; 16]);
 const STATE_PARTITIONS: i32 = 2;
@@ -57,20 +57,20 @@ async fn start() -> Broker {
 }
 
 /// Makes a broker the coordinator of all transactions.
-pub async fn coordinate_transactions(broker: &Broker) {
+pub(super) async fn coordinate_transactions(broker: &Broker) {
     broker.apply(records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE])).await;
     loaded(broker).await;
 }
 
 /// Begins a transaction with a record in partition 0.
-pub async fn begin_transaction(broker: &Broker) -> Producer {
+pub(super) async fn begin_transaction(broker: &Broker) -> Producer {
     let producer = init(broker).await;
     assert_eq!(produce(broker, V2, producer, 0).await, ErrorCode::NONE);
     producer
 }
 
 /// Ends a transaction, and waits for its marker.
-pub async fn end_transaction(broker: &Broker, producer: Producer, committed: bool) {
+pub(super) async fn end_transaction(broker: &Broker, producer: Producer, committed: bool) {
     end(broker, V2, producer, committed).await.unwrap();
     ended(broker).await;
 }

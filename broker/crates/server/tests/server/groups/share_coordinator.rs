@@ -20,14 +20,14 @@ use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 /// Where every log ends.
-pub const END: i64 = 10;
+pub(super) const END: i64 = 10;
 
 /// The first offset of each partition with state. A start that is left to the leader stays -1.
 type States = Arc<Mutex<BTreeMap<(Uuid, i32), i64>>>;
 
 /// Whoever is called keeps states in memory, and leads all partitions.
 #[derive(Debug, Default)]
-pub struct ShareCoordinator {
+pub(super) struct ShareCoordinator {
     pub states: States,
 }
 

@@ -27,14 +27,14 @@ use tokio::task::JoinHandle;
 
 use crate::support::{Member, Quorum, listen, parts, properties, records};
 
-pub const TOPIC: &str = "topic";
-pub const TOPIC_ID: Uuid = Uuid([9; 16]);
-pub const KEY: PartitionKey = PartitionKey { topic: TOPIC_ID, partition: 0 };
+pub(super) const TOPIC: &str = "topic";
+pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
+pub(super) const KEY: PartitionKey = PartitionKey { topic: TOPIC_ID, partition: 0 };
 const NODES: i32 = 3;
 /// Longer than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-pub struct Cluster {
+pub(super) struct Cluster {
     quorum: Arc<Quorum>,
     nodes: Vec<Running>,
     peers: Peers,
@@ -50,12 +50,12 @@ struct Running {
 
 impl Cluster {
     /// Three brokers; broker 0 leads with all in sync.
-    pub async fn start(configs: &[(&str, &str)]) -> Self {
+    pub(super) async fn start(configs: &[(&str, &str)]) -> Self {
         Self::start_with(configs, &[]).await
     }
 
     /// As [`Cluster::start`], with properties of the brokers.
-    pub async fn start_with(configs: &[(&str, &str)], settings: &[(&str, &str)]) -> Self {
+    pub(super) async fn start_with(configs: &[(&str, &str)], settings: &[(&str, &str)]) -> Self {
         let dirs: Vec<TempDir> = (0..NODES).map(|_| tempfile::tempdir().unwrap()).collect();
         let quorum = Quorum::start().await;
         let mut nodes = Vec::new();
@@ -79,7 +79,7 @@ impl Cluster {
         cluster
     }
 
-    pub fn node(&self, id: i32) -> Arc<Node> {
+    pub(super) fn node(&self, id: i32) -> Arc<Node> {
         Arc::clone(&self.running(id).member.node)
     }
 
@@ -87,12 +87,12 @@ impl Cluster {
         &self.nodes[usize::try_from(id).unwrap()]
     }
 
-    pub fn replica(&self, id: i32) -> Arc<Replica> {
+    pub(super) fn replica(&self, id: i32) -> Arc<Replica> {
         self.node(id).partitions.get(&KEY).unwrap()
     }
 
     /// The broker neither fetches nor asks the controller any more, as one that is suspended.
-    pub async fn suspend(&self, id: i32) {
+    pub(super) async fn suspend(&self, id: i32) {
         let handle = self.running(id).replication.lock().unwrap().take();
         let handle = handle.expect("it runs");
         handle.abort();
@@ -100,27 +100,27 @@ impl Cluster {
     }
 
     /// It goes on, from what it has in memory.
-    pub fn resume(&self, id: i32) {
+    pub(super) fn resume(&self, id: i32) {
         let replication = tokio::spawn(replicate(self.node(id)));
         *self.running(id).replication.lock().unwrap() = Some(replication);
     }
 
     /// Commits records, and has every broker apply them.
-    pub async fn publish(&self, records: &[MetadataRecord]) -> Image {
+    pub(super) async fn publish(&self, records: &[MetadataRecord]) -> Image {
         self.quorum.commit(records).await
     }
 
     /// Elects a leader; the others of `isr` stay in sync.
-    pub async fn elect(&self, leader: i32, isr: &[i32]) {
+    pub(super) async fn elect(&self, leader: i32, isr: &[i32]) {
         self.publish(&[change(leader, isr).into()]).await;
     }
 
-    pub async fn partition(&self) -> Arc<PartitionImage> {
+    pub(super) async fn partition(&self) -> Arc<PartitionImage> {
         let image = self.quorum.image().await;
         Arc::clone(image.topics.by_id(TOPIC_ID).unwrap().partition(0).unwrap())
     }
 
-    pub async fn call<R>(&self, id: i32, version: i16, request: R) -> R::Response
+    pub(super) async fn call<R>(&self, id: i32, version: i16, request: R) -> R::Response
     where
         R: WireRequest + Send + 'static,
     {
@@ -130,7 +130,12 @@ impl Cluster {
         self.peers.call_in(&to, versions, request, PATIENCE).await.unwrap()
     }
 
-    pub async fn produce(&self, id: i32, acks: i16, records: Bytes) -> PartitionProduceResponse {
+    pub(super) async fn produce(
+        &self,
+        id: i32,
+        acks: i16,
+        records: Bytes,
+    ) -> PartitionProduceResponse {
         let request = ProduceRequest {
             acks,
             timeout_ms: 20_000,
@@ -146,7 +151,7 @@ impl Cluster {
     }
 
     /// Waits until it is so.
-    pub async fn until(&self, what: &str, is_so: impl Fn(&Self) -> bool) {
+    pub(super) async fn until(&self, what: &str, is_so: impl Fn(&Self) -> bool) {
         let waited = async {
             while !is_so(self) {
                 tokio::time::sleep(Duration::from_millis(2)).await;
@@ -156,7 +161,7 @@ impl Cluster {
     }
 
     /// Waits until the ISR is as given.
-    pub async fn until_isr(&self, isr: &[i32]) {
+    pub(super) async fn until_isr(&self, isr: &[i32]) {
         let waited = async {
             while self.partition().await.isr != isr {
                 tokio::time::sleep(Duration::from_millis(2)).await;
@@ -166,7 +171,7 @@ impl Cluster {
     }
 
     /// Waits until all logs are the same, to the byte, and end at `end`.
-    pub async fn until_same(&self, end: i64) {
+    pub(super) async fn until_same(&self, end: i64) {
         let ends = move |cluster: &Self| {
             (0..NODES).all(|id| {
                 let replica = cluster.replica(id);
@@ -227,11 +232,11 @@ fn change(leader: i32, isr: &[i32]) -> PartitionChangeRecord {
 }
 
 /// A batch of one record.
-pub fn batch(value: &[u8]) -> Bytes {
+pub(super) fn batch(value: &[u8]) -> Bytes {
     batch_with(BatchOptions::default(), value)
 }
 
-pub fn batch_with(options: BatchOptions, value: &[u8]) -> Bytes {
+pub(super) fn batch_with(options: BatchOptions, value: &[u8]) -> Bytes {
     static NOW: OnceLock<i64> = OnceLock::new();
     let now = *NOW.get_or_init(|| SystemClock::default().wall_ms());
     let mut builder = BatchBuilder::new(options);

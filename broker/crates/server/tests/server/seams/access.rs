@@ -42,7 +42,7 @@ impl Authorizer for DenyAll {
 
 /// Where Apache Kafka reports a refusal.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Refusal {
+pub(super) enum Refusal {
     /// In the response's own error code.
     Whole(ErrorCode),
     /// In that of each thing that the request names.
@@ -56,7 +56,7 @@ pub enum Refusal {
 }
 
 /// Apache Kafka's refusal of an API that is asked by somebody without any rights.
-pub fn refusal(key: ApiKey, version: i16, role: ListenerRole) -> Refusal {
+pub(super) fn refusal(key: ApiKey, version: i16, role: ListenerRole) -> Refusal {
     use Refusal::{Both, Each, Omitted, Open, Whole};
     let topic = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
     let cluster = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
@@ -264,7 +264,7 @@ fn changes_the_cluster(key: ApiKey) -> bool {
 }
 
 /// The rights that Apache Kafka looks for, until it refuses the request.
-pub fn rights(
+pub(super) fn rights(
     key: ApiKey,
     version: i16,
     role: ListenerRole,

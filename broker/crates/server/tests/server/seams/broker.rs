@@ -20,10 +20,10 @@ use futures::future::BoxFuture;
 use super::samples;
 use crate::support::{Member, Quorum, parts, records};
 
-pub const TOPIC: &str = "t";
-pub const TOPIC_ID: Uuid = Uuid([7; 16]);
-pub const NODE: i32 = 1;
-pub const DIR_ID: Uuid = Uuid([9; 16]);
+pub(super) const TOPIC: &str = "t";
+pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
+pub(super) const NODE: i32 = 1;
+pub(super) const DIR_ID: Uuid = Uuid([9; 16]);
 
 /// Reaches nobody, whatever hosts a request names.
 #[derive(Debug)]
@@ -35,19 +35,22 @@ impl Dialer for Nowhere {
     }
 }
 
-pub struct Broker {
+pub(super) struct Broker {
     member: Member,
     _quorum: Arc<Quorum>,
 }
 
 impl Broker {
     /// A broker with seams that `change` puts in.
-    pub async fn start(change: impl FnOnce(&mut Node)) -> Self {
+    pub(super) async fn start(change: impl FnOnce(&mut Node)) -> Self {
         Self::start_with(Vec::new(), change).await
     }
 
     /// The same with more records in its metadata.
-    pub async fn start_with(more: Vec<MetadataRecord>, change: impl FnOnce(&mut Node)) -> Self {
+    pub(super) async fn start_with(
+        more: Vec<MetadataRecord>,
+        change: impl FnOnce(&mut Node),
+    ) -> Self {
         let (disk, path) = (SimDisk::new(1), Path::new("/data"));
         disk.create_dir(path).expect("a new directory");
         let dir = LogDir::open(Arc::new(disk), path, DIR_ID, 1);
@@ -61,22 +64,22 @@ impl Broker {
         Self { member, _quorum: quorum }
     }
 
-    pub fn node(&self) -> &Arc<Node> {
+    pub(super) fn node(&self) -> &Arc<Node> {
         &self.member.node
     }
 
     /// Whether one of its tasks has panicked.
-    pub fn has_panicked(&mut self) -> bool {
+    pub(super) fn has_panicked(&mut self) -> bool {
         self.member.has_panicked()
     }
 
     /// A new connection.
-    pub fn connect(&self, listener: &str, role: ListenerRole) -> Box<dyn Session> {
+    pub(super) fn connect(&self, listener: &str, role: ListenerRole) -> Box<dyn Session> {
         self.connect_as(Principal::anonymous(), listener, role)
     }
 
     /// A new connection of somebody.
-    pub fn connect_as(
+    pub(super) fn connect_as(
         &self,
         principal: Principal,
         listener: &str,
@@ -94,7 +97,7 @@ impl Broker {
     }
 
     /// Sends the sample request of an API; returns what the connection gets, and the response.
-    pub async fn call<R: Request>(
+    pub(super) async fn call<R: Request>(
         &self,
         role: ListenerRole,
         version: i16,
@@ -111,7 +114,7 @@ impl Broker {
     }
 
     /// The answer to the sample request of an API as text, a field a line.
-    pub async fn ask(&self, role: ListenerRole, key: ApiKey, version: i16) -> String {
+    pub(super) async fn ask(&self, role: ListenerRole, key: ApiKey, version: i16) -> String {
         macro_rules! visit {
             ($($request:ident)*) => {$(
                 if key == <barnabas_wire::api::$request as Request>::KEY {

@@ -9,7 +9,7 @@ use super::broker::{TOPIC, TOPIC_ID};
 const TOPICS: i8 = 2;
 
 /// The request of an API as a client sends it, in a version.
-pub fn frame(key: ApiKey, version: i16) -> Frame {
+pub(super) fn frame(key: ApiKey, version: i16) -> Frame {
     data(key, version)
         .or_else(|| transactions(key, version))
         .or_else(|| groups(key, version))

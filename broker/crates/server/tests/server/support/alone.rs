@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Longer than any test: nothing is owed to a heartbeat, and nobody is missed for want of one.
 const NEVER: Duration = Duration::from_secs(24 * 3600);
 
-pub struct Alone {
+pub(crate) struct Alone {
     pub node: Arc<Node>,
     pub lifecycle: Lifecycle,
     chores: JoinSet<()>,
@@ -31,7 +31,7 @@ pub struct Alone {
 
 impl Alone {
     /// Starts it with log directories, as far as they can be opened.
-    pub async fn start(dirs: &[(&Path, Uuid)], mut metadata: MetadataOptions) -> Self {
+    pub(crate) async fn start(dirs: &[(&Path, Uuid)], mut metadata: MetadataOptions) -> Self {
         metadata.controller.session_timeout_ms = NEVER.as_secs() * 1000;
         let clock = Arc::clone(&metadata.clock);
         let mut parts = NodeParts { clock, ..parts() };
@@ -62,7 +62,7 @@ impl Alone {
         Self { node, lifecycle, chores }
     }
 
-    pub async fn create(&self, name: &str, num_partitions: i32) -> ErrorCode {
+    pub(crate) async fn create(&self, name: &str, num_partitions: i32) -> ErrorCode {
         let topics = vec![CreatableTopic {
             name: name.into(),
             num_partitions,
@@ -73,14 +73,14 @@ impl Alone {
         self.node.controller.ask(request).await.unwrap().topics[0].error_code
     }
 
-    pub async fn delete(&self, name: &str) {
+    pub(crate) async fn delete(&self, name: &str) {
         let topics = vec![DeleteTopicState { name: Some(name.into()), topic_id: Uuid::ZERO }];
         let request = DeleteTopicsRequest { topics, ..DeleteTopicsRequest::default() };
         self.node.controller.ask(request).await.unwrap();
     }
 
     /// Waits until it is so.
-    pub async fn until(&self, is_so: impl Fn(&Image) -> bool) {
+    pub(crate) async fn until(&self, is_so: impl Fn(&Image) -> bool) {
         let waited = async {
             while !is_so(&self.node.image.load()) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
@@ -90,7 +90,7 @@ impl Alone {
     }
 
     /// Stops as a process does that is asked to.
-    pub async fn stop(mut self) {
+    pub(crate) async fn stop(mut self) {
         self.lifecycle.leave().await;
         let epoch = self.lifecycle.broker_epoch();
         self.lifecycle.stop().await;
@@ -101,7 +101,7 @@ impl Alone {
 }
 
 /// What it registers.
-pub fn registration(dirs: &[Arc<LogDir>]) -> Registration {
+pub(crate) fn registration(dirs: &[Arc<LogDir>]) -> Registration {
     let epoch = |dir: &Arc<LogDir>| dir.clean_shutdown()?.broker_epoch;
     Registration {
         broker_id: 1,

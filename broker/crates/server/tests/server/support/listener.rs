@@ -10,12 +10,12 @@ use tokio::sync::watch;
 
 /// Serves a node at a port that was free, until `stop` says so. Only the listener `PLAINTEXT` is
 /// for clients.
-pub fn listen(node: &Arc<Node>, name: &str, stop: &watch::Sender<bool>) -> SocketAddr {
+pub(crate) fn listen(node: &Arc<Node>, name: &str, stop: &watch::Sender<bool>) -> SocketAddr {
     serve(node, bound(name), stop)
 }
 
 /// The same for clients with TLS.
-pub fn listen_with_tls(
+pub(crate) fn listen_with_tls(
     node: &Arc<Node>,
     encryption: Encryption,
     stop: &watch::Sender<bool>,

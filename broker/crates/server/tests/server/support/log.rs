@@ -14,20 +14,20 @@ use tracing::{Event, Metadata, Subscriber};
 static SECOND: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
 /// Keeps the lines until it is dropped.
-pub struct Log {
+pub(crate) struct Log {
     lines: Lines,
     _guard: DefaultGuard,
 }
 
 impl Log {
-    pub fn start() -> Self {
+    pub(crate) fn start() -> Self {
         LazyLock::force(&SECOND);
         let lines = Lines::default();
         Self { _guard: set_default(lines.clone()), lines }
     }
 
     /// The lines of a logger, each with its fields.
-    pub fn lines(&self, logger: &str) -> Vec<String> {
+    pub(crate) fn lines(&self, logger: &str) -> Vec<String> {
         let lines = self.lines.0.lock().expect("no test panicked");
         lines.iter().filter(|line| line.0 == logger).map(|line| line.1.clone()).collect()
     }

@@ -9,21 +9,21 @@ use tokio::task::JoinSet;
 use super::Quorum;
 
 /// A node, with the tasks that end with it.
-pub struct Member {
+pub(crate) struct Member {
     pub node: Arc<Node>,
     chores: JoinSet<()>,
 }
 
 impl Member {
     /// Lets a node follow the metadata. On return it has applied what there is.
-    pub async fn join(node: Node, quorum: &Arc<Quorum>) -> Self {
+    pub(crate) async fn join(node: Node, quorum: &Arc<Quorum>) -> Self {
         let member = Self::new(node);
         quorum.admit(&member.node).await;
         member
     }
 
     /// The same, but the last change comes later than all others.
-    pub async fn join_behind(node: Node, quorum: &Arc<Quorum>) -> Self {
+    pub(crate) async fn join_behind(node: Node, quorum: &Arc<Quorum>) -> Self {
         let member = Self::new(node);
         quorum.admit_behind(&member.node).await;
         member
@@ -35,13 +35,13 @@ impl Member {
     }
 
     /// Whether one of its tasks has panicked: none ends by itself.
-    pub fn has_panicked(&mut self) -> bool {
+    pub(crate) fn has_panicked(&mut self) -> bool {
         self.chores.try_join_next().is_some()
     }
 }
 
 /// What a broker does by itself, replication apart.
-pub fn chores(node: &Arc<Node>) -> JoinSet<()> {
+pub(super) fn chores(node: &Arc<Node>) -> JoinSet<()> {
     let mut chores = JoinSet::new();
     for dir in node.partitions.dirs() {
         chores.spawn(maintain(Arc::clone(&node.partitions), Arc::clone(dir), Intervals::default()));

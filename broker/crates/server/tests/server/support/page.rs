@@ -9,13 +9,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-pub struct Page {
+pub(crate) struct Page {
     pub address: SocketAddr,
     _stop: watch::Sender<bool>,
 }
 
 impl Page {
-    pub async fn of(node: &Arc<Node>) -> Self {
+    pub(crate) async fn of(node: &Arc<Node>) -> Self {
         let stop = watch::Sender::new(false);
         let served = page::serve(Some(0), Arc::clone(node), stop.subscribe()).await;
         let (address, served) = served.unwrap();
@@ -24,7 +24,7 @@ impl Page {
     }
 
     /// The whole answer to a request with these lines in its head.
-    pub async fn ask(&self, request: &str, headers: &[&str]) -> String {
+    pub(crate) async fn ask(&self, request: &str, headers: &[&str]) -> String {
         let mut head = format!("{request} HTTP/1.1\r\nConnection: close\r\n");
         for header in headers {
             head.extend([*header, "\r\n"]);
@@ -37,7 +37,7 @@ impl Page {
     }
 
     /// What the page's script gets.
-    pub async fn json(&self, path: &str) -> Value {
+    pub(crate) async fn json(&self, path: &str) -> Value {
         let host = format!("Host: {}", self.address);
         let headers = [host.as_str(), "Sec-Fetch-Site: same-origin"];
         let answer = self.ask(&format!("GET {path}"), &headers).await;

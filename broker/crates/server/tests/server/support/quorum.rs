@@ -18,11 +18,11 @@ use futures::future::BoxFuture;
 use super::Member;
 
 /// `delegation.token.secret.key` of the controller.
-pub const TOKEN_SECRET: &str = "secret of tests";
+pub(crate) const TOKEN_SECRET: &str = "secret of tests";
 
 /// The metadata of a cluster, and the nodes that follow it.
 #[derive(Debug, Default)]
-pub struct Quorum {
+pub(crate) struct Quorum {
     committed: tokio::sync::Mutex<Committed>,
     nodes: Mutex<Vec<Arc<Node>>>,
 }
@@ -36,7 +36,7 @@ struct Committed {
 
 impl Quorum {
     /// That of a cluster which was just formatted.
-    pub async fn start() -> Arc<Self> {
+    pub(crate) async fn start() -> Arc<Self> {
         let quorum = Arc::new(Self::default());
         let records = controller(&Image::default()).activate().unwrap();
         quorum.commit(&records).await;
@@ -64,20 +64,20 @@ impl Quorum {
     }
 
     /// The member is no more.
-    pub fn forget(&self, member: &Member) {
+    pub(crate) fn forget(&self, member: &Member) {
         self.nodes.lock().unwrap().retain(|node| !Arc::ptr_eq(node, &member.node));
     }
 
     /// Changes the metadata, whatever the controller would say. On return
     /// all nodes have applied it.
-    pub async fn commit(&self, records: &[MetadataRecord]) -> Image {
+    pub(crate) async fn commit(&self, records: &[MetadataRecord]) -> Image {
         let mut committed = self.committed.lock().await;
         self.append(&mut committed, records).await;
         committed.image.clone()
     }
 
     /// The metadata.
-    pub async fn image(&self) -> Image {
+    pub(crate) async fn image(&self) -> Image {
         self.committed.lock().await.image.clone()
     }
 

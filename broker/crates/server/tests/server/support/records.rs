@@ -13,7 +13,7 @@ const LITERAL: i8 = 3;
 const ALLOW: i8 = 3;
 
 /// A broker that serves, with a listener at this port.
-pub fn broker(broker_id: i32, host: &str, port: u16) -> RegisterBrokerRecord {
+pub(crate) fn broker(broker_id: i32, host: &str, port: u16) -> RegisterBrokerRecord {
     RegisterBrokerRecord {
         broker_id,
         broker_epoch: epoch_of(broker_id),
@@ -29,12 +29,17 @@ pub fn broker(broker_id: i32, host: &str, port: u16) -> RegisterBrokerRecord {
 }
 
 /// The epoch with which [`broker`] registers a broker.
-pub fn epoch_of(broker_id: i32) -> i64 {
+pub(crate) fn epoch_of(broker_id: i32) -> i64 {
     100 + i64::from(broker_id)
 }
 
 /// A topic whose partitions all have these replicas: the first leads, and all are in sync.
-pub fn topic(name: &str, topic_id: Uuid, partitions: i32, replicas: &[i32]) -> Vec<MetadataRecord> {
+pub(crate) fn topic(
+    name: &str,
+    topic_id: Uuid,
+    partitions: i32,
+    replicas: &[i32],
+) -> Vec<MetadataRecord> {
     let topic = MetadataRecord::Topic(TopicRecord { name: name.into(), topic_id });
     let partition = |partition_id| {
         MetadataRecord::Partition(PartitionRecord {
@@ -52,7 +57,10 @@ pub fn topic(name: &str, topic_id: Uuid, partitions: i32, replicas: &[i32]) -> V
 }
 
 /// Configs of a topic.
-pub fn configs(topic: &str, configs: &[(&str, &str)]) -> impl Iterator<Item = MetadataRecord> {
+pub(crate) fn configs(
+    topic: &str,
+    configs: &[(&str, &str)],
+) -> impl Iterator<Item = MetadataRecord> {
     configs.iter().map(move |(name, value)| {
         MetadataRecord::Config(ConfigRecord {
             resource_type: TOPIC,
@@ -64,7 +72,7 @@ pub fn configs(topic: &str, configs: &[(&str, &str)]) -> impl Iterator<Item = Me
 }
 
 /// An ACL that allows everybody an operation on a resource. Each needs another id.
-pub fn grant(
+pub(crate) fn grant(
     id: u8,
     operation: Operation,
     resource_type: ResourceType,
