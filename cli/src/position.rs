@@ -15,7 +15,6 @@ pub(crate) enum Position {
     Start,
     /// After the last record.
     End,
-    /// An offset.
     Offset(i64),
     /// So many records before the end.
     BeforeEnd(i64),

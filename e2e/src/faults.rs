@@ -51,7 +51,6 @@ pub struct Figure {
     pub goal: Option<f64>,
 }
 
-/// A fault.
 struct Fault {
     name: &'static str,
     run: fn(Setting<'_>) -> Result<Vec<Figure>>,

@@ -9,7 +9,6 @@ use crate::ensure;
 use crate::failure::Result;
 use crate::kafka::{self, Connection};
 
-/// The group.
 pub(crate) const GROUP: &str = "large";
 /// The first version in which a member without an id gets one, and is in.
 const JOIN_VERSION: i16 = 3;

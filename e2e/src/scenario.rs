@@ -67,7 +67,6 @@ use crate::tally::Tally;
 use queue::Company;
 use stage::Stage;
 
-/// A scenario.
 struct Scenario {
     name: &'static str,
     company: Company,

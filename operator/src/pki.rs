@@ -59,9 +59,7 @@ pub(crate) enum Error {
 /// A certificate with its key, both as PEM.
 #[derive(Clone, Debug)]
 pub(crate) struct Identity {
-    /// The certificate.
     pub certificate: String,
-    /// The key.
     pub key: Secret,
 }
 
@@ -183,7 +181,6 @@ impl Authorities {
         self.all.iter().map(|authority| authority.certificate.as_str()).collect()
     }
 
-    /// Their keys.
     #[must_use]
     pub(crate) fn keys(&self) -> Secret {
         let keys = self.all.iter().filter_map(|authority| Some(authority.key.as_ref()?.reveal()));

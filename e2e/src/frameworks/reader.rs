@@ -15,11 +15,9 @@ pub(super) const END: &str = "end";
 /// A record without its offset, which nobody promises.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Record {
-    /// Its partition.
     pub partition: i32,
     /// Its key, `null` if it has none.
     pub key: String,
-    /// Its value.
     pub value: String,
 }
 

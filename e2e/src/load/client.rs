@@ -22,7 +22,6 @@ const INIT_PRODUCER_ID_VERSION: i16 = 4;
 pub(super) struct Leader {
     /// The broker.
     pub id: i32,
-    /// The epoch.
     pub epoch: i32,
 }
 
@@ -68,7 +67,6 @@ impl Client {
         self.links.reopen(dialer);
     }
 
-    /// Its topic.
     pub(super) fn topic(&self) -> &str {
         &self.topic
     }

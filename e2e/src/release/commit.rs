@@ -7,7 +7,6 @@ use crate::{ensure, program, repository};
 
 /// The commit that is checked out.
 pub(super) struct Commit {
-    /// Its hash.
     pub(super) hash: String,
     /// When it was made, in UTC: what is made of it has the same time, whenever that was.
     pub(super) time: String,

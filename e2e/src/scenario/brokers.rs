@@ -43,13 +43,11 @@ pub(super) struct Brokers<'a> {
 pub(super) struct Broker {
     /// The id of the broker.
     pub id: i32,
-    /// Its pod.
     pub pod: String,
     /// Which pod of this name.
     pub uid: String,
     /// The Kubernetes node that it runs on.
     pub node: String,
-    /// Its address.
     pub address: String,
 }
 

@@ -18,7 +18,6 @@ pub(super) const READY_MAX: Duration = Duration::from_secs(120);
 pub(super) struct Stage<'a> {
     /// The test bed.
     pub bed: &'a Bed,
-    /// Its Kubernetes.
     pub kubernetes: Kubernetes,
     /// The namespace of the scenario.
     pub namespace: String,

@@ -72,9 +72,7 @@ pub(crate) const BUDGET: &str = "PodDisruptionBudget";
 /// An object as the operator wants it.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Rendered {
-    /// Its API.
     pub api: ApiResource,
-    /// Its name.
     pub name: String,
     /// The fields that the operator decides, and no others.
     pub value: Value,

@@ -14,7 +14,6 @@ use crate::kafka::Partition;
 /// A node as its pod shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Node {
-    /// Its id.
     pub id: i32,
     /// Whether it is a broker.
     pub broker: bool,
@@ -31,7 +30,6 @@ pub(super) struct Node {
 /// A node's pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct NodePod {
-    /// Its name.
     pub name: String,
     /// Which one, so that a newer one is left alone.
     pub uid: String,

@@ -35,7 +35,6 @@ const VOTERS: &str = "ChangingVoters";
 pub(super) struct Seen<'a> {
     /// In Kubernetes.
     pub observed: &'a Observed,
-    /// Its nodes.
     pub nodes: &'a [Node],
     /// By Kafka's protocol, if the brokers answered.
     pub live: Option<&'a Live>,

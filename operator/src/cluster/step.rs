@@ -37,23 +37,19 @@ pub(super) enum Action {
     },
     /// Deletes the StatefulSet and the ConfigMap of a pool whose nodes never had a disk.
     DropPool {
-        /// Their name.
         name: String,
         /// Which StatefulSet, so that a newer one is left alone.
         uid: String,
     },
     /// Deletes the NetworkPolicy of a cluster that is to have none of the operator's.
     DropPolicy {
-        /// Its name.
         name: String,
         /// Which one, so that a newer one is left alone.
         uid: String,
     },
     /// Deletes what led clients to a broker or listener that there is no more.
     DropWay {
-        /// Its API.
         api: ApiResource,
-        /// Its name.
         name: String,
         /// Which one, so that a newer one is left alone.
         uid: String,
@@ -183,7 +179,6 @@ pub(super) enum Request {
     SetDefaults(ConfigChange),
     /// Keeps new replicas away from brokers that are to go, or lets those that stay have some.
     Cordon {
-        /// The brokers.
         brokers: Vec<i32>,
         /// Whether they are to go.
         leaving: bool,

@@ -106,7 +106,6 @@ impl Stage {
 pub(crate) struct Cluster {
     /// Name of the resource.
     pub name: String,
-    /// Its namespace.
     pub namespace: String,
     /// The reference that makes children go when the resource goes.
     pub owner: OwnerReference,

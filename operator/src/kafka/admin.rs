@@ -96,13 +96,11 @@ pub(crate) struct Metadata {
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NewTopic {
-    /// Its name.
     pub name: String,
     /// How many partitions; -1 for the cluster's default.
     pub partitions: i32,
     /// How many replicas; -1 for the cluster's default.
     pub replicas: i16,
-    /// Its configs.
     pub configs: Configs,
     /// The replicas of its partitions, by number; empty where the controllers place them.
     pub assignment: Vec<Vec<i32>>,

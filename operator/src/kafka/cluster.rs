@@ -30,7 +30,6 @@ const LAG_MAX: i64 = 4_000;
 /// A broker that the controllers know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Broker {
-    /// Its rack.
     pub rack: Option<String>,
     /// Whether it is kept from serving: it is away, or has not caught up with the metadata.
     pub fenced: bool,

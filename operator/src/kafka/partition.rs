@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use barnabas_wire::api::metadata::MetadataResponsePartition;
 
-/// A partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Partition {
     /// Name of its topic, which all of them share.

@@ -13,7 +13,6 @@ use super::grant::Broken;
 pub(crate) struct Amounts {
     /// KafkaTopics.
     pub topics: i64,
-    /// Their partitions.
     pub partitions: i64,
     /// Bytes that they may keep.
     pub storage_bytes: i64,

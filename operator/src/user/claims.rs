@@ -24,7 +24,6 @@ pub(super) enum Thing {
 /// What a resource has to do with a thing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Claim {
-    /// The thing.
     pub thing: Thing,
     /// Whether the resource is to have it. Otherwise it gives back what it has of it.
     pub is_wanted: bool,
@@ -35,7 +34,6 @@ pub(super) struct Claim {
 /// A resource with all that it claims.
 #[derive(Clone, Debug)]
 pub(super) struct Rival {
-    /// The resource.
     pub resource: Arc<KafkaUser>,
     /// What it claims.
     pub claims: Vec<Claim>,
@@ -46,7 +44,6 @@ pub(super) struct Rival {
 /// The resource that has what another one claims, too.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Owner {
-    /// Its name.
     pub name: String,
     /// Whether it is about to give it back.
     pub gives_back: bool,

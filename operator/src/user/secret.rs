@@ -33,13 +33,11 @@ const NONCE: &str = "nonce";
 pub(super) const AUTHORITIES: &str = "ca.crt";
 /// The certificate of a user that has one.
 pub(super) const CERTIFICATE: &str = "user.crt";
-/// Its key.
 pub(super) const KEY: &str = "user.key";
 
 /// What a user shows to say who it is.
 #[derive(Clone, Debug)]
 pub(super) enum Proof {
-    /// A password.
     Password(ScramMechanism, Password),
     /// A certificate that the operator made.
     Certificate(Identity),

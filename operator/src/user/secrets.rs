@@ -73,7 +73,6 @@ impl Known {
 /// What a cluster has to do with the Secrets of its users.
 #[derive(Clone, Copy)]
 pub(super) struct Site<'a> {
-    /// The cluster.
     pub cluster: &'a KafkaCluster,
     /// Whom it trusts.
     pub trust: &'a Trust,

@@ -20,7 +20,6 @@ pub enum TopicRef {
 /// A partition as a client names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SessionKey {
-    /// The topic.
     pub topic: TopicRef,
     /// Partition number.
     pub partition: i32,

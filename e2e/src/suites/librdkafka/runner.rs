@@ -44,7 +44,6 @@ pub(super) struct Runner<'a> {
 pub(super) struct Test {
     /// What it is called in reports.
     pub name: String,
-    /// Its number.
     pub number: String,
     /// Settings of its clients, a line each.
     pub settings: String,

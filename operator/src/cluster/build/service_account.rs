@@ -31,7 +31,6 @@ pub(super) fn build(cluster: &Cluster) -> ServiceAccount {
     }
 }
 
-/// Its name.
 pub(super) fn name(cluster: &Cluster) -> String {
     format!("{}-broker", cluster.name)
 }

@@ -17,7 +17,6 @@ use crate::tenant::Rulings;
 
 /// How a user stands after a pass, or a resource with all of its users.
 pub(super) struct Report {
-    /// The user.
     pub user: User,
     /// Whether the resource may go.
     pub release: bool,

@@ -7,7 +7,6 @@ use bytes::Bytes;
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub(super) struct GroupMetadataKey {
-    /// The group.
     pub group: String,
 }
 

@@ -8,11 +8,8 @@ use crate::committed_offset::CommittedOffset;
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub(super) struct LegacyOffsetCommitKey {
-    /// The group.
     pub group: String,
-    /// The topic.
     pub topic: String,
-    /// The partition.
     pub partition: i32,
 }
 

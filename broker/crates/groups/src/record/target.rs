@@ -8,7 +8,6 @@ use crate::assignment::Partitions;
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct TargetEpoch {
-    /// The epoch.
     pub assignment_epoch: i32,
     /// When it was assigned; 0 when not known.
     #[field(tag = 0)]
@@ -26,9 +25,7 @@ pub struct TargetAssignmentValue {
 /// Partitions of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct TopicPartitions {
-    /// The topic.
     pub topic_id: Uuid,
-    /// Its partitions.
     pub partitions: Vec<i32>,
 }
 

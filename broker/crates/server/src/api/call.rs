@@ -41,7 +41,6 @@ pub(super) enum BadRequest {
     Unsupported {
         /// The API.
         key: ApiKey,
-        /// The version.
         version: i16,
     },
 }

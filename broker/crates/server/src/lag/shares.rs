@@ -19,7 +19,6 @@ use crate::share_states::{self, Partition, StateSummary};
 
 /// Share groups that are asked about.
 const GROUPS_MAX: usize = 1_000;
-/// Their partitions.
 const PARTITIONS_MAX: usize = 20_000;
 
 type Summaries = BTreeMap<Partition, StateSummary>;

@@ -25,9 +25,7 @@ pub struct CurrentAssignmentValue {
 /// Partitions of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct TopicPartitions {
-    /// The topic.
     pub topic_id: Uuid,
-    /// Its partitions.
     pub partitions: Vec<i32>,
     /// The epoch in which the member got each; null in records of Apache Kafka before 4.3.
     #[field(tag = 0, default = None)]

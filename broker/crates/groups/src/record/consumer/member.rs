@@ -44,7 +44,6 @@ pub struct ClassicMember {
 /// A protocol (assignor) with its metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct ClassicProtocol {
-    /// Its name.
     pub name: String,
     /// The member's subscription, for this protocol.
     pub metadata: Bytes,

@@ -34,9 +34,7 @@ pub struct CurrentTasksValue {
 /// Tasks of a subtopology.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct OwnedTaskIds {
-    /// The subtopology.
     pub subtopology_id: String,
-    /// Its partitions.
     pub partitions: Vec<i32>,
     /// The epoch in which the member got each; only of active tasks, and null in records of Apache
     /// Kafka before 4.3.

@@ -24,7 +24,6 @@ pub struct StreamsEpoch {
 pub struct AssignmentConfig {
     /// Its name, without the prefix of the group config.
     pub key: String,
-    /// Its value.
     pub value: String,
 }
 

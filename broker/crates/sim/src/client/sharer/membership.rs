@@ -20,7 +20,6 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const JOINS: i32 = 0;
 const LEAVES: i32 = -1;
 
-/// A member.
 #[derive(Debug)]
 pub(super) struct Membership {
     pub(super) id: u64,
