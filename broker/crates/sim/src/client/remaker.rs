@@ -47,10 +47,11 @@ impl Remaker {
     /// Runs until stopped.
     pub async fn run(mut self) {
         let partition = Partition::new(&self.topic.name, 0);
+        let mut unknown = None;
         while !*self.stop.borrow() {
             let topics = [self.topic.clone()];
             create_topics(&mut self.router, &topics).await;
-            let id = self.id().await;
+            let id = self.id(unknown).await;
             let mut end = 0;
             for _ in 0..self.router.random().within(1..5) {
                 end = self.produce(&partition, id).await.unwrap_or(end);
@@ -58,13 +59,18 @@ impl Remaker {
             let pause = self.router.random().millis(0..8_000);
             tokio::time::sleep(pause).await;
             self.check(&partition, end).await;
-            self.delete(id).await;
+            unknown = (self.delete(id).await == ErrorCode::UNKNOWN_TOPIC_ID).then_some(id);
         }
     }
 
-    /// The id of the topic that is there now.
-    async fn id(&mut self) -> Uuid {
+    /// The id of the topic that is there now. That can be the one which was `unknown` when it was
+    /// to be deleted: a controller that was replaced answers from old metadata until it learns so.
+    async fn id(&mut self, unknown: Option<Uuid>) -> Uuid {
+        let settled = Instant::now() + SETTLED;
         loop {
+            if let Some(unknown) = unknown.filter(|_| Instant::now() > settled) {
+                self.deleted.remove(&unknown);
+            }
             if let Ok(metadata) = self.router.metadata(Some(&self.topic.name)).await
                 && let Some(topic) = metadata.topics.first()
                 && topic.error_code == ErrorCode::NONE
@@ -130,16 +136,17 @@ impl Remaker {
         found.map(|found| found.offset).ok_or(Lost)
     }
 
-    async fn delete(&mut self, topic_id: Uuid) {
+    async fn delete(&mut self, topic_id: Uuid) -> ErrorCode {
         let topics = vec![DeleteTopicState { topic_id, ..DeleteTopicState::default() }];
         let request = DeleteTopicsRequest { topics, timeout_ms: 5_000, ..Default::default() };
         let gone = [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_ID];
         loop {
             let answer = self.router.any(DELETE_VERSION, &request, PATIENCE).await;
             let code = answer.ok().and_then(|answer| Some(answer.responses.first()?.error_code));
-            if code.is_some_and(|code| gone.contains(&code)) {
+            if let Some(code) = code.filter(|code| gone.contains(code)) {
                 self.deleted.insert(topic_id);
-                return self.router.forget(&Partition::new(&self.topic.name, 0));
+                self.router.forget(&Partition::new(&self.topic.name, 0));
+                return code;
             }
             tokio::time::sleep(BACKOFF).await;
         }
