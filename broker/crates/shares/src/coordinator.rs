@@ -163,7 +163,9 @@ impl Coordinator {
         }
         let wall_ms = now_ms + self.wall_ahead_ms;
         let interval_ms = self.config.cold_snapshot_interval_ms;
-        let is_due = |state: &StoredPartition| wall_ms - state.latest.written_ms >= interval_ms;
+        let is_due = |state: &StoredPartition| {
+            wall_ms.saturating_sub(state.latest.written_ms) >= interval_ms
+        };
         let due = self.states.iter().filter(|(_, state)| is_due(state)).take(SNAPSHOTS_AT_ONCE);
         let snapshots: Vec<(ShareKey, Snapshot)> = due
             .map(|(key, StoredPartition { latest, .. })| {

@@ -140,6 +140,18 @@ fn quiet_share_partitions_do_not_keep_the_log_forever() {
 }
 
 #[test]
+fn a_snapshot_with_the_earliest_time_counts_as_old() {
+    let mut log = Log::started(Config::default());
+    let latest = log.core.states[&key(0)].latest.clone();
+    let damaged = Snapshot { created_ms: i64::MIN, written_ms: i64::MIN, ..latest };
+    log.records.push(encode(&key(0), &Change::Snapshot(damaged)).unwrap());
+    log.reload(0);
+    let (due_ms, before) = (log.core.next_deadline().unwrap(), log.records.len());
+    log.step(|core, records| core.expire(due_ms, records));
+    assert_eq!(log.records.len(), before + 1);
+}
+
+#[test]
 fn the_state_of_deleted_topics_goes() {
     let mut log = Log::started(Config::default());
     log.step(|core, records| core.topics_deleted(&BTreeSet::from([Uuid([8; 16])]), records));
