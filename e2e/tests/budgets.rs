@@ -113,8 +113,17 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-fuzz",
         &[
-            "wire", "records", "storage", "metadata", "quorum", "groups", "server", "security",
+            "wire",
+            "records",
+            "storage",
+            "metadata",
+            "quorum",
+            "groups",
+            "server",
+            "security",
             "tls",
+            "shares",
+            "transactions",
         ],
     ),
     (

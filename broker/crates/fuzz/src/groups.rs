@@ -4,22 +4,17 @@ use barnabas_groups::{Config, Coordinator, GroupMetadata, Step, decode};
 use barnabas_wire::{Arbitrary, Encoder, Message, Source};
 use bytes::Bytes;
 
-use crate::files::{push, split};
 use crate::memory::proportional;
+use crate::pairs::{pairs, push_pair};
 
 const NOW_MS: i64 = 1_700_000_000_000;
 /// Rounds of timers after loading.
 const EXPIRIES: usize = 4;
-/// A value of this kind is a tombstone.
-const NULL: usize = 1;
 
-/// Reads pairs of key and value (see [`crate::files`]), loads them and runs the timers.
+/// Loads the records and runs the timers.
 pub fn run(data: &[u8]) {
     let mut coordinator = Coordinator::new(Config::default());
-    for pair in split(data, 2).chunks_exact(2) {
-        let [(_, key), (kind, value)] = pair else { continue };
-        let key = Bytes::copy_from_slice(key);
-        let value = (*kind != NULL).then(|| Bytes::copy_from_slice(value));
+    for (key, value) in pairs(data) {
         let length = key.len() + value.as_ref().map_or(0, Bytes::len);
         // Two decoders, each with its slack. Assignments become maps.
         let _ = proportional(2 * length + 16 * 1024, || decode(key.clone(), value.clone()));
@@ -44,9 +39,8 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     data.extend(share_group(source));
     for _ in 0..=source.below(4) {
         let is_group = source.chance(2);
-        let kind = if source.chance(6) { NULL as u8 } else { 0 };
-        push(&mut data, 0, &key(is_group, source));
-        push(&mut data, kind, &value(is_group, source));
+        let value = (!source.chance(6)).then(|| value(is_group, source));
+        push_pair(&mut data, &key(is_group, source), value.as_deref());
     }
     data
 }
@@ -55,26 +49,23 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
 fn consumer_group(source: &mut Source) -> Vec<u8> {
     let mut data = Vec::new();
     let epoch = source.below(3) as u8;
-    push(&mut data, 0, &[0, 3, 0, 1, b'c']);
-    push(&mut data, 0, &[0, 0, 0, 0, 0, epoch, 0]);
-    push(&mut data, 0, &[0, 8, 0, 1, b'c', 0, 1, b'm']);
+    push_pair(&mut data, &[0, 3, 0, 1, b'c'], Some(&[0, 0, 0, 0, 0, epoch, 0]));
     let mut current = vec![0, 0, 0, 0, 0, epoch, 0, 0, 0, 0, 1, 1, 2];
     current.extend([7; 16]);
     current.extend([2, 0, 0, 0, 0, 0, 0]);
-    push(&mut data, 0, &current);
+    push_pair(&mut data, &[0, 8, 0, 1, b'c', 0, 1, b'm'], Some(&current));
     data
 }
 
 /// A share group with a partition that may have state.
 fn share_group(source: &mut Source) -> Vec<u8> {
     let mut data = Vec::new();
-    push(&mut data, 0, &[0, 11, 0, 1, b's']);
-    push(&mut data, 0, &[[0; 5].as_slice(), &[source.below(3) as u8], &[0; 9]].concat());
-    push(&mut data, 0, &[0, 15, 0, 1, b's']);
+    let metadata = [[0; 5].as_slice(), &[source.below(3) as u8], &[0; 9]].concat();
+    push_pair(&mut data, &[0, 11, 0, 1, b's'], Some(&metadata));
     let mut states = vec![0, 0, 2];
     states.extend([7; 16]);
     states.extend([2, b't', 2, 0, 0, 0, 0, 0, 1, 1, 0]);
-    push(&mut data, 0, &states);
+    push_pair(&mut data, &[0, 15, 0, 1, b's'], Some(&states));
     data
 }
 

@@ -16,13 +16,16 @@ pub mod log;
 pub mod memory;
 pub mod metadata;
 pub mod mutate;
+mod pairs;
 pub mod properties;
 pub mod quorum_state;
 pub mod records;
 pub mod request;
 pub mod response;
 pub mod sasl;
+pub mod shares;
 pub mod token;
+pub mod transactions;
 
 pub use barnabas_wire::Source;
 
@@ -47,6 +50,8 @@ pub const TARGETS: &[Target] = &[
     Target { name: "log", run: log::run, seed: log::seed },
     Target { name: "directory", run: directory::run, seed: directory::seed },
     Target { name: "groups", run: groups::run, seed: groups::seed },
+    Target { name: "transactions", run: transactions::run, seed: transactions::seed },
+    Target { name: "shares", run: shares::run, seed: shares::seed },
     Target { name: "control", run: control::run, seed: control::seed },
     Target { name: "quorum_state", run: quorum_state::run, seed: quorum_state::seed },
     Target { name: "properties", run: properties::run, seed: properties::seed },
