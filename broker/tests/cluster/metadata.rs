@@ -5,10 +5,11 @@ use std::time::{Duration, Instant};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
+use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 
 use crate::PATIENCE;
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{CLUSTER, Nodes, eventually};
 
 fn delete(client: &mut Client, topic: &str) -> ErrorCode {
     let named = DeleteTopicState { name: Some(topic.to_owned()), ..DeleteTopicState::default() };
@@ -64,4 +65,23 @@ fn without_a_controller_nobody_waits_for_a_topic_that_is_missing() {
     let answer = client.ask(9, &request);
     assert_eq!(answer.topics[0].error_code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     assert!(begun.elapsed() < Duration::from_secs(10), "{:?}", begun.elapsed());
+}
+
+#[test]
+fn a_leader_that_has_left_the_quorum_does_not_answer_from_what_it_knew() {
+    let nodes = Nodes::start("");
+    let quorum = nodes.client(0).quorum();
+    let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id);
+    let remove = RemoveRaftVoterRequest {
+        cluster_id: Some(CLUSTER.to_owned()),
+        voter_id: quorum.leader_id,
+        voter_directory_id: leader.expect("the leader votes").replica_directory_id,
+    };
+    let mut former = nodes.client(quorum.leader_id);
+    let mut other = nodes.client((quorum.leader_id + 1) % 3);
+    let removed = [ErrorCode::NONE, ErrorCode::VOTER_NOT_FOUND];
+    eventually(PATIENCE, || removed.contains(&former.ask(0, &remove).error_code));
+    eventually(PATIENCE, || other.quorum().leader_id != quorum.leader_id);
+    assert_eq!(other.create_with("new", 1), ErrorCode::NONE);
+    assert_eq!(delete(&mut former, "new"), ErrorCode::NONE);
 }

@@ -227,6 +227,10 @@ impl ThreadState {
         request: &Request,
         reply: oneshot::Sender<ControllerAnswer>,
     ) -> Result<(), MetadataError> {
+        // A leader that has resigned does not know what its successor has changed.
+        if self.driver.raft.leading().is_none() {
+            self.lose();
+        }
         let now_ms = self.driver.now_ms();
         // Few requests are about features; heartbeats and the like need not have it put together.
         let concerns_quorum =
