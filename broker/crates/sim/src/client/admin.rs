@@ -34,9 +34,10 @@ pub struct TopicPlan {
     pub configs: Vec<(String, String)>,
 }
 
-/// Creates topics; tries until the cluster has them.
-pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) {
+/// Creates topics; tries until the cluster has them. Returns whether none of them existed.
+pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) -> bool {
     let mut missing: Vec<&TopicPlan> = topics.iter().collect();
+    let mut are_new = true;
     while !missing.is_empty() {
         let request = CreateTopicsRequest {
             topics: missing.iter().map(|plan| creatable(plan)).collect(),
@@ -52,9 +53,12 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) {
                 })
             };
             missing.retain(|plan| !exists(&plan.name));
+            let mut codes = response.topics.iter().map(|topic| topic.error_code);
+            are_new &= codes.all(|code| code != ErrorCode::TOPIC_ALREADY_EXISTS);
         }
         tokio::time::sleep(RETRY).await;
     }
+    are_new
 }
 
 /// Sets a config of a group; tries until the cluster has it.

@@ -12,7 +12,7 @@ use barnabas_wire::api::list_offsets::{
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::{Lost, Router, TopicPlan, create_topics};
 use crate::history::{History, Kind, Partition};
@@ -50,8 +50,18 @@ impl Remaker {
         let mut unknown = None;
         while !*self.stop.borrow() {
             let topics = [self.topic.clone()];
-            create_topics(&mut self.router, &topics).await;
-            let id = self.id(unknown).await;
+            let is_new = create_topics(&mut self.router, &topics).await;
+            // A controller that was replaced answers from old metadata until it learns so. Then
+            // a topic that was unknown is still there, or one that existed is gone.
+            let id = match timeout(SETTLED, self.id()).await {
+                Ok(id) => id,
+                Err(_) if is_new => return self.history.unavailable("a topic that was created"),
+                Err(_) => {
+                    self.deleted.retain(|id| Some(*id) != unknown);
+                    create_topics(&mut self.router, &topics).await;
+                    self.id().await
+                }
+            };
             let mut end = 0;
             for _ in 0..self.router.random().within(1..5) {
                 end = self.produce(&partition, id).await.unwrap_or(end);
@@ -63,14 +73,9 @@ impl Remaker {
         }
     }
 
-    /// The id of the topic that is there now. That can be the one which was `unknown` when it was
-    /// to be deleted: a controller that was replaced answers from old metadata until it learns so.
-    async fn id(&mut self, unknown: Option<Uuid>) -> Uuid {
-        let settled = Instant::now() + SETTLED;
+    /// The id of the topic that is there now.
+    async fn id(&mut self) -> Uuid {
         loop {
-            if let Some(unknown) = unknown.filter(|_| Instant::now() > settled) {
-                self.deleted.remove(&unknown);
-            }
             if let Ok(metadata) = self.router.metadata(Some(&self.topic.name)).await
                 && let Some(topic) = metadata.topics.first()
                 && topic.error_code == ErrorCode::NONE
