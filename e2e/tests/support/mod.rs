@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Every package of the workspace, as cargo describes it.
-pub fn workspace_packages() -> Vec<serde_json::Value> {
+pub(crate) fn workspace_packages() -> Vec<serde_json::Value> {
     let output = Command::new(env!("CARGO"))
         .args(["metadata", "--no-deps", "--format-version", "1", "--offline"])
         .current_dir(root())
@@ -18,7 +18,7 @@ pub fn workspace_packages() -> Vec<serde_json::Value> {
 }
 
 /// Of the cargo that runs the tests: checkouts share cargo's output.
-pub fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     let folder = std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests");
     Path::new(&folder).parent().unwrap().to_path_buf()
 }
