@@ -3,6 +3,7 @@
 //! Reads and appends run beside each other: an append holds the writer's lock while it writes, a
 //! read takes a copy of the [`View`] and then works on segments that stay as they are.
 
+mod aborted;
 mod append;
 mod clean;
 mod convert;

@@ -32,7 +32,7 @@ pub(super) struct Recovery<'a> {
     pub(super) partition_dir: &'a Arc<PartitionDir>,
     pub(super) options: &'a OpenOptions,
     pub(super) segments: Vec<Arc<Segment>>,
-    snapshots: BTreeSet<i64>,
+    pub(super) snapshots: BTreeSet<i64>,
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
     /// From the file; `None`: to be rebuilt from the log.
@@ -81,6 +81,7 @@ impl<'a> Recovery<'a> {
         if rebuild_epochs {
             self.rebuild_epochs(&mut epochs, recover_from)?;
         }
+        self.index_aborted_again(recover_from)?;
         let mut end = self.recover_segments(recover_from, &mut epochs)?;
         let mut start = self.options.log_start_offset.max(self.segments[0].base());
         if end < start {
@@ -251,7 +252,7 @@ impl<'a> Recovery<'a> {
         Ok((producers, newest))
     }
 
-    fn restore(&self, offset: i64) -> Result<Option<Producers>, DiskError> {
+    pub(super) fn restore(&self, offset: i64) -> Result<Option<Producers>, DiskError> {
         let expiration_ms = self.options.config.producer_id_expiration_ms;
         let now_ms = self.options.now_ms;
         let entries = load_snapshot(self.partition_dir, offset)?;
