@@ -48,6 +48,7 @@ impl Settings {
             file_delete_delay_ms: config.file_delete_delay_ms,
             delete: config.cleanup_policy.delete,
             compact,
+            is_tiered: config.is_tiered,
             min_compaction_lag_ms: config.min_compaction_lag_ms,
             max_compaction_lag_ms: config.max_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,

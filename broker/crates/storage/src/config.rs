@@ -25,6 +25,9 @@ pub struct LogConfig {
     pub delete: bool,
     /// `cleanup.policy` contains `compact`.
     pub compact: bool,
+    /// `remote.storage.enable`, from Apache Kafka. Such a log keeps the leader epochs below its
+    /// start: Apache Kafka deletes the records in remote storage whose epochs it does not find.
+    pub is_tiered: bool,
     /// `min.compaction.lag.ms`.
     pub min_compaction_lag_ms: i64,
     /// `max.compaction.lag.ms`; `i64::MAX` no limit.
@@ -47,6 +50,7 @@ impl Default for LogConfig {
             file_delete_delay_ms: 60_000,
             delete: true,
             compact: false,
+            is_tiered: false,
             min_compaction_lag_ms: 0,
             max_compaction_lag_ms: i64::MAX,
             delete_retention_ms: 24 * 3600 * 1000,

@@ -39,6 +39,8 @@ pub struct TopicConfig {
     pub min_compaction_lag_ms: i64,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
+    /// `remote.storage.enable`: only Apache Kafka can have set it.
+    pub is_tiered: bool,
     /// `retention.bytes`; -1 = no limit.
     pub retention_bytes: i64,
     /// `retention.ms`; -1 = no limit.
@@ -138,6 +140,7 @@ impl TopicConfig {
             min_cleanable_ratio: source.double("min.cleanable.dirty.ratio"),
             min_compaction_lag_ms: source.long("min.compaction.lag.ms"),
             min_insync_replicas: source.int("min.insync.replicas"),
+            is_tiered: source.boolean("remote.storage.enable"),
             retention_bytes: source.long("retention.bytes"),
             retention_ms: source.long("retention.ms"),
             segment_bytes: source.segment_bytes(),

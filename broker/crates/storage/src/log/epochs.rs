@@ -46,6 +46,12 @@ impl Log {
         self.epochs.lock().unpoisoned().cache.epoch_of(offset)
     }
 
+    /// Lets the epochs follow the start of the log.
+    pub(super) fn forget_epochs_below(&self, start: i64) -> Result<(), DiskError> {
+        let is_tiered = self.config().is_tiered;
+        self.change_epochs(|epochs| !is_tiered && epochs.truncate_head(start))
+    }
+
     /// Notes the epochs of batches that are appended. As with [`Log::assign_epoch`], the file is
     /// written with the next flush: followers of a new leader do not write a file each for it.
     pub(super) fn note_epochs<'a>(&self, headers: impl Iterator<Item = &'a BatchHeader>) {

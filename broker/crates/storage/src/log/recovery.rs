@@ -91,7 +91,7 @@ impl<'a> Recovery<'a> {
         }
         start = start.max(self.segments[0].base());
         self.epochs_dirty |= epochs.truncate_tail(end);
-        self.epochs_dirty |= epochs.truncate_head(start);
+        self.epochs_dirty |= !self.options.config.is_tiered && epochs.truncate_head(start);
         let (producers, snapshot) = self.load_producers(start, end)?;
         let recovery_point =
             if self.options.clean_shutdown { end } else { self.options.recovery_point.min(end) };

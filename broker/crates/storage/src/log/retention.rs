@@ -195,7 +195,7 @@ impl Log {
             self.retire(writer, segment, now_ms)?;
             remove_snapshot(&self.partition_dir(), segment.base())?;
         }
-        self.change_epochs(|epochs| epochs.truncate_head(start))?;
+        self.forget_epochs_below(start)?;
         self.producers.lock().unpoisoned().truncate_head(start);
         Ok(())
     }

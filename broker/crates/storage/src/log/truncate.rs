@@ -103,7 +103,7 @@ impl Log {
             view.start = offset;
         }
         self.high_watermark.fetch_max(offset, Ordering::AcqRel);
-        self.change_epochs(|epochs| epochs.truncate_head(offset))?;
+        self.forget_epochs_below(offset)?;
         self.producers.lock().unpoisoned().truncate_head(offset);
         Ok(true)
     }
