@@ -45,6 +45,11 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         Ok(())
     }
 
+    /// Bytes of as many entries as fit.
+    pub(crate) fn full_size(bytes_max: u32) -> u64 {
+        u64::from(bytes_max) / N as u64 * N as u64
+    }
+
     /// Bytes of all entries.
     pub(crate) fn size(&self) -> u64 {
         self.entries.len() * N as u64

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::disk::{DiskError, Entry, OpenMode, PartitionDir};
+use crate::index::{OffsetIndex, TimeIndex};
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
 /// Segments by base offset and producer snapshots, as left on the disk.
@@ -17,7 +18,18 @@ pub(super) struct FoundSegment {
     pub(super) size: u64,
     pub(super) modified_ms: i64,
     pub(super) has_log: bool,
-    pub(super) has_index: bool,
+    /// Bytes of the offset index; `None` if it is missing.
+    pub(super) index_size: Option<u64>,
+    time_index_size: u64,
+}
+
+impl FoundSegment {
+    /// Whether both indexes have their full size. Apache Kafka gives it to those of its active
+    /// segment, until it stops cleanly. Ours grow with their entries.
+    pub(super) fn is_preallocated(&self, index_bytes_max: u32) -> bool {
+        self.index_size == Some(OffsetIndex::full_size(index_bytes_max))
+            && self.time_index_size == TimeIndex::full_size(index_bytes_max)
+    }
 }
 
 /// Removes what an interrupted deletion or cleaning left, completes a finished cleaning, and says
@@ -66,9 +78,12 @@ impl FoundFiles {
                 segment.modified_ms = entry.metadata.modified_ms;
             }
             Suffix::OffsetIndex => {
-                self.segments.entry(offset).or_default().has_index = true;
+                self.segments.entry(offset).or_default().index_size = Some(entry.metadata.size);
             }
-            Suffix::TimeIndex | Suffix::TxnIndex => {
+            Suffix::TimeIndex => {
+                self.segments.entry(offset).or_default().time_index_size = entry.metadata.size;
+            }
+            Suffix::TxnIndex => {
                 self.segments.entry(offset).or_default();
             }
         }

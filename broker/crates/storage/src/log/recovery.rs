@@ -35,6 +35,8 @@ pub(super) struct Recovery<'a> {
     pub(super) snapshots: BTreeSet<i64>,
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
+    /// Apache Kafka had the log open, and did not stop cleanly.
+    is_left_by_kafka: bool,
     /// From the file; `None`: to be rebuilt from the log.
     pub(super) epochs: Option<EpochCache>,
     pub(super) epochs_dirty: bool,
@@ -58,13 +60,16 @@ impl<'a> Recovery<'a> {
                 options.now_ms,
             )?));
         }
-        let missing = found.segments.iter().filter(|(_, segment)| !segment.has_index);
+        let missing = found.segments.iter().filter(|(_, segment)| segment.index_size.is_none());
+        let active = found.segments.values().next_back();
+        let index_bytes_max = options.config.segment_index_bytes;
         Ok(Self {
             partition_dir,
             options,
             segments,
             snapshots: found.snapshots,
             unindexed: missing.map(|(base, _)| *base).collect(),
+            is_left_by_kafka: active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
             epochs: None,
             epochs_dirty: false,
         })
@@ -122,6 +127,8 @@ impl<'a> Recovery<'a> {
             let next_base = self.segments.get(index + 1).map(|next| next.base());
             let intact_below = next_base.is_some_and(|next| next <= recover_from);
             if index > 0 && self.is_detached(&segment, end, recover_from) {
+                let (next, dir) = (segment.base(), self.partition_dir.dir());
+                tracing::warn!(end, next, dir = %dir.display(), "cut off segments behind a gap");
                 self.drop_from(index)?;
                 break;
             }
@@ -161,10 +168,11 @@ impl<'a> Recovery<'a> {
     }
 
     /// A segment that does not start where its predecessor ends was left by a crash that took the
-    /// predecessor's end, or by an earlier roll. Compaction by Apache Kafka leaves gaps, too, but
-    /// none above the recovery point: the caller knows that what is compacted is synced.
+    /// predecessor's end, or by an earlier roll. Apache Kafka leaves gaps in compacted logs, too:
+    /// below the recovery point, and anywhere if it was killed.
     fn is_detached(&self, segment: &Segment, end: i64, recover_from: i64) -> bool {
-        let compacted = self.options.config.compact && segment.base() <= recover_from;
+        let compacted = self.options.config.compact
+            && (segment.base() <= recover_from || self.is_left_by_kafka);
         segment.base() < end || (segment.base() > end && !compacted)
     }
 
