@@ -7,7 +7,7 @@ use barnabas_records::BatchError;
 
 use super::{Largest, Placed, Recent, Segment, SegmentState, Walk, WalkError, check_crc};
 use crate::disk::{DiskFile, Opened};
-use crate::index::IndexError;
+use crate::index::{IndexError, TimeEntry};
 
 const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
 
@@ -129,7 +129,10 @@ impl SegmentState {
         self.recent = Recent::default();
         let last = self.offsets.last();
         let position = last.map_or(0, |last| u64::from(last.position));
-        if position >= segment.size() {
+        // Apache Kafka fills the index of its active segment with zeros. Only the batches tell
+        // whether one of them is from 1970.
+        let zeros = TimeEntry { timestamp: 0, offset: segment.base };
+        if position >= segment.size() || self.times.last() == Some(zeros) {
             self.offsets.entries.reset(partition_dir)?;
             self.times.entries.reset(partition_dir)?;
             self.largest = Largest::Known(None);
