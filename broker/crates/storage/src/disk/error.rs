@@ -50,6 +50,11 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::NotFound
     }
 
+    /// The file has more bytes than its reader takes.
+    pub(crate) fn is_too_large(&self) -> bool {
+        self.source.kind() == io::ErrorKind::FileTooLarge
+    }
+
     /// What the failure says about the disk.
     #[must_use]
     pub fn severity(&self) -> Severity {

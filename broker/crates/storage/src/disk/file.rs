@@ -15,7 +15,7 @@ pub fn read_file(disk: &dyn Disk, path: &Path, limit: u64) -> Result<Option<Vec<
     let size = file.size()?;
     if size > limit {
         let source = io::Error::new(
-            io::ErrorKind::InvalidData,
+            io::ErrorKind::FileTooLarge,
             format!("has {size} bytes, more than the {limit} that are plausible"),
         );
         return Err(DiskError::new("read", path, source));

@@ -10,7 +10,7 @@ use crate::disk::{DiskError, OpenMode, PartitionDir, read_file, write_atomically
 use crate::index::AbortedTxn;
 use crate::producer::{
     BatchMeta, CompletedTxn, Marker, OpenTransaction, Origin, ProducerAppend, ProducerEntry,
-    ProducerError, Producers, SNAPSHOT_BYTES_MAX, decode, encode,
+    ProducerError, Producers, SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode,
 };
 use crate::segment::{Appending, Segment, Suffix, file_name};
 
@@ -319,10 +319,14 @@ pub(super) fn load_snapshot(
     offset: i64,
 ) -> Result<Option<Vec<ProducerEntry>>, DiskError> {
     let path = partition_dir.path(&file_name(offset, Suffix::Snapshot));
-    let Some(content) = read_file(partition_dir.disk(), &path, SNAPSHOT_BYTES_MAX)? else {
-        return Ok(None);
+    let disk = partition_dir.disk();
+    let decoded = match read_file(disk, &path, SNAPSHOT_BYTES_MAX) {
+        Ok(None) => return Ok(None),
+        Ok(Some(content)) => decode(&content),
+        Err(error) if error.is_too_large() => Err(SnapshotError::TooLarge),
+        Err(error) => return Err(error),
     };
-    match decode(&content) {
+    match decoded {
         Ok(entries) => Ok(Some(entries)),
         Err(error) => {
             tracing::warn!(%error, path = %path.display(), "ignoring a producer snapshot");

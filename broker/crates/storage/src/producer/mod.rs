@@ -11,7 +11,7 @@ pub use self::append::Origin;
 pub(crate) use self::append::{Marker, ProducerAppend};
 pub use self::entry::{BatchMeta, ProducerEntry};
 pub use self::error::ProducerError;
-pub(crate) use self::snapshot::{SNAPSHOT_BYTES_MAX, decode, encode};
+pub(crate) use self::snapshot::{SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode};
 pub(crate) use self::state::Producers;
 pub(crate) use self::transaction::CompletedTxn;
 pub use self::transaction::OpenTransaction;

@@ -11,7 +11,7 @@ const HEADER: usize = 10;
 const COVERED_FROM: usize = 6;
 const ENTRY: usize = 46;
 
-/// Largest plausible file: bounds what is read at start.
+/// Largest file that is read. Ours are smaller, but Apache Kafka has no limit on producers.
 pub(crate) const SNAPSHOT_BYTES_MAX: u64 = 64 << 20;
 
 /// Why a snapshot cannot be used; an older one or the log itself takes its place.
@@ -21,6 +21,8 @@ pub(crate) enum SnapshotError {
     Crc,
     #[error("length does not match the count")]
     Length,
+    #[error("it has more than {SNAPSHOT_BYTES_MAX} bytes")]
+    TooLarge,
     #[error("version {0} is not supported")]
     Version(i16),
 }

@@ -134,7 +134,9 @@ impl Producers {
             .map(|entry| (entry.last_timestamp, entry.producer_id))
             .collect();
         idle.sort_unstable();
-        for (_, producer_id) in idle.iter().take(PRODUCERS_MAX / 8) {
+        // A snapshot of Apache Kafka can have many times as many.
+        let excess = self.entries.len() - PRODUCERS_MAX;
+        for (_, producer_id) in idle.iter().take(excess.max(PRODUCERS_MAX / 8)) {
             self.entries.remove(producer_id);
             self.active.remove(producer_id);
         }
