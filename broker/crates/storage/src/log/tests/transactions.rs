@@ -12,7 +12,7 @@ fn fields(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
     ProducerFields { id, epoch, base_sequence }
 }
 
-fn transactional(id: i64, base_sequence: i32) -> EncodedBatch {
+pub(super) fn transactional(id: i64, base_sequence: i32) -> EncodedBatch {
     let mut builder = BatchBuilder::new(BatchOptions {
         producer: fields(id, 0, base_sequence),
         transactional: true,
@@ -22,7 +22,7 @@ fn transactional(id: i64, base_sequence: i32) -> EncodedBatch {
     builder.build()
 }
 
-fn end(log: &Log, id: i64, abort: bool) -> i64 {
+pub(super) fn end(log: &Log, id: i64, abort: bool) -> i64 {
     let marker = end_marker(id, 0, abort, 1_000);
     let appended = log.append_as_leader(&[marker], 0, Origin::Coordinator, 1_000).unwrap();
     appended.info().first_offset

@@ -1,0 +1,127 @@
+//! Directories as Apache Kafka, or those who run it, leave them.
+
+use std::io::IoSlice;
+use std::path::Path;
+
+use super::transactions::{end, transactional};
+use super::*;
+use crate::disk::{CrashKind, OpenMode};
+
+const DIR: &str = "/d/topic-0";
+
+fn path(offset: i64, suffix: &str) -> PathBuf {
+    Path::new(DIR).join(format!("{offset:020}.{suffix}"))
+}
+
+/// Apache Kafka gives the indexes of its active segment their full size, until it stops cleanly.
+fn preallocate(disk: &SimDisk, base: i64, options: &OpenOptions) {
+    for (suffix, entry) in [("index", 8), ("timeindex", 12)] {
+        let file = disk.open(&path(base, suffix), OpenMode::Write).unwrap();
+        let size = file.size().unwrap();
+        let full = u64::from(options.config.segment_index_bytes) / entry * entry;
+        let zeros = vec![0; usize::try_from(full - size).unwrap()];
+        file.write_at(&[IoSlice::new(&zeros)], size).unwrap();
+    }
+}
+
+#[test]
+fn aborted_records_stay_aborted_when_the_index_files_are_removed() {
+    for (clean_shutdown, removed_from) in [(true, 0), (false, 0), (true, 3), (false, 3)] {
+        let disk = SimDisk::new(0);
+        let log = open_sim(&disk, options(DIR));
+        append(&log, transactional(1, 0)); // 0
+        end(&log, 1, true); // 1
+        append(&log, transactional(2, 0)); // 2
+        log.roll(1_000).unwrap();
+        end(&log, 2, true); // 3
+        log.roll(1_000).unwrap();
+        append(&log, transactional(1, 1)); // 4
+        end(&log, 1, true); // 5
+        let expected = log.aborted_transactions(0, 6).unwrap();
+        assert_eq!(expected.len(), 3);
+        log.close().unwrap();
+        for base in [0, 3, 4].into_iter().filter(|base| *base >= removed_from) {
+            for suffix in ["index", "timeindex", "txnindex"] {
+                disk.remove_file(&path(base, suffix)).unwrap();
+            }
+        }
+        disk.sync_dir(Path::new(DIR)).unwrap();
+
+        let options = OpenOptions { clean_shutdown, recovery_point: 6, ..options(DIR) };
+        let log = open_sim(&disk, options.clone());
+        assert_eq!(log.aborted_transactions(0, 6).unwrap(), expected);
+        let log = open_sim(&disk.restart(CrashKind::Power, 1), options);
+        assert_eq!(log.aborted_transactions(0, 6).unwrap(), expected, "after a loss of power");
+    }
+}
+
+#[test]
+fn a_kafka_that_was_killed_while_it_compacted_loses_no_records() {
+    let disk = SimDisk::new(0);
+    let mut options = OpenOptions { clean_shutdown: false, ..options(DIR) };
+    (options.config.compact, options.config.segment_index_bytes) = (true, 1_000);
+    let log = open_sim(&disk, options.clone());
+    let kept = append(&log, batch(1, 50)).bytes;
+    append(&log, batch(1, 50));
+    log.roll(1_000).unwrap();
+    append(&log, batch(1, 50));
+    log.close().unwrap();
+    disk.open(&path(0, "log"), OpenMode::Write).unwrap().truncate(kept).unwrap();
+    preallocate(&disk, 2, &options);
+
+    assert_eq!(read_all(&open_sim(&disk, options), 0), [(0, 0), (2, 2)]);
+}
+
+#[test]
+fn zeros_in_the_time_index_are_no_time() {
+    let disk = SimDisk::new(0);
+    let mut options = OpenOptions { clean_shutdown: false, recovery_point: 3, ..options(DIR) };
+    (options.config.index_interval_bytes, options.config.segment_index_bytes) = (0, 1_000);
+    let log = open_sim(&disk, options.clone());
+    for _ in 0..4 {
+        append(&log, batch(1, -1));
+    }
+    log.close().unwrap();
+    preallocate(&disk, 0, &options);
+
+    let log = open_sim(&disk, options);
+    let active = Arc::clone(log.view.lock().unpoisoned().active());
+    assert_eq!(active.largest_timestamp().unwrap(), None, "retention would delete it as from 1970");
+    assert_eq!(read_all(&log, 0).len(), 4);
+}
+
+#[test]
+fn producers_come_from_the_log_if_their_snapshot_is_too_large() {
+    let disk = SimDisk::new(0);
+    let log = open_sim(&disk, options(DIR));
+    append(&log, transactional(1, 0));
+    log.close().unwrap();
+    let snapshot = disk.open(&path(1, "snapshot"), OpenMode::Write).unwrap();
+    snapshot.write_at(&[IoSlice::new(&[0])], crate::producer::SNAPSHOT_BYTES_MAX).unwrap();
+
+    assert_eq!(open_sim(&disk, options(DIR)).first_unstable_offset(), Some(0));
+}
+
+#[test]
+fn a_tiered_log_keeps_the_epochs_of_its_records_in_remote_storage() {
+    let disk = SimDisk::new(0);
+    let mut options = options(DIR);
+    options.config.is_tiered = true;
+    let log = open_sim(&disk, options.clone());
+    for epoch in 0..3 {
+        log.append_as_leader(&[batch(1, 50)], epoch, Origin::Client, 1_000).unwrap();
+        log.roll(1_000).unwrap();
+    }
+    let expected = log.epochs();
+    log.close().unwrap();
+    disk.remove_file(&path(0, "log")).unwrap();
+
+    let log = open_sim(&disk, options.clone());
+    assert_eq!(log.start_offset(), 1);
+    // A follower takes the start of its leader, which may have fewer segments on its disk.
+    log.set_high_watermark(3);
+    log.increment_start_offset(2).unwrap();
+    log.apply_retention(1_000).unwrap();
+    log.close().unwrap();
+    assert_eq!(open_sim(&disk, options).epochs(), expected);
+}
