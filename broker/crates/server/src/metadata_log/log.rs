@@ -45,7 +45,6 @@ impl MetadataLog {
                 snapshots.push((id, size_of(disk.as_ref(), &dir, id)?));
             }
         }
-        let newest = snapshots.last().map_or(0, |(id, _)| id.offset);
         let log = Log::open(
             &disk,
             OpenOptions {
@@ -67,10 +66,14 @@ impl MetadataLog {
             },
         )?;
         let metadata = Self { disk, dir, log, snapshots, incoming: None };
-        if metadata.log.end_offset() < newest {
-            // A fetched snapshot was frozen, and the log not restarted before a crash.
+        let end = metadata.end();
+        if let Some(newest) = metadata.latest_snapshot()
+            && (end.offset < newest.offset || end.epoch < newest.epoch)
+        {
+            // A fetched snapshot was frozen, and the log not restarted before a crash. The log may
+            // be longer, with records that were never committed.
             let now_ms = options.clock.wall_ms();
-            metadata.log.truncate_fully_and_start_at(newest, now_ms)?;
+            metadata.log.truncate_fully_and_start_at(newest.offset, now_ms)?;
         }
         metadata.log.flush_all()?;
         Ok(metadata)

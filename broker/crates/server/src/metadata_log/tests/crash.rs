@@ -1,9 +1,11 @@
 //! Power cuts at every step: what was acknowledged is there.
 
+use barnabas_quorum::{ControlRecord, Epoch, LogPosition, LogView, SnapshotHeader};
 use barnabas_storage::SimDisk;
-use barnabas_storage::disk::CrashKind;
+use barnabas_storage::disk::{CrashKind, OpenMode};
 
 use super::*;
+use crate::metadata_log::log::MetadataLog;
 
 /// Creates topics until the disk dies; returns those that were acknowledged.
 async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
@@ -68,4 +70,24 @@ async fn an_acknowledged_topic_survives_a_power_cut_at_any_step() {
         lost_something |= found.len() < all.len();
     }
     assert!(lost_something, "the crashes hit the workload");
+}
+
+#[test]
+fn a_fetched_snapshot_replaces_a_longer_log_of_an_earlier_epoch() {
+    let disk = SimDisk::new(1);
+    let options = options(Arc::new(disk.clone()), Path::new("/metadata"));
+    let log = MetadataLog::open(&options).unwrap();
+    let record =
+        ControlRecord::SnapshotHeader(SnapshotHeader { last_contained_log_timestamp_ms: 0 });
+    for offset in 0..5 {
+        let records = batch::control_batch(offset, Epoch(1), 0, std::slice::from_ref(&record));
+        log.append(&records, Epoch(1), 0).unwrap();
+    }
+    log.flush().unwrap();
+    let fetched = LogPosition { offset: 3, epoch: Epoch(2) };
+    disk.open(&log.dir.join(snapshot::file_name(fetched)), OpenMode::Truncate).unwrap();
+    drop(log);
+
+    let log = MetadataLog::open(&options).unwrap();
+    assert_eq!((log.start_offset(), log.end()), (3, fetched));
 }
