@@ -28,7 +28,6 @@ impl Recovery<'_> {
             }
             if has_message_below(&segment, until, &mut added)? {
                 self.segments[index] = Arc::new(self.convert(&segment, &mut added)?);
-                self.unindexed.remove(&segment.base());
             } else {
                 segment.release()?;
             }
