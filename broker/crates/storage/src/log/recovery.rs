@@ -82,7 +82,9 @@ impl<'a> Recovery<'a> {
         let recover_from =
             if self.options.clean_shutdown { i64::MAX } else { self.options.recovery_point };
         // The file may be from before a truncation: above the recovery point the batches count.
-        self.epochs_dirty |= epochs.truncate_tail(recover_from);
+        // Records in remote storage have none here.
+        let local_start = if self.options.config.is_tiered { self.segments[0].base() } else { 0 };
+        self.epochs_dirty |= epochs.truncate_tail(recover_from.max(local_start));
         if rebuild_epochs {
             self.rebuild_epochs(&mut epochs, recover_from)?;
         }

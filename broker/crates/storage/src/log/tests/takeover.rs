@@ -116,7 +116,7 @@ fn a_tiered_log_keeps_the_epochs_of_its_records_in_remote_storage() {
     log.close().unwrap();
     disk.remove_file(&path(0, "log")).unwrap();
 
-    let log = open_sim(&disk, options.clone());
+    let log = open_sim(&disk, OpenOptions { clean_shutdown: false, ..options.clone() });
     assert_eq!(log.start_offset(), 1);
     // A follower takes the start of its leader, which may have fewer segments on its disk.
     log.set_high_watermark(3);
