@@ -213,6 +213,13 @@ impl Checkpoints {
         self.write(kind, content)
     }
 
+    /// A partition is synced below `offset`; durable on return.
+    pub(super) fn synced(&self, partition: &TopicPartition, offset: i64) -> Result<(), DiskError> {
+        let mut held = self.held();
+        held.recovery_points.offsets.insert(partition.clone(), offset);
+        self.write(OffsetCheckpoint::RecoveryPoint, &mut held.recovery_points)
+    }
+
     /// A partition was compacted below `offset`, unless it is gone or another one meanwhile.
     pub(super) fn cleaned(
         &self,

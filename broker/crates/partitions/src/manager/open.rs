@@ -229,7 +229,11 @@ fn open_log(job: &OpenJob) -> Result<Log, LogError> {
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
     };
+    let is_recovered = !options.clean_shutdown;
     let log = Log::open(&job.dir.disk, options)?;
+    if is_recovered && log.recovery_point() > checkpointed.durable() {
+        checkpoints.synced(&job.partition, log.recovery_point())?;
+    }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
     if checkpointed.recovery_point > log.end_offset() {
         // The last process ended between a truncation and its checkpoint.

@@ -15,7 +15,8 @@ use crate::epoch;
 
 impl Log {
     /// Opens a partition directory, or makes one. After an unclean stop everything above the
-    /// recovery point is checked, and a torn end is cut off.
+    /// recovery point is checked, and a torn end is cut off. If the log then has a higher recovery
+    /// point, the caller has to store that before it appends.
     ///
     /// Files of the log are left closed: an idle log costs a few hundred bytes.
     ///
@@ -39,7 +40,7 @@ impl Log {
             epochs = ?opened.epochs.entries(),
             "opened a log"
         );
-        Ok(Self {
+        let log = Self {
             partition_dir: Mutex::new(partition_dir),
             partition: options.partition,
             topic_id,
@@ -65,7 +66,11 @@ impl Log {
             failed: AtomicBool::new(false),
             deleted: AtomicBool::new(false),
             in_use: AtomicU8::new(super::IDLE),
-        })
+        };
+        if opened.has_unsynced_gap {
+            log.flush_all()?;
+        }
+        Ok(log)
     }
 }
 

@@ -25,6 +25,8 @@ pub(super) struct Opened {
     pub(super) epochs_dirty: bool,
     pub(super) producers: Producers,
     pub(super) snapshot: Option<i64>,
+    /// Above the recovery point is a gap that the next recovery would take for lost records.
+    pub(super) has_unsynced_gap: bool,
 }
 
 /// The state of an opening log.
@@ -37,6 +39,7 @@ pub(super) struct Recovery<'a> {
     pub(super) unindexed: BTreeSet<i64>,
     /// Apache Kafka had the log open, and did not stop cleanly.
     is_left_by_kafka: bool,
+    has_unsynced_gap: bool,
     /// From the file; `None`: to be rebuilt from the log.
     pub(super) epochs: Option<EpochCache>,
     pub(super) epochs_dirty: bool,
@@ -70,6 +73,7 @@ impl<'a> Recovery<'a> {
             snapshots: found.snapshots,
             unindexed: missing.map(|(base, _)| *base).collect(),
             is_left_by_kafka: active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
+            has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,
         })
@@ -111,6 +115,7 @@ impl<'a> Recovery<'a> {
             epochs_dirty: self.epochs_dirty,
             producers,
             snapshot,
+            has_unsynced_gap: self.has_unsynced_gap,
         })
     }
 
@@ -134,6 +139,7 @@ impl<'a> Recovery<'a> {
                 self.drop_from(index)?;
                 break;
             }
+            self.has_unsynced_gap |= segment.base() > end.max(recover_from);
             if recover_from == i64::MAX || intact_below {
                 if self.unindexed.contains(&segment.base()) {
                     segment.rebuild_indexes().map_err(|error| self.walk_error(error))?;

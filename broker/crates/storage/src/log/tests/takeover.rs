@@ -69,7 +69,11 @@ fn a_kafka_that_was_killed_while_it_compacted_loses_no_records() {
     disk.open(&path(0, "log"), OpenMode::Write).unwrap().truncate(kept).unwrap();
     preallocate(&disk, 2, &options);
 
-    assert_eq!(read_all(&open_sim(&disk, options), 0), [(0, 0), (2, 2)]);
+    let log = open_sim(&disk, options.clone());
+    assert_eq!(read_all(&log, 0), [(0, 0), (2, 2)]);
+    options.recovery_point = log.recovery_point();
+    let log = open_sim(&disk.restart(CrashKind::Kill, 0), options);
+    assert_eq!(read_all(&log, 0), [(0, 0), (2, 2)], "after another kill");
 }
 
 #[test]
