@@ -123,9 +123,17 @@ const MANY_CORES: usize = 4;
 
 /// What runs only when it is named: `tests` has all of it.
 const QUICK: Stage = Stage { name: "quick", heading: "Tests that take seconds", run: quick_tests };
-/// Tests that [`QUICK`] leaves out.
-const LONG_TESTS: [&str; 2] =
-    ["under_faults_clusters_keep_their_promises", "targets_survive_mutated_inputs"];
+/// Parts of the names of tests that [`QUICK`] leaves out: they simulate, fuzz, crash a log at each
+/// step, or wait for clusters.
+const LONG_TESTS: &[&str] = &[
+    "under_faults_",
+    "the_same_seed_is_the_same_simulation",
+    "targets_survive_mutated_inputs",
+    "log::tests::crash::",
+    "log::tests::clean_crash::",
+    "nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced",
+    "static_voters_become_voters_of_the_log",
+];
 /// Stages that build programs in Go.
 const WITH_GO: [&str; 4] = ["tests", "installations", "scenarios", "clients"];
 
@@ -294,7 +302,7 @@ fn tests(_: &mut Run) -> Result<Tally> {
     Ok(counted(&mut cargo, tested))
 }
 
-/// Without Java, and without what simulates and fuzzes for long.
+/// Without Java, and without [`LONG_TESTS`].
 fn quick_tests(_: &mut Run) -> Result<Tally> {
     let mut cargo = checkout::tests();
     cargo.arg("--").args(LONG_TESTS.iter().flat_map(|name| ["--skip", name]));
