@@ -130,6 +130,14 @@ impl<const N: usize> Entries<N> {
         self.unsynced = Unsynced::default();
     }
 
+    /// Makes all entries durable, where no flush comes: below the recovery point.
+    pub(crate) fn sync(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
+        self.write(partition_dir)?;
+        self.due_sync(partition_dir)?.run()?;
+        self.synced();
+        Ok(())
+    }
+
     /// Drops everything, for a rebuild.
     pub(crate) fn reset(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         *self = Self::new(std::mem::take(&mut self.name));

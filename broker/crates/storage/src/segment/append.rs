@@ -67,13 +67,9 @@ impl Segment {
         warn_of_index(&pushed);
     }
 
-    /// Makes the aborted transactions durable where no flush comes: below the recovery point.
+    /// Makes the aborted transactions durable.
     pub(crate) fn sync_aborted(&self) -> Result<(), DiskError> {
-        let entries = &mut self.state.lock().unpoisoned().txns.entries;
-        entries.write(&self.partition_dir)?;
-        entries.due_sync(&self.partition_dir)?.run()?;
-        entries.synced();
-        Ok(())
+        self.state.lock().unpoisoned().txns.entries.sync(&self.partition_dir)
     }
 
     /// Adds the aborted transactions with records in `start..upper`; whether later segments cannot

@@ -204,17 +204,14 @@ impl SegmentState {
             let pushed = self.times.push(partition_dir, largest);
             super::warn_of_index(&pushed);
         }
-        // No flush comes for a segment below the recovery point.
         super::warn_of_index(&self.sync_rebuilt(partition_dir));
         Ok(())
     }
 
     fn sync_rebuilt(&mut self, partition_dir: &PartitionDir) -> Result<(), IndexError> {
         self.write_indexes(partition_dir)?;
-        self.offsets.entries.due_sync(partition_dir)?.run()?;
-        self.offsets.entries.synced();
-        self.times.entries.due_sync(partition_dir)?.run()?;
-        self.times.entries.synced();
+        self.offsets.entries.sync(partition_dir)?;
+        self.times.entries.sync(partition_dir)?;
         Ok(())
     }
 }
