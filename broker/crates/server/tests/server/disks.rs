@@ -508,3 +508,32 @@ async fn a_recovery_point_beyond_the_end_of_a_log_is_lowered_at_the_start() {
     assert_eq!(stored, checkpoint(1));
     broker.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gap_that_a_killed_kafka_left_is_below_the_recovery_point_from_the_start() {
+    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let configs = [("cleanup.policy", "compact"), ("segment.index.bytes", "1200")];
+    assert_eq!(broker.create_with("t", 1, &configs).await, ErrorCode::NONE);
+    let disk = broker.disk.clone();
+    broker.stop().await;
+    let write = |base_offset: i64, suffix: &str, content: &[u8]| {
+        let path = format!("/a/t-0/{base_offset:020}.{suffix}");
+        let file = disk.open(Path::new(&path), OpenMode::Truncate).unwrap();
+        file.write_at(&[IoSlice::new(content)], 0).unwrap();
+    };
+    for base_offset in [0, 2] {
+        let mut batch = BatchBuilder::new(BatchOptions { base_offset, ..BatchOptions::default() });
+        batch.append(1_000, Some(b"key"), None);
+        write(base_offset, "log", &batch.build().to_bytes());
+    }
+    write(2, "index", &[0; 1200]);
+    write(2, "timeindex", &[0; 1200]);
+    disk.remove_file(Path::new("/a/.kafka_cleanshutdown")).unwrap();
+
+    let broker = Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
+    let path = Path::new("/a/recovery-point-offset-checkpoint");
+    let mut stored = *b"0\n1\nt 0 0\n";
+    broker.disk.open(path, OpenMode::Read).unwrap().read_at(&mut stored, 0).unwrap();
+    assert_eq!(&stored, b"0\n1\nt 0 3\n", "the next recovery would cut the log at the gap");
+    broker.stop().await;
+}

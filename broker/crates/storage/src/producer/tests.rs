@@ -189,6 +189,15 @@ fn producers_beyond_the_limit_push_out_the_oldest() {
     assert!(state.get(69_999).is_some());
 }
 
+#[test]
+fn a_snapshot_far_beyond_the_limit_shrinks_with_the_first_append() {
+    let mut state = Producers::restore((0..200_000).map(ProducerEntry::new).collect(), 0, 0, 100);
+    assert_eq!(state.entries().count(), 200_000);
+    append(&mut state, &header(200_000, 0, 0, 1, false)).unwrap();
+    assert_eq!(state.entries().count(), 65_536);
+    assert!(state.get(200_000).is_some());
+}
+
 /// As `ProducerStateManager.writeSnapshot` of Apache Kafka wrote it.
 const SNAPSHOT: &str = "0001962fa5f900000002\
     000000000000004d00030000002a00000000000003e7000000090000018bcfe5680000000005\

@@ -11,7 +11,9 @@ use barnabas_server::lifecycle::{self, Lifecycle, LifecycleOptions, Registration
 use barnabas_server::metadata_log::{self, MetadataOptions};
 use barnabas_server::node::NodeParts;
 use barnabas_wire::api::broker_registration::Listener;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
+use barnabas_wire::api::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::task::JoinSet;
@@ -63,10 +65,24 @@ impl Alone {
     }
 
     pub(crate) async fn create(&self, name: &str, num_partitions: i32) -> ErrorCode {
+        self.create_with(name, num_partitions, &[]).await
+    }
+
+    pub(crate) async fn create_with(
+        &self,
+        name: &str,
+        num_partitions: i32,
+        configs: &[(&str, &str)],
+    ) -> ErrorCode {
+        let config = |&(name, value): &(&str, &str)| CreatableTopicConfig {
+            name: name.into(),
+            value: Some(value.into()),
+        };
         let topics = vec![CreatableTopic {
             name: name.into(),
             num_partitions,
             replication_factor: 1,
+            configs: configs.iter().map(config).collect(),
             ..CreatableTopic::default()
         }];
         let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use barnabas_records::{BatchError, Batches};
 
+use super::transactions::{end, transactional};
 use super::*;
 use crate::disk::{CrashKind, OpenMode};
 
@@ -117,6 +118,33 @@ fn old_records_are_read_as_new_ones() {
     let before = disk.metadata(&file).unwrap();
     assert_eq!(records(&open(&disk, true).unwrap()), expected(30));
     assert_eq!(disk.metadata(&file).unwrap(), before, "it is not written again");
+}
+
+#[test]
+fn aborted_records_behind_old_ones_stay_aborted() {
+    let name = |suffix| format!("{:020}.{suffix}", 0);
+    for removed in [&[][..], &["index", "timeindex", "txnindex"]] {
+        let disk = SimDisk::new(0);
+        let log = open_sim(&disk, options(DIR));
+        let replaced = append(&log, batch(2, 50)).bytes;
+        append(&log, transactional(1, 0));
+        end(&log, 1, true);
+        let expected = log.aborted_transactions(0, 4).unwrap();
+        assert_eq!(expected.len(), 1);
+        log.close().unwrap();
+        let file = disk.open(&Path::new(DIR).join(name("log")), OpenMode::Read).unwrap();
+        let mut kept = vec![0; usize::try_from(file.size().unwrap() - replaced).unwrap()];
+        file.read_at(&mut kept, replaced).unwrap();
+        write(&disk, &name("log"), &[message(0), message(1), kept].concat());
+        write(&disk, "leader-epoch-checkpoint", b"0\n1\n0 2\n");
+        for suffix in removed {
+            disk.remove_file(&Path::new(DIR).join(name(suffix))).unwrap();
+        }
+
+        let log = open(&disk, true).unwrap();
+        assert_eq!(read_all(&log, 0), [(0, 1), (2, 2), (3, 3)]);
+        assert_eq!(log.aborted_transactions(0, 4).unwrap(), expected, "without {removed:?}");
+    }
 }
 
 #[test]
