@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
@@ -214,6 +215,23 @@ pub fn signal_process(pid: u32, signal: rustix::process::Signal) {
     }
 }
 
+/// Sends SIGSTOP to a process that is known to be ours, and waits until it has stopped or ended.
+/// The kernel hands the signal to one thread: the others go on until that one gets a processor.
+pub fn stop_process(pid: u32) {
+    signal_process(pid, rustix::process::Signal::STOP);
+    while has_live_thread(pid) {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+fn has_live_thread(pid: u32) -> bool {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    let ids = threads.filter_map(|thread| thread.file_name().to_str()?.parse().ok());
+    let mut states = ids.filter_map(|id| stat_fields(id)?.into_iter().next());
+    // Running, sleeping, or waiting for a disk.
+    states.any(|state| ["R", "S", "D"].contains(&state.as_str()))
+}
+
 fn log_file(logs: &Path, name: &str) -> Result<File> {
     std::fs::create_dir_all(logs)?;
     let path = logs.join(format!("{name}.log"));
@@ -251,4 +269,28 @@ fn tail(text: &str) -> &str {
     let start = text.len().saturating_sub(TAIL_BYTES);
     let start = (start..text.len()).find(|at| text.is_char_boundary(*at)).unwrap_or(0);
     text[start..].trim_end()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_has_stopped_when_the_call_returns() {
+        let process = Running(Command::new("sleep").arg("600").spawn().unwrap());
+        let pid = process.0.id();
+        for _ in 0..20 {
+            stop_process(pid);
+            assert_eq!(stat_fields(pid).unwrap()[0], "T");
+            signal_process(pid, rustix::process::Signal::CONT);
+        }
+    }
+
+    #[test]
+    fn nobody_waits_for_a_process_that_has_ended() {
+        let mut process = Running(Command::new("sleep").arg("600").spawn().unwrap());
+        process.0.kill().unwrap();
+        stop_process(process.0.id());
+        assert!(!has_live_thread(process.0.id()));
+    }
 }

@@ -172,7 +172,9 @@ impl Node {
 
     /// SIGSTOP: the process stays, its connections stay, nothing is answered.
     pub fn stop(&mut self) {
-        self.signal(Signal::STOP);
+        if let Some(pid) = self.pid() {
+            program::stop_process(pid);
+        }
         self.is_stopped = true;
     }
 

@@ -57,10 +57,10 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
     let mut leader = connect(brokers, strict.leader)?;
     let broker = Stopped::new(stage, &brokers.of(only)?)?;
     // The first record waits until the broker is out of sync, the second is refused at once.
-    for _ in 0..2 {
+    for which in ["first", "second"] {
         let request = produce_request(STRICT, strict.index, record());
         let answer = leader.request(&request, PRODUCE_VERSION)?;
-        ensure!(acknowledged(&answer).is_err(), "{STRICT} takes records without a broker");
+        ensure!(acknowledged(&answer).is_err(), "{STRICT} takes a {which} record without a broker");
     }
     all_are_raised(stage, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
     let controller = Stopped::new(stage, &brokers.of(leader.quorum()?.leader)?)?;
@@ -131,17 +131,13 @@ impl Stopped {
     fn new(stage: &Stage<'_>, broker: &Broker) -> Result<Self> {
         let uid = slice::from_ref(&broker.uid);
         let stopped = Self(stage.bed.processes_in_pods("barnabas-broker", uid)?);
-        stopped.signal(Signal::STOP);
+        stopped.0.iter().copied().for_each(program::stop_process);
         Ok(stopped)
-    }
-
-    fn signal(&self, signal: Signal) {
-        self.0.iter().for_each(|pid| program::signal_process(*pid, signal));
     }
 }
 
 impl Drop for Stopped {
     fn drop(&mut self) {
-        self.signal(Signal::CONT);
+        self.0.iter().for_each(|pid| program::signal_process(*pid, Signal::CONT));
     }
 }
