@@ -9,10 +9,10 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use self::server::Server;
+use self::server::{Running, Server};
 use crate::failure::{Failure, Result};
-use crate::system::{self, System};
-use crate::{ensure, fail, progress};
+use crate::system::System;
+use crate::{clients, ensure, fail, progress};
 
 /// How long a client may take for one of its commands. One waits for the end of a transaction.
 const CLIENT_MAX: Duration = Duration::from_secs(1_800);
@@ -35,34 +35,37 @@ pub fn run(binary: &Path) -> Result<()> {
     kafka.terminate()?;
     old_records::put(&server, "old-0")?;
     let mut kafka = server.start(&System::Apache)?;
-    let begun = Instant::now();
-    dump(&server)?;
-    // Long enough that a broker does not end the transaction before it stops, however slow this
-    // machine is; the next one waits for as long.
-    let timeout = (begun.elapsed() * 6 + Duration::from_secs(10)).min(TIMEOUT_MAX);
-    let timeout = timeout.as_millis().to_string();
-    client(&server, &["open", &timeout])?;
-    let before = dump(&server)?;
-    kafka.terminate()?;
+    let before = leave_open(&server, &mut kafka)?;
 
     let mut barnabas = server.start(&ours)?;
     compare("taken over from Apache Kafka", &before, &dump(&server)?)?;
     aborted(&settle(&server, &ours)?, 1)?;
     progress::step("Barnabas: more of everything", || client(&server, &["add"]))?;
-    client(&server, &["open", &timeout])?;
-    let before = dump(&server)?;
-    barnabas.terminate()?;
+    let before = leave_open(&server, &mut barnabas)?;
 
     let mut kafka = server.start(&System::Apache)?;
     compare("taken back by Apache Kafka", &before, &dump(&server)?)?;
     progress::step("Apache Kafka: more of everything", || client(&server, &["add"]))?;
-    aborted(&client(&server, &["settled"])?, 2)?;
+    let what = "Apache Kafka: the open transaction ends";
+    aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
     let before = dump(&server)?;
     kafka.terminate()?;
 
     let mut barnabas = server.start(&ours)?;
     compare("taken over once more", &before, &dump(&server)?)?;
     barnabas.terminate()
+}
+
+/// Stops the node with an open transaction, and returns what clients saw before it began.
+fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
+    let begun = Instant::now();
+    let seen = dump(server)?;
+    // The node has to stop within the timeout, which takes less time than a dump. The next one
+    // waits for the rest of it.
+    let timeout = (begun.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
+    client(server, &["open", &timeout.as_millis().to_string()])?;
+    node.terminate()?;
+    Ok(seen)
 }
 
 /// Waits until the transaction that was left open has ended by its timeout, and returns what is
@@ -96,12 +99,8 @@ fn dump(server: &Server) -> Result<String> {
 
 /// Runs `Takeover.java` and returns what it printed.
 fn client(server: &Server, arguments: &[&str]) -> Result<String> {
-    let mut java = system::java()?;
-    java.args(["-XX:TieredStopAtLevel=1", "-Xmx512m"])
-        .arg(crate::repository().join("e2e/clients/java/Takeover.java"))
-        .arg(arguments[0])
-        .arg(server.bootstrap())
-        .args(&arguments[1..]);
+    let mut java = clients::jvm(&crate::repository().join("e2e/clients"), "Takeover")?;
+    java.arg(arguments[0]).arg(server.bootstrap()).args(&arguments[1..]);
     bounded(&mut java, &server.folder().join("client")).map_err(|error| {
         Failure::new(format!("Takeover.java {}: {error}{}", arguments.join(" "), server.tail()))
     })

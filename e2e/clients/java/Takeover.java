@@ -37,7 +37,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /**
  * What users leave in the directory of a broker, and what they see of it.
  *
- * <p>Usage: java -cp 'libs/*' Takeover.java COMMAND BOOTSTRAP_SERVERS, with one of the commands
+ * <p>Usage: Takeover COMMAND BOOTSTRAP_SERVERS, with one of the commands
  *
  * <ul>
  *   <li>fill: makes topics, records, transactions and offsets of all kinds;
@@ -110,6 +110,7 @@ public final class Takeover {
         set(ConfigResource.Type.BROKER, ALL_BROKERS, "message.max.bytes", "2000000");
         share();
         commit("simple", 7);
+        commit("left-open", 5);
         transactions();
         until("old segments are deleted", () -> earliest("deleted") > 0);
         until("outdated values are removed", () -> count("compacted") < 1_000);
@@ -228,7 +229,6 @@ public final class Takeover {
     }
 
     private void open(String timeout) throws Exception {
-        commit("left-open", 5);
         KafkaProducer<String, String> left = transactional("left", Integer.parseInt(timeout));
         left.beginTransaction();
         left.send(new ProducerRecord<>("open", "a", "of the open transaction")).get();

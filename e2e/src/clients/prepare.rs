@@ -46,6 +46,7 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
         "Security.java",
         "Shares.java",
         "Steps.java",
+        "Takeover.java",
         "Transactions.java",
         "WordCount.java",
     ];
