@@ -5,15 +5,18 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
+use crate::ensure;
 use crate::failure::{Context, Failure, Result};
 
 /// How much of a failed program's output is repeated in the failure.
 const TAIL_BYTES: usize = 4096;
+/// How long SIGSTOP may take. A thread that waits for a disk stops when the disk has answered.
+const STOP_MAX: Duration = Duration::from_secs(120);
 
 /// Runs a program to its end and returns what it printed.
 ///
@@ -217,11 +220,17 @@ pub fn signal_process(pid: u32, signal: rustix::process::Signal) {
 
 /// Sends SIGSTOP to a process that is known to be ours, and waits until it has stopped or ended.
 /// The kernel hands the signal to one thread: the others go on until that one gets a processor.
-pub fn stop_process(pid: u32) {
+///
+/// # Errors
+/// When it goes on.
+pub fn stop_process(pid: u32) -> Result<()> {
     signal_process(pid, rustix::process::Signal::STOP);
+    let begun = Instant::now();
     while has_live_thread(pid) {
+        ensure!(begun.elapsed() < STOP_MAX, "process {pid} goes on after SIGSTOP");
         std::thread::sleep(Duration::from_millis(1));
     }
+    Ok(())
 }
 
 fn has_live_thread(pid: u32) -> bool {
@@ -280,7 +289,7 @@ mod tests {
         let process = Running(Command::new("sleep").arg("600").spawn().unwrap());
         let pid = process.0.id();
         for _ in 0..20 {
-            stop_process(pid);
+            stop_process(pid).unwrap();
             assert_eq!(stat_fields(pid).unwrap()[0], "T");
             signal_process(pid, rustix::process::Signal::CONT);
         }
@@ -290,7 +299,6 @@ mod tests {
     fn nobody_waits_for_a_process_that_has_ended() {
         let mut process = Running(Command::new("sleep").arg("600").spawn().unwrap());
         process.0.kill().unwrap();
-        stop_process(process.0.id());
-        assert!(!has_live_thread(process.0.id()));
+        assert!(stop_process(process.0.id()).is_ok());
     }
 }

@@ -171,11 +171,12 @@ impl Node {
     }
 
     /// SIGSTOP: the process stays, its connections stay, nothing is answered.
-    pub fn stop(&mut self) {
-        if let Some(pid) = self.pid() {
-            program::stop_process(pid);
-        }
+    ///
+    /// # Errors
+    /// When it goes on.
+    pub fn stop(&mut self) -> Result<()> {
         self.is_stopped = true;
+        self.pid().map_or(Ok(()), program::stop_process)
     }
 
     /// SIGCONT.

@@ -67,8 +67,9 @@ pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
 fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
+    cluster.node_mut(leader)?.stop()?;
+    // Until now it may have acknowledged records.
     let begun = Instant::now();
-    cluster.node_mut(leader)?.stop();
     let took = load.await_resumed(&led, begun, RESUMED_MAX);
     // It must not go on as if it still led: what it acknowledges now would be lost.
     cluster.node_mut(leader)?.resume();
@@ -94,9 +95,9 @@ fn stall_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Duratio
     let followed: Vec<i32> =
         load.partitions().iter().filter(|partition| !led.contains(partition)).copied().collect();
     let begun = Instant::now();
-    cluster.node_mut(broker)?.stop();
+    cluster.node_mut(broker)?.stop()?;
     // Those in flight may be acknowledged yet: what falls due a moment later cannot.
-    let stopped = begun + Duration::from_millis(100);
+    let stopped = Instant::now() + Duration::from_millis(100);
     let resumed = load.await_resumed(&followed, stopped, RESUMED_MAX);
     let stall = load.longest_wait(&followed, begun, Instant::now());
     cluster.node_mut(broker)?.resume();

@@ -30,7 +30,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let partition = cluster.topic(TOPIC)?.into_iter().next().context("no partition")?;
     let last = partition.leader;
     let other = partition.replicas.into_iter().find(|id| *id != last).context("no follower")?;
-    cluster.node_mut(other)?.stop();
+    cluster.node_mut(other)?.stop()?;
     cluster.await_partitions(TOPIC, "one replica is in sync", ELECTED_MAX, |partition| {
         partition.in_sync == [last]
     })?;

@@ -131,7 +131,7 @@ impl Stopped {
     fn new(stage: &Stage<'_>, broker: &Broker) -> Result<Self> {
         let uid = slice::from_ref(&broker.uid);
         let stopped = Self(stage.bed.processes_in_pods("barnabas-broker", uid)?);
-        stopped.0.iter().copied().for_each(program::stop_process);
+        stopped.0.iter().copied().try_for_each(program::stop_process)?;
         Ok(stopped)
     }
 }
