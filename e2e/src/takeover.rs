@@ -16,7 +16,7 @@ use crate::{clients, ensure, fail, progress};
 
 /// How long a client may take for one of its commands. One waits for the end of a transaction.
 const CLIENT_MAX: Duration = Duration::from_secs(1_800);
-/// The longest timeout that brokers allow to a transaction (`transaction.max.timeout.ms`).
+/// The longest timeout of a transaction whose end is waited for.
 const TIMEOUT_MAX: Duration = Duration::from_secs(900);
 /// How many lines are shown that one dump has and the other has not.
 const LINES_SHOWN: usize = 20;
@@ -46,7 +46,7 @@ pub fn run(binary: &Path) -> Result<()> {
     let mut kafka = server.start(&System::Apache)?;
     compare("taken back by Apache Kafka", &before, &dump(&server)?)?;
     progress::step("Apache Kafka: more of everything", || client(&server, &["add"]))?;
-    let what = "Apache Kafka: the open transaction ends";
+    let what = "Apache Kafka: the open transactions end";
     aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
     let before = dump(&server)?;
     kafka.terminate()?;
@@ -56,22 +56,21 @@ pub fn run(binary: &Path) -> Result<()> {
     barnabas.terminate()
 }
 
-/// Stops the node with an open transaction, and returns what clients saw before it began.
+/// Stops the node with two open transactions, and returns what clients saw before they began.
 fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
     let begun = Instant::now();
     let seen = dump(server)?;
-    // The node has to stop within the timeout, which takes less time than a dump. The next one
-    // waits for the rest of it.
+    // One of them is to expire on the next node. To stop this node takes less time than a dump.
     let timeout = (begun.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
     client(server, &["open", &timeout.as_millis().to_string()])?;
     node.terminate()?;
     Ok(seen)
 }
 
-/// Waits until the transaction that was left open has ended by its timeout, and returns what is
-/// left of it. Meanwhile, the tools are compared on a node of their own.
+/// Waits until the transactions that were left open have ended, and returns what is left of them.
+/// Meanwhile, the tools are compared on a node of their own.
 fn settle(server: &Server, ours: &System) -> Result<String> {
-    println!("  Barnabas: the open transaction ends; meanwhile, on another node:");
+    println!("  Barnabas: the open transactions end; meanwhile, on another node:");
     let (tools, settled) = std::thread::scope(|scope| {
         let tools = scope.spawn(|| outputs::run(ours));
         let settled = client(server, &["settled"]);
@@ -81,10 +80,10 @@ fn settle(server: &Server, ours: &System) -> Result<String> {
     settled
 }
 
-/// Checks what is left of so many transactions that were left open: what came behind each.
-fn aborted(settled: &str, transactions: usize) -> Result<()> {
+/// Checks what remains after transactions were left open so many times: the records behind them.
+fn aborted(settled: &str, times: usize) -> Result<()> {
     let behind = settled.matches("behind it").count();
-    ensure!(behind == transactions, "a record behind a transaction is lost:\n{settled}");
+    ensure!(behind == times, "a record behind a transaction is lost:\n{settled}");
     ensure!(!settled.contains("of the open"), "an open transaction was committed:\n{settled}");
     ensure!(settled.contains("left-open 5\n"), "an offset of it was committed:\n{settled}");
     Ok(())

@@ -476,8 +476,8 @@ public final class Outputs {
         Properties settings = new Properties();
         settings.put("bootstrap.servers", bootstrap);
         settings.put("transactional.id", transactionalId);
-        // The longest that brokers allow: it has to be open when the last of them is asked.
-        settings.put("transaction.timeout.ms", 900_000);
+        // The longest that the node allows: it has to be open when the last of them is asked.
+        settings.put("transaction.timeout.ms", 86_400_000);
         KafkaProducer<String, String> producer =
             new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
         producer.initTransactions();

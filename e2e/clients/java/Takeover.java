@@ -41,8 +41,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
  *
  * <ul>
  *   <li>fill: makes topics, records, transactions and offsets of all kinds;
- *   <li>open TIMEOUT_MS: leaves a transaction open;
- *   <li>settled: waits until the transaction left open has ended, and prints what is left of it;
+ *   <li>open TIMEOUT_MS: leaves a transaction with this timeout open, and a lasting one;
+ *   <li>settled: aborts the lasting one, waits for the other, and prints what is left of them;
  *   <li>add: writes more in all places, for brokers with and without transactions;
  *   <li>dump: prints topics, configs, records and offsets, the same for the same state.
  * </ul>
@@ -55,6 +55,8 @@ public final class Takeover {
     private static final long TIME = 1_700_000_000_000L;
     /** So large that a segment is soon full. */
     private static final String VALUE = "0123456789".repeat(1_000);
+    /** The timeout of a transaction that outlasts the test. */
+    private static final int LASTING_MS = 86_400_000;
     /** The resource whose configs are the defaults of all brokers. */
     private static final String ALL_BROKERS = "";
 
@@ -229,21 +231,30 @@ public final class Takeover {
     }
 
     private void open(String timeout) throws Exception {
-        KafkaProducer<String, String> left = transactional("left", Integer.parseInt(timeout));
-        left.beginTransaction();
-        left.send(new ProducerRecord<>("open", "a", "of the open transaction")).get();
-        offsets(left, member("left-open"), 99);
+        begin(transactional("lasting", LASTING_MS));
+        begin(transactional("expiring", Integer.parseInt(timeout)));
         try (KafkaProducer<String, String> producer = producer(Map.of())) {
             producer.send(new ProducerRecord<>("open", "b", "behind it")).get();
         }
-        if (latest("open", IsolationLevel.READ_COMMITTED) == latest("open", UNCOMMITTED)) {
-            throw new IllegalStateException("the transaction is not open");
-        }
+    }
+
+    private void begin(KafkaProducer<String, String> producer) throws Exception {
+        producer.beginTransaction();
+        producer.send(new ProducerRecord<>("open", "a", "of the open transaction")).get();
+        offsets(producer, member("left-open"), 99);
+    }
+
+    private boolean isOpen() throws Exception {
+        return latest("open", IsolationLevel.READ_COMMITTED) < latest("open", UNCOMMITTED);
     }
 
     private void settled() throws Exception {
-        until("the open transaction ends", () -> latest("open", IsolationLevel.READ_COMMITTED)
-            == latest("open", UNCOMMITTED));
+        if (!isOpen()) {
+            throw new IllegalStateException("the lasting transaction is not open");
+        }
+        // A new producer aborts the transaction of its id.
+        transactional("lasting", LASTING_MS).close();
+        until("the open transactions end", () -> !isOpen());
         read("open", "read_committed").forEach(System.out::println);
         // Stable offsets are those that no open transaction may change.
         try (KafkaConsumer<byte[], byte[]> consumer =

@@ -52,6 +52,7 @@ impl Server {
             "offsets.topic.num.partitions=5".to_owned(),
             "transaction.state.log.replication.factor=1".to_owned(),
             "transaction.state.log.min.isr=1".to_owned(),
+            "transaction.max.timeout.ms=86400000".to_owned(),
             "transaction.state.log.num.partitions=5".to_owned(),
             "share.coordinator.state.topic.replication.factor=1".to_owned(),
             "share.coordinator.state.topic.min.isr=1".to_owned(),
