@@ -40,7 +40,7 @@ pub enum ProbeEvent {
 pub enum ProbeAction {
     /// Open a new connection, after a pause.
     Connect {
-        /// The pause.
+        /// The pause before the connection is opened.
         after: Duration,
         /// How long the broker may take to answer.
         limit: Duration,

@@ -10,7 +10,7 @@ pub struct Outcome<T> {
     pub records: Vec<MetadataRecord>,
     /// The kraft.version that the quorum has to set before, if it changes.
     pub kraft_version: Option<i16>,
-    /// The answer.
+    /// The answer to give when the records are committed.
     pub response: T,
 }
 

@@ -56,9 +56,9 @@ pub enum Request {
     /// The process registered under this epoch ended, as far as its peers can see (not an API of
     /// Kafka's: it comes from the controller's own process).
     BrokerUnreachable {
-        /// The broker.
+        /// The broker whose process seems to have ended.
         broker_id: i32,
-        /// Its epoch.
+        /// The broker epoch under which that process registered.
         broker_epoch: i64,
     },
     /// A controller process starts.
@@ -146,7 +146,7 @@ pub enum Response {
 
 /// What the controller can be asked, with the type of the answer.
 pub trait Question: Into<Request> {
-    /// The answer.
+    /// The type of the controller's answer to this question.
     type Answer: Into<Response>;
 
     /// The question in a request; none in a request for something else.

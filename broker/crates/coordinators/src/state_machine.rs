@@ -72,7 +72,7 @@ pub struct LogRecord {
     pub offset: i64,
     /// The producer, if the record is part of a transaction.
     pub transaction_of: Option<i64>,
-    /// The key.
+    /// The encoded key, which the state machine decodes.
     pub key: Bytes,
     /// The value; `None` is a tombstone.
     pub value: Option<Bytes>,

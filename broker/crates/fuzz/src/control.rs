@@ -21,7 +21,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// A record.
+/// Generates a valid input for `run`: the key and the value of one control record.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let nodes = |source: &mut Source| (0..source.below(4)).map(|_| node(source)).collect();
     let record = match source.below(5) {

@@ -8,9 +8,9 @@ use barnabas_wire::Uuid;
 /// A topic, as far as assignments depend on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// Its id.
+    /// The topic id; a topic that is created again under the same name has a new one.
     pub id: Uuid,
-    /// Its name.
+    /// The name by which members subscribe to the topic.
     pub name: Arc<str>,
     /// How many partitions it has.
     pub partitions: i32,

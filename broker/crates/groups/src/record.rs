@@ -50,39 +50,39 @@ pub struct Record {
 pub enum Decoded {
     /// An offset was committed, or forgotten.
     Offset {
-        /// The group.
+        /// The id of the group that the offset belongs to.
         group: String,
-        /// The topic.
+        /// The topic of the committed offset.
         topic: String,
-        /// The partition.
+        /// The partition of the committed offset.
         partition: i32,
         /// What was committed.
         committed: Option<CommittedOffset>,
     },
     /// A classic group reached a state, or was deleted.
     Group {
-        /// The group.
+        /// The id of the classic group.
         group: String,
         /// Its new state.
         metadata: Option<GroupMetadata>,
     },
     /// Something about a consumer group (KIP-848).
     Consumer {
-        /// The group.
+        /// The id of the consumer group.
         group: String,
         /// What it says.
         record: ConsumerRecord,
     },
     /// Something about a share group (KIP-932).
     Share {
-        /// The group.
+        /// The id of the share group.
         group: String,
         /// What it says.
         record: ShareRecord,
     },
     /// Something about a streams group (KIP-1071).
     Streams {
-        /// The group.
+        /// The id of the streams group.
         group: String,
         /// What it says.
         record: StreamsRecord,

@@ -24,7 +24,7 @@ pub struct Url {
     pub is_encrypted: bool,
     /// A name or an address, without brackets.
     pub host: String,
-    /// The port.
+    /// The port in the URL; without one, 443 for `https` and 80 for `http`.
     pub port: u16,
     /// Host and port as they were written.
     authority: String,

@@ -22,7 +22,7 @@ pub struct QuorumState {
     pub leader: i32,
     /// For whom the node has voted, or -1.
     pub vote: i32,
-    /// The epoch.
+    /// The latest leader epoch that the node knows.
     pub epoch: i32,
     /// Records below are committed; -1 while that is not known.
     pub high_watermark: i64,

@@ -36,8 +36,8 @@ pub struct ConnectionContext {
 /// A client's library, by its own account (KIP-511).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Software {
-    /// Its name.
+    /// The `client_software_name` of the client's ApiVersions request.
     pub name: String,
-    /// Its version.
+    /// The `client_software_version` of the client's ApiVersions request.
     pub version: String,
 }

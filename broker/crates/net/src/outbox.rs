@@ -21,7 +21,7 @@ const COPY_CHUNK: usize = 64 << 10;
 /// An encoded response and the file ranges that fill the cuts in it, in order.
 #[derive(Debug)]
 pub struct Outgoing {
-    /// The frame.
+    /// The encoded response, without the bytes that come from files.
     pub frame: Frame,
     /// As many as the frame has cuts, with the same lengths.
     pub files: Vec<FileSlice>,

@@ -181,7 +181,7 @@ impl Partitions {
         self.assigns_directories.load(Ordering::Relaxed)
     }
 
-    /// The time.
+    /// The clock from which the partitions read the time.
     #[must_use]
     pub fn clock(&self) -> &Arc<dyn Clock> {
         &self.clock

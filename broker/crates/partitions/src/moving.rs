@@ -34,7 +34,7 @@ const NAME_MAX: usize = 255;
 /// What DescribeLogDirs returns for a move.
 #[derive(Clone, Debug)]
 pub struct Moving {
-    /// The replica.
+    /// The replica that is being copied to another log directory.
     pub replica: Arc<Replica>,
     /// Where it goes.
     pub target: Arc<LogDir>,

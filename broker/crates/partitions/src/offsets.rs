@@ -10,7 +10,7 @@ use crate::{Fault, ReadKind, Replica};
 pub struct FoundOffset {
     /// Of the record, ms; -1 for the ends of the log.
     pub timestamp: i64,
-    /// The offset.
+    /// The offset of the record or of the end of the log that was asked for; -1 if there is none.
     pub offset: i64,
     /// Epoch of the leader that appended it.
     pub leader_epoch: i32,

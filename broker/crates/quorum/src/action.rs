@@ -16,7 +16,7 @@ pub enum Action {
     Send {
         /// Names the request in the answering event.
         id: RequestId,
-        /// The peer.
+        /// The peer that receives the request.
         to: Peer,
         /// Where it is.
         endpoint: Endpoint,
@@ -27,7 +27,7 @@ pub enum Action {
     Respond {
         /// The peer's request.
         token: Token,
-        /// The answer.
+        /// The complete answer; nothing has to be read from the log for it.
         response: Response,
     },
     /// Answer a Fetch with records read from the log.
@@ -53,16 +53,16 @@ pub enum Action {
     },
     /// Append a proposed batch (leader).
     Append {
-        /// The proposal.
+        /// The number that the `Propose` event gave to the proposal.
         proposal: u64,
         /// The leader epoch of the batch.
         epoch: Epoch,
-        /// The batch.
+        /// The one complete batch of the `Propose` event.
         batch: Bytes,
     },
     /// Refuse a proposal: this node does not lead in that epoch.
     Refuse {
-        /// The proposal.
+        /// The number that the `Propose` event gave to the proposal.
         proposal: u64,
     },
     /// Append fetched batches as they are, after checking CRC, offsets and that no batch has an
@@ -82,17 +82,17 @@ pub enum Action {
     Flush,
     /// Write fetched bytes to a snapshot in progress (position 0 starts it anew).
     WriteSnapshot {
-        /// The snapshot.
+        /// The end offset and epoch that name the snapshot being fetched.
         id: LogPosition,
         /// Where the bytes go.
         position: u64,
-        /// The bytes.
+        /// The piece of the snapshot that the leader sent.
         bytes: Bytes,
     },
     /// Freeze a fetched snapshot, restart the log at its end, reload the state machine, then
     /// report [`crate::Event::SnapshotInstalled`].
     InstallSnapshot {
-        /// The snapshot.
+        /// The end offset and epoch that name the fetched snapshot.
         id: LogPosition,
     },
     /// Records below the offset are committed.
@@ -102,7 +102,7 @@ pub enum Action {
     },
     /// The leader, or the epoch, is another one.
     LeaderChanged {
-        /// The epoch.
+        /// The epoch that this node is in now.
         epoch: Epoch,
         /// Its leader, when known.
         leader: Option<NodeId>,
@@ -110,7 +110,7 @@ pub enum Action {
     /// This node leads, and everything before its epoch is committed: the state machine above may
     /// act as the active one.
     LeadershipEstablished {
-        /// The epoch.
+        /// The epoch in which this node leads.
         epoch: Epoch,
     },
     /// The graceful shutdown is over.
@@ -139,9 +139,9 @@ pub struct FetchRead {
 pub struct SnapshotRead {
     /// The leader, for the answer.
     pub leadership: Leadership,
-    /// The snapshot.
+    /// The end offset and epoch that name the snapshot to read.
     pub id: LogPosition,
-    /// Its size.
+    /// The size of the whole snapshot, in bytes.
     pub size: u64,
     /// First byte, below `size`.
     pub position: u64,
@@ -163,7 +163,7 @@ pub enum Fault {
     /// Two nodes claim to lead in one epoch.
     #[error("nodes {known} and {claimed} both claim to lead in epoch {epoch}")]
     TwoLeaders {
-        /// The epoch.
+        /// The epoch that both nodes claim.
         epoch: Epoch,
         /// The leader known so far.
         known: NodeId,
@@ -173,7 +173,7 @@ pub enum Fault {
     /// A peer considers a request of this node malformed.
     #[error("node {peer:?} refused a request as invalid")]
     RefusedAsInvalid {
-        /// The peer.
+        /// The peer that refused the request.
         peer: Peer,
     },
 }

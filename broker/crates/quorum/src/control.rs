@@ -70,9 +70,9 @@ pub enum ControlRecord {
 /// Who won an epoch, and by whose votes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeaderChange {
-    /// The leader.
+    /// The node that won the election.
     pub leader: NodeId,
-    /// The voters.
+    /// All voters at the start of the epoch, however they voted.
     pub voters: Vec<NodeId>,
     /// Those that voted for it.
     pub granting: Vec<NodeId>,
@@ -100,7 +100,7 @@ pub enum ControlError {
     UnsupportedVersion {
         /// The type's number.
         kind: i16,
-        /// The version.
+        /// The version that this release cannot read.
         version: i16,
     },
     /// A length or text is malformed.

@@ -24,7 +24,7 @@ pub enum Event {
     Response {
         /// The request that it answers.
         id: RequestId,
-        /// The answer.
+        /// What the peer answered, which may be an error.
         response: Response,
     },
     /// A request could not be delivered, or its connection broke before the answer.
@@ -40,7 +40,7 @@ pub enum Event {
     /// The process of a node was asked a question that needs neither its disk nor its quorum, and
     /// did not answer for a while: it stands still, or is cut off. Ignored unless that node leads.
     Silent {
-        /// The node.
+        /// The node that did not answer.
         node: crate::NodeId,
     },
     /// A peer does not know the version that a request needs (a pre-vote, to an old voter).
@@ -62,7 +62,7 @@ pub enum Event {
     UpgradeKraftVersion {
         /// The epoch in which whoever asks believes to lead.
         epoch: crate::Epoch,
-        /// The version.
+        /// The level that `kraft.version` is to have.
         version: i16,
     },
     /// An append or truncation has been executed. Always follows such an action.

@@ -37,7 +37,7 @@ impl fmt::Display for Epoch {
 /// The directory is absent while voters are static (kraft.version 0).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplicaKey {
-    /// The node.
+    /// The `node.id` of the node that holds the replica.
     pub id: NodeId,
     /// Its metadata log directory.
     pub directory: Option<Uuid>,

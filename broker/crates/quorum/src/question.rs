@@ -9,7 +9,7 @@ use crate::{
 
 /// What a member of the quorum can be asked, with the type of the answer.
 pub trait Question: Into<Request> {
-    /// The answer.
+    /// The type of the member's answer to this question.
     type Answer;
 
     /// The answer in a response; none in a response to something else.

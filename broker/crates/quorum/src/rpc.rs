@@ -50,7 +50,7 @@ pub enum Response {
 /// The answering node's idea of the leader, in every answer.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Leadership {
-    /// Its epoch.
+    /// The latest epoch that the answering node knows.
     pub epoch: Epoch,
     /// The leader of that epoch, when known.
     pub leader: Option<NodeId>,
@@ -80,7 +80,7 @@ pub struct VoteRequest {
 pub struct VoteResponse {
     /// What is wrong with the request.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
     /// Whether the vote is granted.
     pub granted: bool,
@@ -95,7 +95,7 @@ pub struct BeginQuorumEpochRequest {
     pub voter: Option<ReplicaKey>,
     /// The new leader.
     pub leader: NodeId,
-    /// Its epoch.
+    /// The epoch that the new leader has won.
     pub epoch: Epoch,
     /// Its endpoints; empty in version 0.
     pub endpoints: Vec<Endpoint>,
@@ -106,7 +106,7 @@ pub struct BeginQuorumEpochRequest {
 pub struct BeginQuorumEpochResponse {
     /// What is wrong with the request.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
 }
 
@@ -117,7 +117,7 @@ pub struct EndQuorumEpochRequest {
     pub cluster_id: Option<String>,
     /// The leader that resigns.
     pub leader: NodeId,
-    /// Its epoch.
+    /// The epoch from which the leader resigns.
     pub epoch: Epoch,
     /// Voters, the most caught up first.
     pub successors: Vec<ReplicaKey>,
@@ -130,7 +130,7 @@ pub struct EndQuorumEpochRequest {
 pub struct EndQuorumEpochResponse {
     /// What is wrong with the request.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
 }
 
@@ -160,7 +160,7 @@ pub struct FetchRequest {
 pub struct FetchResponse {
     /// What is wrong with the request.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
     /// The leader's high watermark, -1 when not known.
     pub high_watermark: i64,
@@ -190,7 +190,7 @@ pub struct FetchSnapshotRequest {
     pub replica: Option<ReplicaKey>,
     /// Its idea of the current epoch.
     pub epoch: Epoch,
-    /// The snapshot.
+    /// The end offset and epoch that name the wanted snapshot.
     pub snapshot: LogPosition,
     /// First byte.
     pub position: i64,
@@ -203,15 +203,15 @@ pub struct FetchSnapshotRequest {
 pub struct FetchSnapshotResponse {
     /// What is wrong with the request.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
-    /// The snapshot.
+    /// The end offset and epoch that name the snapshot that was asked for.
     pub snapshot: LogPosition,
     /// Its whole size.
     pub size: u64,
     /// Where the bytes belong.
     pub position: u64,
-    /// The bytes.
+    /// The piece of the snapshot that starts at `position`.
     pub bytes: Bytes,
 }
 
@@ -233,7 +233,7 @@ pub struct AddVoterRequest {
 pub struct RemoveVoterRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// The voter.
+    /// The voter to remove.
     pub key: ReplicaKey,
 }
 
@@ -253,7 +253,7 @@ pub struct UpdateVoterRequest {
 pub struct VoterChangeResponse {
     /// Why it did not happen.
     pub error: ErrorCode,
-    /// The leader.
+    /// The current epoch and its leader, as the answering node knows them.
     pub leadership: Leadership,
 }
 

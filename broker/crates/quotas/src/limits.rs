@@ -23,7 +23,7 @@ pub enum Name<'a> {
 /// Whom a limit is for: a user, a client id, or a client id of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entity<'a> {
-    /// The user.
+    /// The user that the limit is for; `None` if the limit is for a client id alone.
     pub user: Option<Name<'a>>,
     /// The client id.
     pub client_id: Option<Name<'a>>,

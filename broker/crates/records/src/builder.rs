@@ -49,7 +49,7 @@ pub struct BatchOptions {
     pub levels: Levels,
     /// Whose clock the timestamps are.
     pub timestamp_type: TimestampType,
-    /// The producer.
+    /// The id, epoch and first sequence of the producer; all -1 if it is not idempotent.
     pub producer: ProducerFields,
     /// Part of a transaction.
     pub transactional: bool,

@@ -59,7 +59,7 @@ impl Default for Rules {
 /// A batch that may be appended once base offset and leader epoch are set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Validated {
-    /// The batch.
+    /// The batch in the form in which it is stored, which may differ from what the producer sent.
     pub batch: EncodedBatch,
     /// Largest timestamp, ms.
     pub max_timestamp: i64,

@@ -27,9 +27,9 @@ use crate::network::{Dialer, Network, TcpDialer, TcpNetwork};
 /// What a node has of the world around it.
 #[derive(Clone, Debug)]
 pub struct Machine {
-    /// The time.
+    /// The source of the node's time, which a test can replace.
     pub clock: Arc<dyn Clock>,
-    /// The disk.
+    /// The node's access to its files, which a test can replace.
     pub disk: Arc<dyn Disk>,
     /// The network, for those who connect to the node.
     pub network: Arc<dyn Network>,

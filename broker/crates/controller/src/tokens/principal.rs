@@ -19,7 +19,7 @@ pub struct TokenPrincipal {
 }
 
 impl TokenPrincipal {
-    /// A user.
+    /// The principal of type `User` with this name.
     #[must_use]
     pub fn user(name: &str) -> Self {
         Self { principal_type: USER.to_owned(), name: name.to_owned() }

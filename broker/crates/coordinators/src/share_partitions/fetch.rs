@@ -25,7 +25,7 @@ const PARTITIONS_MAX: usize = 64;
 /// What a member asks for.
 #[derive(Debug)]
 pub struct ShareFetch<'a> {
-    /// Its group.
+    /// The share group of the member that fetches.
     pub group_id: &'a str,
     /// Who asks.
     pub member: Arc<str>,

@@ -21,7 +21,7 @@ pub struct Census {
 /// How far a group has read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The group.
+    /// The id of the group that has read this far.
     pub group: String,
     /// How many members it has.
     pub members: usize,

@@ -23,7 +23,7 @@ pub struct Layers<'a> {
 /// Where a value comes from (Kafka: `DescribeConfigsResponse.ConfigSource`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigSource {
-    /// The topic.
+    /// Dynamic config of the topic.
     Topic,
     /// Dynamic config of this broker.
     DynamicBroker,
@@ -31,9 +31,9 @@ pub enum ConfigSource {
     DynamicDefaultBroker,
     /// The properties file.
     StaticBroker,
-    /// The default.
+    /// The built-in default: the config is set nowhere.
     Default,
-    /// The group.
+    /// Dynamic config of the group.
     Group,
     /// The client metrics subscription.
     ClientMetrics,

@@ -36,7 +36,7 @@ pub enum ConfigError {
         name: String,
         /// Value given.
         value: String,
-        /// The bounds.
+        /// The allowed values, in words that follow "must be" in the message.
         expected: String,
     },
     /// The value is longer than [`super::MAX_VALUE_LEN`].

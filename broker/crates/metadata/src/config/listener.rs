@@ -26,7 +26,7 @@ pub struct ListenerPrefix<'a> {
     pub listener: &'a str,
     /// The SASL mechanism that it is for, in lower case, if it is for one.
     pub mechanism: Option<&'a str>,
-    /// The config.
+    /// The config name without the listener prefix and the mechanism.
     pub name: &'a str,
 }
 

@@ -41,7 +41,7 @@ pub struct ConfigsImage {
 }
 
 impl ConfigResource {
-    /// A topic.
+    /// The resource for the configs of the topic with this name.
     #[must_use]
     pub fn topic(name: impl Into<String>) -> Self {
         Self { resource_type: ConfigResourceType::Topic, name: name.into() }
@@ -59,7 +59,7 @@ impl ConfigResource {
         Self { resource_type: ConfigResourceType::Broker, name: String::new() }
     }
 
-    /// A group.
+    /// The resource for the configs of the group with this id.
     #[must_use]
     pub fn group(id: impl Into<String>) -> Self {
         Self { resource_type: ConfigResourceType::Group, name: id.into() }

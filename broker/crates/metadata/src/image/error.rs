@@ -23,7 +23,7 @@ pub enum ReplayError {
     BrokerEpoch {
         /// Record type.
         record: &'static str,
-        /// The broker.
+        /// The broker that the record would change.
         broker_id: i32,
         /// Epoch of the registration.
         expected: i64,
@@ -49,7 +49,7 @@ pub enum ReplayError {
     /// A topic created twice.
     #[error("topic {name} exists already with id {existing}")]
     DuplicateTopic {
-        /// Its name.
+        /// The name that is already in use.
         name: String,
         /// Id of the topic that exists.
         existing: Uuid,
@@ -57,7 +57,7 @@ pub enum ReplayError {
     /// A change of a partition that does not exist.
     #[error("partition {partition} of topic id {topic_id} does not exist")]
     UnknownPartition {
-        /// The topic.
+        /// The topic in which the partition is missing.
         topic_id: Uuid,
         /// The partition that is missing.
         partition: i32,
@@ -78,9 +78,9 @@ pub enum ReplayError {
          but {directories} directories"
     )]
     DirectoryCount {
-        /// The topic.
+        /// The topic of the partition whose counts differ.
         topic_id: Uuid,
-        /// The partition.
+        /// The index of the partition whose counts differ.
         partition: i32,
         /// Number of replicas.
         replicas: usize,

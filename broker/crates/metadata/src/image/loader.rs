@@ -23,7 +23,7 @@ pub struct Loader {
 /// A new image and what changed since the one before.
 #[derive(Clone, Debug)]
 pub struct Published {
-    /// The image.
+    /// The new image, which already contains the changes.
     pub image: Arc<Image>,
     /// What changed.
     pub changes: Changes,

@@ -6,6 +6,6 @@ use barnabas_wire::Message;
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ZkMigrationStateRecord {
-    /// The state.
+    /// Kafka's numeric code for the stage of the migration.
     pub zk_migration_state: i8,
 }

@@ -20,7 +20,7 @@ const BACKOFF_FIRST_MS: i64 = 20;
 /// A broker that partitions are fetched from, by one of `num.replica.fetchers`.
 #[derive(Debug)]
 pub struct Source {
-    /// Its id.
+    /// The id of the broker that leads the fetched partitions.
     pub broker: i32,
     /// Which one.
     index: usize,

@@ -10,7 +10,7 @@ use crate::{Epoch, LogView, NodeId, ReplicaKey, Voter};
 pub struct QuorumView {
     /// The leader: this node.
     pub leader: NodeId,
-    /// Its epoch.
+    /// The epoch in which this node leads.
     pub epoch: Epoch,
     /// Absent until a record of the epoch is committed.
     pub high_watermark: Option<i64>,

@@ -25,7 +25,7 @@ pub enum FetchAnswer {
     Fetched,
     /// The follower's last epoch ends elsewhere: the epoch that the leader knows, and its end.
     Diverging(LeaderEpoch, i64),
-    /// An error.
+    /// The fetch of the partition failed; the kind of failure decides what the follower does next.
     Failed(FetchFailure),
 }
 

@@ -21,7 +21,7 @@ pub struct FetchWait<K, T> {
 /// One partition of a waiting fetch.
 #[derive(Debug)]
 pub struct WaitingFetch<K> {
-    /// The partition.
+    /// The key of the partition whose new records count towards `min_bytes`.
     pub partition: K,
     /// How far this fetch may read.
     pub bound: Bound,

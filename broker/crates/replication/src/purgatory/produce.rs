@@ -19,7 +19,7 @@ pub struct ProduceWait<K, T> {
 /// One partition of a waiting produce.
 #[derive(Debug)]
 pub struct WaitingProduce<K> {
-    /// The partition.
+    /// The key of the partition whose high watermark the produce waits for.
     pub partition: K,
     /// The epoch in which this broker led it at the append.
     pub leader_epoch: LeaderEpoch,

@@ -10,7 +10,7 @@ use bytes::Bytes;
 /// A stretch of an open file. The bytes in it do not change while it exists.
 #[derive(Clone, Debug)]
 pub struct FileSlice {
-    /// The file.
+    /// The open file that holds the bytes, shared with its other readers.
     pub file: Arc<File>,
     /// Its first byte in the file.
     pub position: u64,

@@ -17,7 +17,7 @@ pub struct GroupEpoch {
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct MatchedTopics {
-    /// Their names.
+    /// The names of the topics that match.
     pub topics: Vec<String>,
     /// The topics that were looked at, as the coordinator counted them.
     pub version: i64,
