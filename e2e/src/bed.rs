@@ -164,7 +164,7 @@ impl Bed {
         Ok(beds)
     }
 
-    /// Its name.
+    /// The name that the bed was brought up with.
     pub fn name(&self) -> &str {
         &self.record.name
     }
@@ -174,7 +174,7 @@ impl Bed {
         self.layout.slot
     }
 
-    /// Its processes.
+    /// The processes that were started for the bed; some may have ended.
     pub fn daemons(&self) -> &[Daemon] {
         &self.record.daemons
     }

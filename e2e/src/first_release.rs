@@ -40,7 +40,7 @@ impl FirstRelease {
         Binaries { broker, operator }
     }
 
-    /// Its chart.
+    /// The folder of the operator's Helm chart in this release.
     pub fn chart(&self) -> PathBuf {
         self.folder.join(SOURCES).join("charts/barnabas-operator")
     }

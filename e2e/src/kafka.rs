@@ -27,7 +27,7 @@ use crate::{ensure, fail};
 
 /// Versions that Apache Kafka 4.3 and we both speak, and that name topics instead of giving ids.
 pub const PRODUCE_VERSION: i16 = 11;
-/// The same.
+/// A Fetch version that Apache Kafka 4.3 and we both speak, and that names topics.
 pub const FETCH_VERSION: i16 = 12;
 
 /// No response of a test is larger.

@@ -13,7 +13,6 @@ use crate::{fail, program};
 
 /// The least time between two looks.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// The most.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A cluster and the programs to reach it.

@@ -155,9 +155,9 @@ pub struct Outcome {
     pub verdict: Verdict,
     /// From when a record was due until it was acknowledged, ms.
     pub p50_ms: f64,
-    /// The same.
+    /// The 99th percentile of the time from due to acknowledged, ms.
     pub p99_ms: f64,
-    /// The longest.
+    /// The longest time from due to acknowledged, ms.
     pub max_ms: f64,
 }
 

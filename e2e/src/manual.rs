@@ -31,7 +31,7 @@ pub struct Block {
     pub line: usize,
     /// The word after its first fence.
     pub language: String,
-    /// Its lines.
+    /// The lines between the fences, each with a newline at its end.
     pub text: String,
 }
 

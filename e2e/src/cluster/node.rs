@@ -264,7 +264,7 @@ impl Node {
         Ok(File::options().create(true).append(true).open(self.tail_source())?)
     }
 
-    /// Its settings.
+    /// The path of the node's `server.properties`.
     pub fn properties(&self) -> PathBuf {
         self.folder.join("server.properties")
     }

@@ -16,7 +16,7 @@ const DESCRIBE_QUORUM_VERSION: i16 = 1;
 /// A partition in a broker's Metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// Its number.
+    /// The partition's number within its topic.
     pub index: i32,
     /// Its leader, -1 if it has none.
     pub leader: i32,
@@ -33,7 +33,7 @@ pub struct Partition {
 pub struct Quorum {
     /// The active controller.
     pub leader: i32,
-    /// Its epoch.
+    /// The leader epoch of the active controller.
     pub epoch: i32,
     /// The voters with their log ends.
     pub voters: Vec<(i32, i64)>,

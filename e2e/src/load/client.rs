@@ -20,7 +20,6 @@ const INIT_PRODUCER_ID_VERSION: i16 = 4;
 /// A leader in its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Leader {
-    /// The broker.
     pub id: i32,
     pub epoch: i32,
 }

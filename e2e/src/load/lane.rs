@@ -31,7 +31,6 @@ const BATCH_BYTES: usize = 16 * 1024;
 pub(super) struct Due {
     /// When the first of them was due.
     pub at: Instant,
-    /// The records.
     pub ids: Vec<Id>,
 }
 

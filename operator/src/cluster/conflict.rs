@@ -55,7 +55,7 @@ pub(crate) enum Conflict {
          message names"
     )]
     Refused {
-        /// Its words.
+        /// The reason that Kubernetes gives.
         why: String,
     },
     /// What a listener is to have from somebody else cannot be used.
@@ -91,7 +91,7 @@ pub(crate) enum Conflict {
          brokers with kubectl rollout restart"
     )]
     OldImage {
-        /// Its name.
+        /// The name of the image that has no TLS.
         image: String,
     },
     /// A pool had other node ids.

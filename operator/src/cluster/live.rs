@@ -20,7 +20,6 @@ pub(super) struct Live {
     pub cordoned: bool,
     /// Configs that are set for all brokers, of those that the operator keeps in step.
     pub defaults: BTreeMap<String, String>,
-    /// The controllers.
     pub quorum: Quorum,
     /// Whether the brokers are of a release without TLS.
     pub lacks_tls: bool,

@@ -189,9 +189,8 @@ pub(super) enum Request {
     Drain(BTreeMap<String, Assignment>),
     /// Takes a controller out of the quorum.
     RemoveVoter {
-        /// Its node.
         id: i32,
-        /// Its disk.
+        /// The directory id of the voter's disk.
         directory: Uuid,
     },
     /// Lets the controllers forget a broker that is gone for good.

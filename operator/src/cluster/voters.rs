@@ -27,9 +27,8 @@ pub(super) enum Change {
     Wait(String),
     /// This voter may leave now.
     Remove {
-        /// Its node.
         id: i32,
-        /// Its disk.
+        /// The directory id of the voter's disk.
         directory: Uuid,
     },
 }

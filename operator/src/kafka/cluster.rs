@@ -35,7 +35,6 @@ pub(crate) struct Broker {
     pub fenced: bool,
 }
 
-/// The controllers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Quorum {
     /// Who is active, if anybody is.

@@ -12,7 +12,6 @@ pub(crate) enum Error {
     Io {
         /// Who was talked to.
         address: String,
-        /// The cause.
         source: std::io::Error,
     },
     /// The broker did not answer in time.
@@ -20,7 +19,6 @@ pub(crate) enum Error {
     TimedOut {
         /// Who was talked to.
         address: String,
-        /// The limit.
         seconds: u64,
     },
     /// The broker and this client have no version of an API in common.

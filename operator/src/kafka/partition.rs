@@ -8,7 +8,6 @@ use barnabas_wire::api::metadata::MetadataResponsePartition;
 pub(crate) struct Partition {
     /// Name of its topic, which all of them share.
     pub topic: Arc<str>,
-    /// Its number.
     pub index: i32,
     /// Who leads it, if anybody does.
     pub leader: Option<i32>,

@@ -17,7 +17,6 @@ const LENGTH_MAX: usize = 256;
 /// The password of a user, and a text that only its Secret has.
 #[derive(Clone, Debug)]
 pub(super) struct Password {
-    /// The password.
     pub text: Secret,
     /// Keeps the iterations from revealing anything about the password.
     pub nonce: Secret,

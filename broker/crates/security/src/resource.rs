@@ -127,7 +127,7 @@ pub enum Resource<'a> {
     DelegationToken(&'a str),
     /// A consumer, share or streams group.
     Group(&'a str),
-    /// A topic.
+    /// A topic, by its name.
     Topic(&'a str),
     /// A transactional id.
     TransactionalId(&'a str),

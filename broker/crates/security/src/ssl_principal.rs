@@ -35,7 +35,7 @@ pub enum InvalidRule {
         "{pattern}: {reason}; look-around and back references within a pattern are not supported"
     )]
     Pattern {
-        /// The pattern.
+        /// The regular expression of the rule.
         pattern: String,
         /// What is wrong, as the library says it.
         reason: String,

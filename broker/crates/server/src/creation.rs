@@ -27,7 +27,7 @@ const MAX: usize = 1_000;
 /// A topic that the controller refused, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotCreated {
-    /// Its name.
+    /// The name of the refused topic.
     pub topic: String,
     /// What the controller said.
     pub reason: String,

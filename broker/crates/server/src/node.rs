@@ -58,7 +58,7 @@ pub struct Identity {
 pub struct Node {
     /// Who this node is.
     pub identity: Identity,
-    /// The time.
+    /// The node's source of wall time and monotonic time.
     pub clock: Arc<dyn Clock>,
     /// What its connections share.
     pub connections: Arc<Connections>,
@@ -131,7 +131,7 @@ pub struct Node {
 pub struct NodeParts {
     /// Who it is.
     pub identity: Identity,
-    /// The time.
+    /// The node's source of wall time and monotonic time.
     pub clock: Arc<dyn Clock>,
     /// Limits of the network layer.
     pub limits: Limits,

@@ -32,7 +32,7 @@ pub enum TokenKeysError {
     /// The file cannot be read.
     #[error("the keys of sasl.oauthbearer.jwks.endpoint.url in {}: {source}", path.display())]
     Read {
-        /// The file.
+        /// The file that could not be read.
         path: PathBuf,
         /// Why.
         source: std::io::Error,
@@ -40,7 +40,7 @@ pub enum TokenKeysError {
     /// The file has no keys.
     #[error("the keys of sasl.oauthbearer.jwks.endpoint.url in {}: {source}", path.display())]
     Content {
-        /// The file.
+        /// The file that has no usable keys.
         path: PathBuf,
         /// Why.
         source: InvalidKeys,
@@ -48,7 +48,7 @@ pub enum TokenKeysError {
     /// It is not known whom to trust.
     #[error("TLS with {url}, which has the keys for tokens: {source}")]
     Tls {
-        /// The endpoint.
+        /// The URL that the keys are fetched from.
         url: String,
         /// Why.
         source: TlsError,

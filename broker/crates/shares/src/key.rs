@@ -9,9 +9,9 @@ use barnabas_wire::{Message, Uuid};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Message)]
 #[message(versions = "0")]
 pub struct ShareKey {
-    /// The group.
+    /// The share group that consumes the partition.
     pub group_id: String,
-    /// The topic.
+    /// The topic that the partition belongs to.
     pub topic_id: Uuid,
     /// The partition's number.
     pub partition: i32,

@@ -20,7 +20,7 @@ const LAST: i32 = -1;
 /// A partition, by the topic's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
-    /// The topic.
+    /// The topic that the partition belongs to.
     pub topic_id: Uuid,
     /// The partition's number.
     pub partition: i32,
@@ -29,9 +29,9 @@ pub struct TopicPartition {
 /// What a ShareFetch says of its session.
 #[derive(Debug)]
 pub struct SessionRequest<'a, C> {
-    /// The group.
+    /// The share group of the member that fetches.
     pub group_id: &'a str,
-    /// The member.
+    /// The member that the session belongs to.
     pub member_id: &'a str,
     /// 0 begins a session, -1 ends it, else the next of the session.
     pub epoch: i32,
@@ -79,7 +79,7 @@ impl SessionError {
 /// A session that is over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
-    /// Its group.
+    /// The share group of the session's member.
     pub group_id: String,
     /// Its member, whose records are free.
     pub member_id: String,

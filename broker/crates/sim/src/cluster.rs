@@ -15,7 +15,7 @@ const CLUSTER_ID: &str = "c2ltdWxhdGlvbi1vZi1pdA";
 /// How often it is looked whether a process has ended.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// The hosts.
+/// The hosts of one simulation, and the world that they share.
 #[derive(Debug)]
 pub struct Cluster {
     /// The hosts, by id from 1.

@@ -30,7 +30,7 @@ pub const CLIENT_PORT: u16 = 9092;
 /// What all hosts of a simulation share.
 #[derive(Clone, Debug)]
 pub struct World {
-    /// The network.
+    /// The simulated network that connects the hosts.
     pub network: SimNetwork,
     /// What happens.
     pub trace: Trace,
@@ -40,16 +40,16 @@ pub struct World {
     pub start: Instant,
 }
 
-/// A machine.
+/// A simulated machine that runs one node.
 #[derive(Debug)]
 pub struct Host {
     /// `node.id`.
     pub id: i32,
-    /// Its address.
+    /// The host's address in the simulated network: `10.0.0.<id>`.
     pub address: IpAddr,
-    /// Its disk.
+    /// The host's disk, which is kept when the node restarts.
     pub disk: SimDisk,
-    /// Its clock.
+    /// The host's own clock, which is kept when the node restarts.
     pub clock: Arc<SimClock>,
     /// Milliseconds by which its disk is slower than it was.
     pub disk_delay_ms: Arc<AtomicU64>,

@@ -45,7 +45,7 @@ const STOP: Duration = Duration::from_secs(60);
 /// How a simulation ended.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
-    /// Its seed.
+    /// The seed of the scenario that was run.
     pub seed: u64,
     /// Hash of everything that happened.
     pub trace: u64,

@@ -102,7 +102,7 @@ pub struct Faults {
     pub orphans: bool,
 }
 
-/// A node.
+/// A node of a scenario, with its roles.
 #[derive(Clone, Copy, Debug)]
 pub struct Member {
     /// `node.id`.
@@ -118,7 +118,7 @@ pub struct Member {
 pub struct Scenario {
     /// Where it comes from.
     pub seed: u64,
-    /// The nodes.
+    /// All nodes of the cluster: brokers and controllers.
     pub members: Vec<Member>,
     /// Whether the voters are in the log, and not in the settings.
     pub dynamic: bool,
@@ -234,7 +234,7 @@ impl Scenario {
         self.controllers().map(voter).collect()
     }
 
-    /// The brokers.
+    /// The ids of the nodes that are brokers.
     #[must_use]
     pub fn brokers(&self) -> Vec<i32> {
         self.members.iter().filter(|member| member.broker).map(|member| member.id).collect()

@@ -18,7 +18,6 @@ pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 pub(crate) struct Field<'a> {
     /// Its number and type.
     tag: u32,
-    /// Its value.
     pub(crate) content: &'a [u8],
     /// All of it, as it came.
     pub(crate) whole: &'a [u8],

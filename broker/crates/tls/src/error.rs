@@ -15,7 +15,7 @@ pub enum TlsError {
     /// A file cannot be read.
     #[error("cannot read {}: {source}", path.display())]
     Read {
-        /// The file.
+        /// The file that could not be read.
         path: PathBuf,
         /// Why.
         source: io::Error,
@@ -28,7 +28,7 @@ pub enum TlsError {
         path = path.display()
     )]
     Jks {
-        /// The file.
+        /// The store that has to be converted.
         path: PathBuf,
     },
     /// A store or a text does not hold what it should.

@@ -3,7 +3,7 @@
 /// A producer, and which of those with its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Producer {
-    /// Its id.
+    /// The producer id, which its record batches carry.
     pub id: i64,
     /// A later epoch fences the earlier ones.
     pub epoch: i16,

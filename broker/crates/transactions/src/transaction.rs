@@ -28,7 +28,7 @@ const EPOCH_EXHAUSTED: i16 = i16::MAX - 1;
 /// A partition by the name of its topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
-    /// The topic.
+    /// The name of the topic that the partition belongs to.
     pub topic: String,
     /// The partition's number.
     pub partition: i32,
@@ -39,7 +39,7 @@ pub struct TopicPartition {
 pub struct Marker {
     /// Whose transaction.
     pub transactional_id: String,
-    /// The producer.
+    /// The producer whose transaction the marker ends.
     pub producer_id: i64,
     /// The marker's epoch. It fences a producer that has missed the end.
     pub producer_epoch: i16,

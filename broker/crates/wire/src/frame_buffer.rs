@@ -23,7 +23,7 @@ pub enum FrameError {
     TooLarge {
         /// As announced.
         size: usize,
-        /// The limit.
+        /// The largest frame size that is accepted, in bytes.
         max: usize,
     },
 }

@@ -3,7 +3,7 @@
 /// A version of a message, with what it implies for every value inside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version {
-    /// The version.
+    /// The version's number in the schema of the message.
     pub number: i16,
     /// Whether lengths are compact and structs end in tagged fields (KIP-482).
     pub flexible: bool,

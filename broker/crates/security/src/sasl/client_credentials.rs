@@ -20,7 +20,7 @@ const RENEWAL_MIN: Duration = Duration::from_secs(1);
 pub struct ClientCredentials {
     /// The name that the server knows this node by.
     pub id: String,
-    /// Its password.
+    /// The client secret that proves `id` to the server.
     pub secret: Secret,
     /// What the token is to be good for; none for what the server gives without being asked.
     pub scope: Option<String>,
@@ -29,7 +29,7 @@ pub struct ClientCredentials {
 /// A token as the server gives it.
 #[derive(Clone, Debug)]
 pub struct Grant {
-    /// The token.
+    /// The access token that this node logs in with.
     pub token: Secret,
     /// How long it is still valid.
     pub life: Duration,

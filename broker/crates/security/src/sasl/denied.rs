@@ -37,7 +37,7 @@ pub enum Denied {
         phase(*again)
     )]
     Credentials {
-        /// The mechanism.
+        /// The name of the SASL mechanism that the client used.
         mechanism: &'static str,
         /// Whether the client was authenticated before.
         again: bool,
@@ -50,7 +50,7 @@ pub enum Denied {
     OtherSubject {
         /// For whom.
         identity: String,
-        /// The subject.
+        /// The user that the token belongs to.
         subject: String,
     },
     /// OAUTHBEARER with a token that is not accepted.

@@ -8,11 +8,11 @@ use super::{Mechanism, Secret, bearer, plain};
 /// A name and a password, and how the password is proved. A token stands for both.
 #[derive(Clone, Debug)]
 pub struct Login {
-    /// The mechanism.
+    /// The SASL mechanism that the node logs in with.
     pub mechanism: Mechanism,
-    /// The name.
+    /// The user name to log in as; OAUTHBEARER does not send it.
     pub user: String,
-    /// The password.
+    /// The password of the user; with OAUTHBEARER, the token.
     pub password: Secret,
 }
 

@@ -31,7 +31,7 @@ pub(super) enum BadRequest {
     TooLong {
         /// The API.
         key: ApiKey,
-        /// Its size.
+        /// The size of the request's frame.
         bytes: usize,
         /// The largest that is answered.
         max_bytes: usize,

@@ -34,7 +34,7 @@ impl<M> Reply<M> {
 
 /// What a handler may return for a response `M`: the message itself or a [`Reply`].
 pub trait IntoReply<M> {
-    /// The reply.
+    /// Wraps a message in a reply; a reply stays as it is.
     fn into_reply(self) -> Reply<M>;
 }
 

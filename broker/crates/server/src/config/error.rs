@@ -12,7 +12,7 @@ use thiserror::Error;
 pub enum Origin {
     /// A line of a file.
     File {
-        /// The file.
+        /// The properties file that has the setting.
         path: PathBuf,
         /// The line, from 1.
         line: usize,
@@ -32,7 +32,7 @@ pub enum SettingsError {
     /// The file cannot be read.
     #[error("cannot read {}: {source}", path.display())]
     Read {
-        /// The file.
+        /// The file that could not be read.
         path: PathBuf,
         /// Why.
         source: std::io::Error,
@@ -40,7 +40,7 @@ pub enum SettingsError {
     /// The file is not a properties file.
     #[error("{}: {source}", path.display())]
     Syntax {
-        /// The file.
+        /// The file that could not be parsed.
         path: PathBuf,
         /// Where and why.
         source: SyntaxError,

@@ -183,7 +183,7 @@ impl Settings {
         Ok(text.and_then(|text| definition?.config_type.parse(text)))
     }
 
-    /// An integer.
+    /// The value of a setting that must be an integer.
     ///
     /// # Errors
     /// As [`Settings::text`]; [`SettingsError::Invalid`] when it is null.

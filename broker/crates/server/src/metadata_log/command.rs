@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 /// The answer of the controller, and the offset from which an image shows its effect.
 #[derive(Clone, Debug)]
 pub struct ControllerAnswer {
-    /// The answer.
+    /// The controller's response to the request.
     pub response: Response,
     /// An image that ends at or above has the effect.
     pub end_offset: i64,

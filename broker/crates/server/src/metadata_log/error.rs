@@ -63,7 +63,7 @@ pub enum MetadataError {
     /// `quorum-state` is not what Kafka or we write.
     #[error("quorum-state in {dir} is malformed: {reason}")]
     QuorumState {
-        /// The directory.
+        /// The directory that has the malformed file.
         dir: String,
         /// What is wrong with it.
         reason: String,

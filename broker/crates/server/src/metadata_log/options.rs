@@ -15,9 +15,9 @@ use barnabas_wire::Uuid;
 /// Where the metadata log is, and who votes.
 #[derive(Debug)]
 pub struct MetadataOptions {
-    /// The disk.
+    /// The disk that holds the metadata log.
     pub disk: Arc<dyn Disk>,
-    /// The time.
+    /// The clock that the metadata thread reads.
     pub clock: Arc<dyn Clock>,
     /// The way to other members of the quorum; without it there are none.
     pub dialer: Option<Arc<dyn Dialer>>,

@@ -24,13 +24,13 @@ const SET: i8 = 0;
 /// A topic of a scenario.
 #[derive(Clone, Debug)]
 pub struct TopicPlan {
-    /// Its name.
+    /// The name that the topic is created with.
     pub name: String,
     /// Number of partitions.
     pub partitions: i32,
     /// Replicas of each.
     pub replication: i16,
-    /// Its configs.
+    /// The topic configs to create it with, as names and values.
     pub configs: Vec<(String, String)>,
 }
 

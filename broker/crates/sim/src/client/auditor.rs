@@ -27,7 +27,7 @@ pub struct Auditor {
     pub router: Router,
     /// Where it writes down what it read.
     pub history: Arc<History>,
-    /// The partition.
+    /// The partition that it reads.
     pub partition: Partition,
     /// Says when to stop.
     pub stop: watch::Receiver<bool>,

@@ -19,9 +19,9 @@ pub struct Committer {
     pub router: Router,
     /// Where it writes down the answers.
     pub history: Arc<History>,
-    /// The group.
+    /// The group that it commits offsets for.
     pub group: String,
-    /// The partition.
+    /// The partition of the committed offsets.
     pub partition: Partition,
     /// Mean pause between two commits, ms.
     pub pause_ms: u64,

@@ -22,7 +22,7 @@ pub struct Deleter {
     pub router: Router,
     /// Where it writes down what may be gone.
     pub history: Arc<History>,
-    /// The partitions.
+    /// The partitions that it may delete records from.
     pub partitions: Vec<Partition>,
     /// Says when to stop.
     pub stop: watch::Receiver<bool>,

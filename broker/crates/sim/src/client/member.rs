@@ -35,7 +35,7 @@ pub struct Member {
     pub router: Router,
     /// Where it writes down the answers.
     pub history: Arc<History>,
-    /// The group.
+    /// The id of the group that it joins.
     pub group: String,
     /// The partitions that the group shares: all of one topic.
     pub partitions: Vec<Partition>,

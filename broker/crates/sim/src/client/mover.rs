@@ -28,7 +28,7 @@ pub struct Mover {
     pub trace: Trace,
     /// The partitions that it may move.
     pub partitions: Vec<Partition>,
-    /// The brokers.
+    /// The ids of the brokers that it may move replicas to.
     pub brokers: Vec<i32>,
     /// Least number of replicas.
     pub least: usize,

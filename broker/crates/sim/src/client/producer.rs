@@ -37,7 +37,7 @@ pub struct Producer {
     pub history: Arc<History>,
     /// Its number; makes its values unique.
     pub number: u32,
-    /// The partition.
+    /// The partition that it writes to.
     pub partition: Partition,
     /// What it asks for.
     pub guarantee: Guarantee,

@@ -32,7 +32,7 @@ const QUIET: Duration = Duration::from_secs(20);
 /// A share group, as all its members know it.
 #[derive(Clone, Debug)]
 pub struct ShareGroup {
-    /// Its name.
+    /// The group id that the members join with.
     pub name: String,
     /// What it consumes: all partitions of one topic.
     pub partitions: Vec<Partition>,

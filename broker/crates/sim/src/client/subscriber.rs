@@ -36,7 +36,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// A group, as all its members know it.
 #[derive(Clone, Debug)]
 pub struct Subscription {
-    /// Its name.
+    /// The group id that the members join with.
     pub group: String,
     /// How its members talk to the coordinator.
     pub protocol: Protocol,
@@ -56,7 +56,7 @@ pub struct Subscriber {
     pub router: Router,
     /// Where it writes down the answers.
     pub history: Arc<History>,
-    /// Its group.
+    /// The group that it joins, and the partitions that the members share.
     pub subscription: Subscription,
     /// Mean pause between two heartbeats, ms.
     pub pause_ms: u64,

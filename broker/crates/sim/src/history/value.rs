@@ -66,7 +66,7 @@ impl Debug for Value {
 /// A record that was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Read {
-    /// Its offset.
+    /// The record's offset in its partition.
     pub offset: i64,
     /// The leader epoch of its batch.
     pub epoch: i32,

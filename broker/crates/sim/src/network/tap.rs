@@ -41,7 +41,7 @@ pub enum Heard {
         topic: Uuid,
         /// What the leader asked for.
         wanted: RequestPartitionData,
-        /// The answer.
+        /// The controller's answer for the partition.
         made: ResponsePartitionData,
     },
 }

@@ -15,7 +15,7 @@ pub enum LockError {
     /// Another broker is running on it.
     #[error("another process uses the log directory {}", dir.display())]
     InUse {
-        /// The directory.
+        /// The log directory that another process has locked.
         dir: PathBuf,
     },
 }

@@ -33,9 +33,9 @@ pub enum MetaPropertiesError {
         dir.display()
     )]
     ClusterId {
-        /// The directory.
+        /// The log directory that belongs to another cluster.
         dir: PathBuf,
-        /// Its cluster.
+        /// The cluster id in the directory's `meta.properties`.
         found: String,
         /// Ours.
         expected: String,
@@ -46,7 +46,7 @@ pub enum MetaPropertiesError {
     /// A property is absent or has no valid value.
     #[error("{FILE} in {} has no valid {property}", dir.display())]
     Invalid {
-        /// The directory.
+        /// The log directory whose `meta.properties` is not valid.
         dir: PathBuf,
         /// Name of the property.
         property: &'static str,
@@ -57,9 +57,9 @@ pub enum MetaPropertiesError {
         dir.display()
     )]
     NodeId {
-        /// The directory.
+        /// The log directory that belongs to another node.
         dir: PathBuf,
-        /// Its node.
+        /// The node id in the directory's `meta.properties`.
         found: i32,
         /// Ours.
         expected: i32,
@@ -69,9 +69,9 @@ pub enum MetaPropertiesError {
     SameDirectoryId {
         /// One of them.
         first: PathBuf,
-        /// The other.
+        /// The other log directory with that id.
         second: PathBuf,
-        /// Their id.
+        /// The `directory.id` that both have.
         id: Uuid,
     },
 }

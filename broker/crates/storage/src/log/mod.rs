@@ -126,7 +126,7 @@ impl Log {
         self.topic_id
     }
 
-    /// Its directory.
+    /// The partition's directory, which holds the segments.
     #[must_use]
     pub fn dir(&self) -> PathBuf {
         self.partition_dir().dir()

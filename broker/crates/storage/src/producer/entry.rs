@@ -51,7 +51,7 @@ impl BatchMeta {
 /// The state of a producer id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerEntry {
-    /// The id.
+    /// The producer that this state belongs to.
     pub producer_id: i64,
     /// Its latest epoch; -1 if unknown.
     pub producer_epoch: i16,

@@ -13,7 +13,7 @@ pub(crate) struct CompletedTxn {
 /// A transaction that no marker has ended in the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenTransaction {
-    /// Its producer.
+    /// The producer that began the transaction.
     pub producer_id: i64,
     /// The producer's epoch.
     pub producer_epoch: i16,

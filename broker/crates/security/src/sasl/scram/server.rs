@@ -19,7 +19,6 @@ pub(in crate::sasl) struct ServerFirst {
     nonce: String,
     /// What both sides said before the proof.
     pub(super) said: String,
-    /// The answer.
     pub(in crate::sasl) message: String,
 }
 

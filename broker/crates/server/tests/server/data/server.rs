@@ -92,7 +92,6 @@ impl Server {
     }
 }
 
-/// A connection.
 pub(super) struct Client {
     stream: TcpStream,
     correlation_id: i32,

@@ -24,7 +24,6 @@ const CLIENT_METRICS: i8 = 16;
 /// A `MetricsData` with one resource that has nothing.
 const METRICS: &[u8] = &[0x0a, 0];
 
-/// A connection.
 struct Client(Box<dyn Session>);
 
 impl Client {

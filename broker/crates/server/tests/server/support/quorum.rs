@@ -76,7 +76,6 @@ impl Quorum {
         committed.image.clone()
     }
 
-    /// The metadata.
     pub(crate) async fn image(&self) -> Image {
         self.committed.lock().await.image.clone()
     }

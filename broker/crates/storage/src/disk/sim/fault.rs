@@ -14,7 +14,7 @@ pub struct Fault {
     pub after: u64,
     /// Operations that then fail.
     pub times: u64,
-    /// The failure.
+    /// The way in which the operations fail.
     pub kind: FaultKind,
 }
 
