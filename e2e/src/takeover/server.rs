@@ -73,7 +73,7 @@ impl Server {
     /// Starts the node and waits until it accepts connections.
     pub(super) fn start(&self, system: &System) -> Result<Running> {
         let mut command = system.broker(&self.folder)?;
-        // Nothing here is measured, and no JVM lives for long enough to gain from its best compiler.
+        // Nothing here is measured, and no JVM lives long enough to gain from its best compiler.
         command.env("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1");
         let log = File::options().create(true).append(true).open(self.log())?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
