@@ -139,7 +139,6 @@ const QUEUE: &[Scenario] = &[
     Scenario { name: "use-the-images", company: Company::PATIENT, run: use_the_images::run },
     Scenario { name: "want-the-same-name", company: Company::SHARED, run: want_the_same_name::run },
     Scenario { name: "replace-a-password", company: Company::SHARED, run: replace_a_password::run },
-    Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: keep_tenants_apart::run },
     // A busy machine may hold another election, and the active controller has to restart last.
     Scenario { name: "roll-under-load", company: Company::ALONE, run: roll_under_load::run },
     Scenario {
@@ -156,9 +155,12 @@ const LONG: &[Scenario] = &[Scenario {
     run: serve_thousands_of_users::run,
 }];
 
-/// It measures the operator, when all of [`QUEUE`] have ended.
-const LAST: &[Scenario] =
-    &[Scenario { name: MEASURES, company: Company::ALONE, run: reach_the_figures::run }];
+/// These compare times or hold them to limits, when all of [`QUEUE`] and all other work have ended.
+/// Niceness does not protect them: it counts only within a cgroup, and pods have their own.
+const LAST: &[Scenario] = &[
+    Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: keep_tenants_apart::run },
+    Scenario { name: "reach-the-figures", company: Company::ALONE, run: reach_the_figures::run },
+];
 
 /// These replace and remove the operator: nobody else can be on their Kubernetes.
 const INSTALLATIONS: &[Scenario] = &[
@@ -180,8 +182,6 @@ const UPGRADES: &[Scenario] = &[
     },
 ];
 
-/// It measures how fast the operator is, and fails when that is far off its goals.
-const MEASURES: &str = "reach-the-figures";
 /// How much of the operator's log is shown of a scenario that failed.
 const LOG_LINES: usize = 30;
 
@@ -223,7 +223,7 @@ pub fn run(bed: &Bed, names: &[String], be_alone: &mut dyn FnMut()) -> Result<Ta
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
     for scenario in LAST.iter().chain(INSTALLATIONS).filter(is_chosen) {
-        if scenario.name == MEASURES {
+        if LAST.iter().any(|last| last.name == scenario.name) {
             be_alone();
         }
         tally.add(one(bed, &kubernetes, scenario, false));
