@@ -49,6 +49,19 @@ impl Client {
     ) -> io::Result<R::Response> {
         let frame = encode_request(version, 1, Some("cluster"), request).expect("encodes");
         self.stream.write_all(&frame.bytes)?;
+        self.receive::<R>(version)
+    }
+
+    /// Sends both requests before it reads an answer.
+    pub(crate) fn ask_both<R: Request>(&mut self, version: i16, both: &[R; 2]) -> [R::Response; 2] {
+        let encode =
+            |request| encode_request(version, 1, Some("cluster"), request).expect("encodes");
+        let frames = both.each_ref().map(|request| encode(request).bytes.to_vec());
+        self.stream.write_all(&frames.concat()).expect("sends");
+        [(); 2].map(|()| self.receive::<R>(version).expect("answers"))
+    }
+
+    fn receive<R: Request>(&mut self, version: i16) -> io::Result<R::Response> {
         let mut size = [0; 4];
         self.stream.read_exact(&mut size)?;
         let mut frame = vec![0; usize::try_from(i32::from_be_bytes(size)).expect("a size")];

@@ -68,6 +68,29 @@ fn without_a_controller_nobody_waits_for_a_topic_that_is_missing() {
 }
 
 #[test]
+fn a_new_topic_is_not_missing_in_a_later_answer() {
+    let nodes = Nodes::start("");
+    let mut client = nodes.client(0);
+    let mut number = 0;
+    for second_creates in [true, false] {
+        // On a slow machine the first answer may come before the topic is there.
+        eventually(PATIENCE, || {
+            number += 1;
+            let name = Some(format!("new-{number}"));
+            let topic = MetadataRequestTopic { name, ..Default::default() };
+            let both = [true, second_creates].map(|allow_auto_topic_creation| MetadataRequest {
+                topics: Some(vec![topic.clone()]),
+                allow_auto_topic_creation,
+                ..MetadataRequest::default()
+            });
+            let is_known = client.ask_both(9, &both).map(|it| !it.topics[0].partitions.is_empty());
+            assert_ne!(is_known, [true, false]);
+            is_known[0]
+        });
+    }
+}
+
+#[test]
 fn a_leader_that_has_left_the_quorum_does_not_answer_from_what_it_knew() {
     let nodes = Nodes::start("");
     let quorum = nodes.client(0).quorum();

@@ -3,7 +3,7 @@
 
 mod refusals;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::controller_link::ControllerHandle;
@@ -33,11 +34,14 @@ pub struct NotCreated {
     pub reason: String,
 }
 
+/// By the name of a topic, a channel that is open while the request that has it made waits for it.
+type UnderWay = BTreeMap<String, watch::Receiver<()>>;
+
 /// Names of the topics that are being made, and of those that were refused. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Creations {
     clock: Arc<dyn Clock>,
-    names: Arc<Mutex<BTreeSet<String>>>,
+    names: Arc<Mutex<UnderWay>>,
     refusals: Arc<Mutex<Refusals>>,
 }
 
@@ -63,7 +67,8 @@ impl Creations {
         mut topics: Vec<CreatableTopic>,
         pause: Duration,
     ) -> Vec<NotCreated> {
-        topics.retain(|topic| self.begin(&topic.name));
+        let (_while_waiting, waiting) = watch::channel(());
+        topics.retain(|topic| self.begin(&topic.name, &waiting));
         if topics.is_empty() {
             return Vec::new();
         }
@@ -75,9 +80,25 @@ impl Creations {
         }
     }
 
-    fn begin(&self, name: &str) -> bool {
+    /// Waits for as long as the requests do that have one of these topics made.
+    pub(crate) async fn wait_for(&self, topics: &[&str]) {
+        let all: Vec<_> = {
+            let under_way = self.names();
+            topics.iter().filter_map(|name| under_way.get(*name).cloned()).collect()
+        };
+        for mut waiting in all {
+            // Nothing is ever sent.
+            let _closed = waiting.changed().await;
+        }
+    }
+
+    fn begin(&self, name: &str, waiting: &watch::Receiver<()>) -> bool {
         let mut names = self.names();
-        names.len() < MAX && names.insert(name.to_owned())
+        let is_new = names.len() < MAX && !names.contains_key(name);
+        if is_new {
+            names.insert(name.to_owned(), waiting.clone());
+        }
+        is_new
     }
 
     fn end(&self, names: &[String], refused: &[NotCreated], pause: Duration) {
@@ -91,7 +112,7 @@ impl Creations {
         }
     }
 
-    fn names(&self) -> MutexGuard<'_, BTreeSet<String>> {
+    fn names(&self) -> MutexGuard<'_, UnderWay> {
         self.names.lock().unpoisoned()
     }
 }
