@@ -47,18 +47,19 @@ impl Client {
         version: i16,
         request: &R,
     ) -> io::Result<R::Response> {
-        let frame = encode_request(version, 1, Some("cluster"), request).expect("encodes");
-        self.stream.write_all(&frame.bytes)?;
+        self.stream.write_all(&encode(version, request))?;
         self.receive::<R>(version)
     }
 
-    /// Sends both requests before it reads an answer.
-    pub(crate) fn ask_both<R: Request>(&mut self, version: i16, both: &[R; 2]) -> [R::Response; 2] {
-        let encode =
-            |request| encode_request(version, 1, Some("cluster"), request).expect("encodes");
-        let frames = both.each_ref().map(|request| encode(request).bytes.to_vec());
+    /// Sends all requests before it reads an answer.
+    pub(crate) fn ask_all<R: Request, const N: usize>(
+        &mut self,
+        version: i16,
+        all: &[R; N],
+    ) -> [R::Response; N] {
+        let frames = all.each_ref().map(|request| encode(version, request));
         self.stream.write_all(&frames.concat()).expect("sends");
-        [(); 2].map(|()| self.receive::<R>(version).expect("answers"))
+        [(); N].map(|()| self.receive::<R>(version).expect("answers"))
     }
 
     fn receive<R: Request>(&mut self, version: i16) -> io::Result<R::Response> {
@@ -122,4 +123,8 @@ impl Client {
         assert_eq!(answer.error_code, ErrorCode::NONE);
         answer.topics[0].partitions[0].clone()
     }
+}
+
+fn encode(version: i16, request: &impl Request) -> Vec<u8> {
+    encode_request(version, 1, Some("cluster"), request).expect("encodes").bytes.to_vec()
 }

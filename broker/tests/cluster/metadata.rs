@@ -58,12 +58,15 @@ fn without_a_controller_nobody_waits_for_a_topic_that_is_missing() {
     let mut client = nodes.client(0);
     nodes.kill(1);
     nodes.kill(2);
-    let topic = MetadataRequestTopic { name: Some("missing".to_owned()), ..Default::default() };
-    let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
-    assert!(request.allow_auto_topic_creation);
+    let requests: [_; 30] = std::array::from_fn(|number| {
+        let name = Some(format!("missing-{number}"));
+        let topics = Some(vec![MetadataRequestTopic { name, ..Default::default() }]);
+        MetadataRequest { topics, allow_auto_topic_creation: true, ..MetadataRequest::default() }
+    });
     let begun = Instant::now();
-    let answer = client.ask(9, &request);
-    assert_eq!(answer.topics[0].error_code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    for answer in client.ask_all(9, &requests) {
+        assert_eq!(answer.topics[0].error_code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    }
     assert!(begun.elapsed() < Duration::from_secs(10), "{:?}", begun.elapsed());
 }
 
@@ -72,18 +75,21 @@ fn a_new_topic_is_not_missing_in_a_later_answer() {
     let nodes = Nodes::start("");
     let mut client = nodes.client(0);
     let mut number = 0;
-    for second_creates in [true, false] {
+    for (second_creates, second_names_it) in [(true, true), (false, true), (false, false)] {
         // On a slow machine the first answer may come before the topic is there.
         eventually(PATIENCE, || {
             number += 1;
             let name = Some(format!("new-{number}"));
-            let topic = MetadataRequestTopic { name, ..Default::default() };
-            let both = [true, second_creates].map(|allow_auto_topic_creation| MetadataRequest {
-                topics: Some(vec![topic.clone()]),
+            let topic = MetadataRequestTopic { name: name.clone(), ..Default::default() };
+            let both = [(true, true), (second_creates, second_names_it)];
+            let both = both.map(|(allow_auto_topic_creation, names_it)| MetadataRequest {
+                topics: names_it.then(|| vec![topic.clone()]),
                 allow_auto_topic_creation,
                 ..MetadataRequest::default()
             });
-            let is_known = client.ask_both(9, &both).map(|it| !it.topics[0].partitions.is_empty());
+            let is_known = client.ask_all(9, &both).map(|answer| {
+                answer.topics.iter().any(|it| it.name == name && !it.partitions.is_empty())
+            });
             assert_ne!(is_known, [true, false]);
             is_known[0]
         });

@@ -108,8 +108,28 @@ struct Connection<S> {
 }
 
 enum Slot {
+    /// Not begun before it is the first in line. It holds its frame of so many bytes.
+    Deferred(Pending, usize),
     Running(Pending),
     Done(Answered),
+}
+
+impl Slot {
+    fn begin(mut pending: Pending, cx: &mut Context<'_>) -> Result<Self, BadRequest> {
+        Ok(match pending.as_mut().poll(cx) {
+            Poll::Ready(answered) => Self::Done(answered?),
+            Poll::Pending => Self::Running(pending),
+        })
+    }
+
+    /// Bytes that it holds.
+    fn memory(&self) -> usize {
+        match self {
+            Self::Deferred(_, frame_bytes) => *frame_bytes,
+            Self::Running(_) => 0,
+            Self::Done(answered) => answered.memory(),
+        }
+    }
 }
 
 impl<S: Stream> Connection<S> {
@@ -163,7 +183,7 @@ impl<S: Stream> Connection<S> {
         self.poll_requests(cx)?;
         loop {
             self.start_requests(cx)?;
-            self.collect_answers()?;
+            self.collect_answers(cx)?;
             let before = self.outbox.sent();
             if let Poll::Ready(result) = self.outbox.poll_write(cx, &mut self.stream) {
                 result?;
@@ -171,7 +191,8 @@ impl<S: Stream> Connection<S> {
             if before != self.outbox.sent() {
                 self.active = Instant::now();
             }
-            if self.may_start() && self.input.has_frame() {
+            let is_due = matches!(self.requests.front(), Some(Slot::Deferred(..)));
+            if (is_due && self.may_answer()) || (self.may_start() && self.input.has_frame()) {
                 // What was written has made room for more of what is buffered.
                 continue;
             }
@@ -247,7 +268,8 @@ impl<S: Stream> Connection<S> {
     }
 
     /// Starts the requests that arrived whole. Each runs until it has to wait, before the next
-    /// one is looked at: what a client sends first also happens first.
+    /// one is looked at: what a client sends first also happens first. Only a request that
+    /// [waits for earlier ones](Session::waits_for_earlier) is passed by later ones.
     fn start_requests(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         while self.may_start() {
             let Some(frame) = self.input.next_frame()? else { break };
@@ -257,38 +279,63 @@ impl<S: Stream> Connection<S> {
                 // The connection would keep as much for its next request.
                 self.input.release();
             }
-            let mut pending = self.session.start(frame)?;
+            let frame_bytes = frame.len();
+            let is_deferred = self.is_busy() && self.session.waits_for_earlier(&frame);
+            let pending = self.session.start(frame)?;
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
             let memory = self.memory_when_known.take_if(|_| !self.session.is_stranger());
             if let Some(memory) = memory {
                 self.grant = Grant::new(memory);
             }
-            self.requests.push_back(match pending.as_mut().poll(cx) {
-                Poll::Ready(answered) => Slot::Done(answered?),
-                Poll::Pending => Slot::Running(pending),
+            self.requests.push_back(if is_deferred {
+                Slot::Deferred(pending, frame_bytes)
+            } else {
+                Slot::begin(pending, cx)?
             });
         }
         Ok(())
     }
 
-    /// Moves the responses whose turn it is to the outbox.
-    fn collect_answers(&mut self) -> io::Result<()> {
-        while let Some(Slot::Done(_)) = self.requests.front() {
-            let Some(Slot::Done(answered)) = self.requests.pop_front() else { break };
-            if let Some(outgoing) = answered.outgoing {
-                self.outbox.push(outgoing)?;
-            }
-            if answered.throttle > Duration::ZERO {
-                let until = Instant::now() + answered.throttle;
-                self.muted_until = self.muted_until.max(Some(until));
-            }
-            if answered.hang_up {
-                self.hangs_up = true;
-                self.requests.clear();
+    fn is_busy(&self) -> bool {
+        self.requests.iter().any(|slot| !matches!(slot, Slot::Done(_)))
+    }
+
+    /// Moves the responses whose turn it is to the outbox, and begins what has waited for them.
+    fn collect_answers(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+        while let Some(slot) = self.requests.pop_front() {
+            match slot {
+                Slot::Done(answered) => self.send(answered)?,
+                Slot::Deferred(pending, _) if self.may_answer() => {
+                    self.requests.push_front(Slot::begin(pending, cx)?);
+                }
+                Slot::Deferred(..) | Slot::Running(_) => {
+                    self.requests.push_front(slot);
+                    break;
+                }
             }
         }
         Ok(())
+    }
+
+    fn send(&mut self, answered: Answered) -> io::Result<()> {
+        if let Some(outgoing) = answered.outgoing {
+            self.outbox.push(outgoing)?;
+        }
+        if answered.throttle > Duration::ZERO {
+            let until = Instant::now() + answered.throttle;
+            self.muted_until = self.muted_until.max(Some(until));
+        }
+        if answered.hang_up {
+            self.hangs_up = true;
+            self.requests.clear();
+        }
+        Ok(())
+    }
+
+    /// Whether a deferred request may begin: its answer can be many times as large as it is.
+    fn may_answer(&self) -> bool {
+        self.outbox.memory() < self.limits.max_unsent_bytes
     }
 
     fn is_open(&self) -> bool {
@@ -303,13 +350,9 @@ impl<S: Stream> Connection<S> {
             && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())
     }
 
-    /// Bytes in memory that the peer has not taken, also of responses whose turn has not come.
+    /// Bytes in memory that the peer has not taken, also of what waits for its turn.
     fn unsent(&self) -> usize {
-        let finished = self.requests.iter().map(|slot| match slot {
-            Slot::Done(answered) => answered.memory(),
-            Slot::Running(_) => 0,
-        });
-        self.outbox.memory() + finished.sum::<usize>()
+        self.outbox.memory() + self.requests.iter().map(Slot::memory).sum::<usize>()
     }
 
     fn may_read(&self) -> bool {

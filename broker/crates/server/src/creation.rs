@@ -3,7 +3,7 @@
 
 mod refusals;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -12,14 +12,14 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
-use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::controller_link::ControllerHandle;
 use refusals::Refusals;
 
-/// How long a request waits for the topics that it needs.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long a request waits for the topics that it needs, ms. It counts from the request's arrival,
+/// so that the waits of requests that take turns do not add up.
+const PATIENCE_MS: i64 = 1_000;
 /// How long the controller may take, ms (`request.timeout.ms`).
 const TIMEOUT_MS: i32 = 30_000;
 /// Topics that are made at a time. Without a controller none is, and clients ask again and again.
@@ -34,14 +34,11 @@ pub struct NotCreated {
     pub reason: String,
 }
 
-/// By the name of a topic, a channel that is open while the request that has it made waits for it.
-type UnderWay = BTreeMap<String, watch::Receiver<()>>;
-
 /// Names of the topics that are being made, and of those that were refused. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Creations {
     clock: Arc<dyn Clock>,
-    names: Arc<Mutex<UnderWay>>,
+    names: Arc<Mutex<BTreeSet<String>>>,
     refusals: Arc<Mutex<Refusals>>,
 }
 
@@ -60,45 +57,30 @@ impl Creations {
 
     /// Has topics made, but for those that are being made already. Afterwards they are in the
     /// image, or the client has to try again. Returns those that the controller refused.
-    /// [`Self::take_paused`] finds these for `pause`.
+    /// [`Self::take_paused`] finds these for `pause`. The request arrived at `received_ms`.
     pub async fn create(
         &self,
         controller: &ControllerHandle,
         mut topics: Vec<CreatableTopic>,
         pause: Duration,
+        received_ms: i64,
     ) -> Vec<NotCreated> {
-        let (_while_waiting, waiting) = watch::channel(());
-        topics.retain(|topic| self.begin(&topic.name, &waiting));
+        topics.retain(|topic| self.begin(&topic.name));
         if topics.is_empty() {
             return Vec::new();
         }
         let created = machine::spawn(create(self.clone(), controller.clone(), topics, pause));
         // It goes on, also when the client has gone.
-        match timeout(PATIENCE, created).await {
+        let left_ms = u64::try_from(received_ms + PATIENCE_MS - self.clock.monotonic_ms());
+        match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
             Ok(Ok(refused)) => refused,
             _ => Vec::new(),
         }
     }
 
-    /// Waits for as long as the requests do that have one of these topics made.
-    pub(crate) async fn wait_for(&self, topics: &[&str]) {
-        let all: Vec<_> = {
-            let under_way = self.names();
-            topics.iter().filter_map(|name| under_way.get(*name).cloned()).collect()
-        };
-        for mut waiting in all {
-            // Nothing is ever sent.
-            let _closed = waiting.changed().await;
-        }
-    }
-
-    fn begin(&self, name: &str, waiting: &watch::Receiver<()>) -> bool {
+    fn begin(&self, name: &str) -> bool {
         let mut names = self.names();
-        let is_new = names.len() < MAX && !names.contains_key(name);
-        if is_new {
-            names.insert(name.to_owned(), waiting.clone());
-        }
-        is_new
+        names.len() < MAX && names.insert(name.to_owned())
     }
 
     fn end(&self, names: &[String], refused: &[NotCreated], pause: Duration) {
@@ -112,7 +94,7 @@ impl Creations {
         }
     }
 
-    fn names(&self) -> MutexGuard<'_, UnderWay> {
+    fn names(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.names.lock().unpoisoned()
     }
 }

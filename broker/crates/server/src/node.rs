@@ -286,8 +286,12 @@ impl Node {
     }
 
     /// Has topics made that a client needs, see [`Creations::create`].
-    pub async fn create_topics(&self, topics: Vec<CreatableTopic>) -> Vec<NotCreated> {
-        self.creations.create(&self.controller, topics, Duration::ZERO).await
+    pub async fn create_topics(
+        &self,
+        topics: Vec<CreatableTopic>,
+        received_ms: i64,
+    ) -> Vec<NotCreated> {
+        self.creations.create(&self.controller, topics, Duration::ZERO, received_ms).await
     }
 
     /// A producer id that nobody had before.

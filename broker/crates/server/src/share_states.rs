@@ -77,7 +77,7 @@ where
     {
         let node = self.node;
         if node.image.load().topics.by_name(SHARE_STATE_TOPIC).is_none() {
-            node.create_topics(vec![node.share_states.topic()]).await;
+            node.create_topics(vec![node.share_states.topic()], node.clock.monotonic_ms()).await;
         }
         let image = node.image.load_full();
         let mut by_coordinator = BTreeMap::<i32, BTreeMap<Uuid, Vec<(i32, P)>>>::new();

@@ -13,16 +13,28 @@ const QUESTION_MAX_BYTES: usize = 16 << 20;
 
 /// How long a request of an API may be, beside what is allowed to all.
 pub(super) fn max_bytes(key: ApiKey) -> usize {
-    let only_asks = matches!(
+    if only_asks(key) { QUESTION_MAX_BYTES } else { usize::MAX }
+}
+
+/// Whether a frame is such a request, and not too long to be answered.
+pub(super) fn is_question(frame: &[u8]) -> bool {
+    let key = frame.first_chunk().and_then(|key| ApiKey::try_from(i16::from_be_bytes(*key)).ok());
+    key.is_some_and(only_asks) && frame.len() <= QUESTION_MAX_BYTES
+}
+
+fn only_asks(key: ApiKey) -> bool {
+    matches!(
         key,
         ApiKey::ConsumerGroupDescribe
             | ApiKey::DescribeAcls
             | ApiKey::DescribeClientQuotas
+            | ApiKey::DescribeCluster
             | ApiKey::DescribeConfigs
             | ApiKey::DescribeDelegationToken
             | ApiKey::DescribeGroups
             | ApiKey::DescribeLogDirs
             | ApiKey::DescribeProducers
+            | ApiKey::DescribeQuorum
             | ApiKey::DescribeShareGroupOffsets
             | ApiKey::DescribeTopicPartitions
             | ApiKey::DescribeTransactions
@@ -31,14 +43,14 @@ pub(super) fn max_bytes(key: ApiKey) -> usize {
             | ApiKey::ListConfigResources
             | ApiKey::ListGroups
             | ApiKey::ListOffsets
+            | ApiKey::ListPartitionReassignments
             | ApiKey::ListTransactions
             | ApiKey::Metadata
             | ApiKey::OffsetFetch
             | ApiKey::OffsetForLeaderEpoch
             | ApiKey::ShareGroupDescribe
             | ApiKey::StreamsGroupDescribe
-    );
-    if only_asks { QUESTION_MAX_BYTES } else { usize::MAX }
+    )
 }
 
 /// What a request names, each once: the description of a single thing may be long.

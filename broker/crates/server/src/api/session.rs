@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::authentication::{Authentication, Turn};
 use super::dispatch::start;
+use super::questions;
 use crate::access::Principal;
 use crate::node::Node;
 
@@ -66,6 +67,12 @@ impl Session for Client {
             Turn::Serve(principal) => Ok(start(&self.node, &self.connection, &principal, frame)?),
             Turn::Answered(pending) => Ok(pending),
         }
+    }
+
+    /// An answer must not be older than the one before it: librdkafka takes a new topic that a
+    /// later Metadata lacks for deleted, and drops the records that it has for it.
+    fn waits_for_earlier(&self, frame: &[u8]) -> bool {
+        questions::is_question(frame)
     }
 
     fn max_frame_bytes(&self) -> usize {

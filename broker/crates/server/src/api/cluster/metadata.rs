@@ -35,10 +35,6 @@ pub(crate) async fn handle(
     if let Some(wanted) = wanted.as_ref().filter(|_| request.allow_auto_topic_creation) {
         creation::create_missing(node, ctx, &node.image.load_full(), wanted).await;
     }
-    // An earlier request of this connection may wait for a new topic. If this later answer lacked
-    // the topic, librdkafka would take it for deleted, and drop the records that it has for it.
-    let names: Vec<_> = wanted.iter().flatten().filter_map(|topic| topic.name.as_deref()).collect();
-    node.creations.wait_for(&names).await;
     let image = node.image.load_full();
     let with_operations = request.include_topic_authorized_operations;
     let creates = request.allow_auto_topic_creation;

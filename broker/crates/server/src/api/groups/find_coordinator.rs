@@ -122,7 +122,7 @@ async fn find(
     };
     let image = node.image.load_full();
     if image.topics.by_name(coordinated.topic).is_none() {
-        node.create_topics(vec![(coordinated.definition)(node)]).await;
+        node.create_topics(vec![(coordinated.definition)(node)], ctx.received_ms).await;
         return locate(&node.image.load(), ctx, &coordinated, key);
     }
     locate(&image, ctx, &coordinated, key)

@@ -120,7 +120,7 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
     });
     let interval_ms = u64::try_from(answer.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
-    let refused = node.creations.create(&node.controller, topics, pause).await;
+    let refused = node.creations.create(&node.controller, topics, pause, ctx.received_ms).await;
     trouble.extend(refused.into_iter().map(explain));
     let image = node.image.load_full();
     let missing = names.iter().filter(|name| image.topics.by_name(name).is_none());

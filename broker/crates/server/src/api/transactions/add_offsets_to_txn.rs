@@ -44,7 +44,7 @@ async fn add(
         return Err(ErrorCode::GROUP_AUTHORIZATION_FAILED);
     }
     if node.image.load().topics.by_name(OFFSETS_TOPIC).is_none() {
-        node.create_topics(vec![node.groups.topic()]).await;
+        node.create_topics(vec![node.groups.topic()], ctx.received_ms).await;
     }
     let image = node.image.load_full();
     let partition = partition_for(&image, &group_id);

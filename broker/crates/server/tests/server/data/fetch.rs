@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 use barnabas_net::Limits;
 use barnabas_records::{BatchOptions, Batches};
 use barnabas_runtime::Clock;
-use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchTopic, PartitionData};
+use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
+use barnabas_wire::api::{FetchRequest, ListOffsetsRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Client, Server, TOPIC_ID, batch, fetch, produce};
+use super::server::{Client, Server, TOPIC, TOPIC_ID, batch, fetch, produce};
 
 fn bytes(partition: &PartitionData) -> Bytes {
     match partition.records.clone() {
@@ -83,6 +84,27 @@ async fn a_waiting_fetch_is_answered_by_the_append_that_it_waits_for() {
     assert!(bytes(&response.responses[0].partitions[0]).is_empty());
     assert_eq!(Batches::new(bytes(&response.responses[0].partitions[1])).count(), 1);
     assert_eq!(server.node.partitions.waiters.len(), (0, 0));
+}
+
+#[tokio::test]
+async fn a_question_is_not_answered_from_an_older_state_than_the_request_before_it() {
+    let server = Server::start(2, &[]).await;
+    let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
+    let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
+    let latest = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    let first = consumer.send(13, &fetch(&[(0, 0)], 1, 60_000)).await;
+    let second = consumer.send(7, &latest).await;
+    // The question does not hold up this request: its wait shows that the question was read.
+    consumer.send(13, &fetch(&[(1, 0)], 1, 60_000)).await;
+    while server.node.partitions.waiters.len().0 < 2 {
+        tokio::task::yield_now().await;
+    }
+    fill(&server, &mut producer, 0, 1, 10).await;
+    let fetched = consumer.receive::<FetchRequest>(13, first).await;
+    assert_eq!(fetched.responses[0].partitions[0].high_watermark, 1);
+    let listed = consumer.receive::<ListOffsetsRequest>(7, second).await;
+    assert_eq!(listed.topics[0].partitions[0].offset, 1);
 }
 
 #[tokio::test]

@@ -49,7 +49,7 @@ pub(super) async fn create_missing(
         mutations.charge(&topic.name, partitions).is_ok()
     });
     topics.extend(own);
-    node.create_topics(topics).await;
+    node.create_topics(topics, ctx.received_ms).await;
     let image = node.image.load();
     mutations.give_back(missing.into_iter().filter(|name| image.topics.by_name(name).is_none()));
 }
