@@ -222,13 +222,15 @@ pub fn run(bed: &Bed, names: &[String], be_alone: &mut dyn FnMut()) -> Result<Ta
     tally.check("removal of their namespaces", || {
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
-    for scenario in LAST.iter().chain(INSTALLATIONS).filter(is_chosen) {
-        if LAST.iter().any(|last| last.name == scenario.name) {
-            be_alone();
-        }
+    let mut alone = |scenario: &Scenario| {
         tally.add(one(bed, &kubernetes, scenario, false));
         tally.check("removal of its namespace", || await_removal(&kubernetes, scenario.name));
+    };
+    for scenario in LAST.iter().filter(is_chosen) {
+        be_alone();
+        alone(scenario);
     }
+    INSTALLATIONS.iter().filter(is_chosen).for_each(alone);
     Ok(tally)
 }
 
@@ -247,12 +249,9 @@ fn side_by_side(bed: &Bed, kubernetes: &Kubernetes, mut waiting: Vec<&'static Sc
                 running.push(scenario);
                 let ends = ends.clone();
                 scope.spawn(move || {
-                    let run = || one(bed, kubernetes, scenario, is_shared);
-                    // One that panics has failed, and is waited for like all others.
-                    let outcome = catch_unwind(AssertUnwindSafe(run));
-                    let panicked = |_| Tally::failure(&format!("{} panicked", scenario.name));
+                    let outcome = one(bed, kubernetes, scenario, is_shared);
                     // Somebody listens until all have ended.
-                    let _heard = ends.send((scenario.name, outcome.unwrap_or_else(panicked)));
+                    let _heard = ends.send((scenario.name, outcome));
                 });
             }
             if running.is_empty() {
@@ -290,13 +289,18 @@ pub fn upgrade() -> Result<Tally> {
 /// Runs a scenario and prints what came of it.
 fn one(bed: &Bed, kubernetes: &Kubernetes, scenario: &Scenario, is_shared: bool) -> Tally {
     println!("  {} …", scenario.name);
-    let mut tally = Tally::default();
-    tally.check(scenario.name, || {
-        in_namespace(bed, kubernetes, scenario, is_shared).map_err(|error| {
-            Failure::new(format!("{error}\n{}", operator_log(kubernetes, scenario.name)))
-        })
-    });
-    tally
+    let run = || {
+        let mut tally = Tally::default();
+        tally.check(scenario.name, || {
+            in_namespace(bed, kubernetes, scenario, is_shared).map_err(|error| {
+                Failure::new(format!("{error}\n{}", operator_log(kubernetes, scenario.name)))
+            })
+        });
+        tally
+    };
+    // One that panics has failed, and the others go on.
+    let panicked = |_| Tally::failure(&format!("{} panicked", scenario.name));
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(panicked)
 }
 
 fn in_namespace(
