@@ -10,6 +10,10 @@ use crate::kafka::Connection;
 use crate::system::System;
 
 const REPLICAS: i16 = 3;
+/// The topic that gets records while all others are idle.
+const BUSY: &str = "busy";
+/// How long it does.
+const BUSY_TIME: Duration = Duration::from_secs(2);
 
 /// What [`super::run`] does with three brokers.
 pub(super) fn run(options: &Options, binary: PathBuf, topics: Topics) -> Result<()> {
@@ -41,6 +45,7 @@ impl Crowd {
         self.timed("another record in each", Self::produce)?;
         self.memory("memory of a broker with them")?;
         self.idle()?;
+        self.one_is_busy()?;
         self.cluster.node_mut(1)?.kill();
         self.timed("kill -9 of a broker, a record in each", Self::produce)?;
         self.timed("its start, until all are in sync", Self::start)?;
@@ -82,6 +87,30 @@ impl Crowd {
         std::thread::sleep(IDLE);
         let used = self.cluster.cpu_seconds()? - before;
         row("CPU of all while idle", 100.0 * used / IDLE.as_secs_f64(), "%");
+        Ok(())
+    }
+
+    /// How long a record for one partition waits for its replicas beside all the idle ones.
+    fn one_is_busy(&self) -> Result<()> {
+        self.connect(0)?.create_replicated(BUSY, 1, REPLICAS, &[])?;
+        self.cluster.await_in_sync(BUSY, LED_MAX)?;
+        let mut waits = Vec::new();
+        for (leader, led) in self.led(BUSY, &[0])? {
+            let mut connection = self.connect(leader)?;
+            until("the busy topic takes a record", LED_MAX, || {
+                let left = records::offer(&mut connection, BUSY, &led, 0)?;
+                Ok((!left.is_empty()).then(|| "it does not".to_owned()))
+            })?;
+            let begun = Instant::now();
+            while waits.is_empty() || begun.elapsed() < BUSY_TIME {
+                let sent = Instant::now();
+                records::offer(&mut connection, BUSY, &led, 0)?;
+                waits.push(sent.elapsed());
+            }
+        }
+        waits.sort();
+        let median = waits.get(waits.len() / 2).context("the busy topic has no leader")?;
+        row("a record for one more partition, median", median.as_secs_f64() * 1e3, "ms");
         Ok(())
     }
 
