@@ -71,8 +71,8 @@ impl Replica {
         let start = sent.log_start_offset.min(core.end_offset());
         let progress = core.progress();
         drop(core);
-        if start > self.log.start_offset() && self.log.increment_start_offset(start)? {
-            self.core().log_start_moved(start);
+        if start > self.log.start_offset() {
+            self.move_start(|log| log.increment_start_offset(start))?;
         }
         drop(appending);
         if advanced {
@@ -157,7 +157,7 @@ impl Replica {
         let cut = self.cut(offset, clock);
         // Also after a failure: it may have been cut, and only its checkpoint not written.
         let end = self.log.end_offset();
-        let mut core = self.core();
+        let mut core = self.core_to_change();
         core.truncated(end);
         self.log.set_high_watermark(core.high_watermark());
         drop(core);
@@ -180,7 +180,7 @@ impl Replica {
         let started = self.start_anew(offset, clock);
         // Also after a failure, as above.
         let end = self.log.end_offset();
-        let mut core = self.core();
+        let mut core = self.core_to_change();
         core.truncated(end);
         core.log_start_moved(self.log.start_offset());
         drop(core);

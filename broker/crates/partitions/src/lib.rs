@@ -31,6 +31,7 @@ mod settings;
 mod space;
 mod verification;
 mod waiters;
+mod watch;
 
 pub use append::{Produced, Source};
 pub use assignments::{Assignment, Assignments};
@@ -53,3 +54,4 @@ pub use settings::Settings;
 pub use space::Purpose;
 pub use verification::VerificationGuard;
 pub use waiters::{Waiters, expire_waiters};
+pub use watch::Watch;

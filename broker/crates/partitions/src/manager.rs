@@ -290,6 +290,7 @@ impl Partitions {
     pub(super) fn give_up(&self, dir: &Arc<LogDir>) {
         for replica in self.all() {
             if replica.is_in(dir) {
+                replica.end_watches(&mut replica.core());
                 self.waiters.interrupted(&replica.key);
             }
         }

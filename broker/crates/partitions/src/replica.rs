@@ -13,6 +13,7 @@ use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
 use crate::deletion::Delete;
 use crate::verification::Verifications;
+use crate::watch::Watcher;
 use crate::{Fault, LogDir, PartitionKey, Purpose, Settings};
 
 /// A replica. Locks are taken in the order of the fields; none is held while waiting for another
@@ -30,6 +31,8 @@ pub struct Replica {
     /// the order in which `core` learns of them, and only by a leader.
     pub(super) appending: Mutex<()>,
     pub(super) core: Mutex<Partition>,
+    /// The fetch sessions that do not read the partition until it changes.
+    pub(super) watchers: Mutex<Vec<Watcher>>,
     /// Transactions that clients are about to write to.
     pub(super) verifications: Mutex<Verifications>,
     /// What is counted of its topic.
@@ -70,6 +73,7 @@ impl Replica {
             settings: ArcSwap::new(settings),
             appending: Mutex::new(()),
             core: Mutex::new(core),
+            watchers: Mutex::default(),
             verifications: Mutex::default(),
             counters,
             unflushed: AtomicI64::new(0),
@@ -190,6 +194,7 @@ impl Replica {
             self.log.stop_for_bug(&format!("the log ends at {end}, not above {known}"));
             return Err(Fault::Offline);
         }
+        self.end_watches(core);
         Ok(core.appended(end, info.bytes, now_ms))
     }
 
@@ -205,18 +210,18 @@ impl Replica {
         }
     }
 
-    /// Takes over what the metadata says about the partition.
     pub(super) fn step_down(&self) {
         let _appending = self.appending.lock().unpoisoned();
-        self.core().step_down();
+        self.core_to_change().step_down();
     }
 
+    /// Takes over what the metadata says about the partition.
     pub(super) fn apply_metadata(&self, metadata: &Metadata, now_ms: i64) -> RoleChange {
         let _appending = self.appending.try_lock().unwrap_or_else(|_| {
             // A log that is being cut holds it until the disk has synced that.
             machine::wait_for_disk(|| self.appending.lock().unpoisoned())
         });
-        let mut core = self.core();
+        let mut core = self.core_to_change();
         let change = core.apply_metadata(metadata, now_ms);
         if matches!(change, RoleChange::Leader | RoleChange::Follower) {
             // Another leader may have ended the transactions meanwhile.
@@ -287,21 +292,27 @@ impl Replica {
         if !(0..=high_watermark).contains(&offset) {
             return Err(Fault::OutOfRange);
         }
-        // Produce and Fetch need the core: they do not wait for the disk.
-        if self.log.increment_start_offset(offset)? {
-            self.core().log_start_moved(offset);
-        }
+        self.move_start(|log| log.increment_start_offset(offset))?;
         Ok(self.log.start_offset())
     }
 
     /// Deletes what retention no longer keeps.
     pub(super) fn apply_retention(&self, now_ms: i64) -> Result<usize, LogError> {
-        let deleted = self.log.apply_retention(now_ms)?.deleted();
+        let deleted = self.move_start(|log| log.apply_retention(now_ms))?.deleted();
         self.log.remove_deleted(now_ms)?;
-        if deleted > 0 {
-            self.core().log_start_moved(self.log.start_offset());
-        }
         Ok(deleted)
+    }
+
+    /// Does what may move the log's start, also when it fails. The core is not locked meanwhile:
+    /// Produce and Fetch need it, and do not wait for the disk.
+    pub(super) fn move_start<T>(&self, change: impl FnOnce(&Log) -> T) -> T {
+        let before = self.log.start_offset();
+        let outcome = change(&self.log);
+        let start = self.log.start_offset();
+        if start != before {
+            self.core_to_change().log_start_moved(start);
+        }
+        outcome
     }
 }
 

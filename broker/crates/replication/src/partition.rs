@@ -3,6 +3,7 @@
 mod alter;
 mod error;
 mod follower;
+mod idle;
 mod leader;
 mod reader;
 mod tail;

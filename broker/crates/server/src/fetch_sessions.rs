@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 
-use barnabas_replication::SessionCache;
+use barnabas_partitions::Watch;
+use barnabas_replication::{FetchPlan, SessionCache};
 use barnabas_wire::Uuid;
 
 /// The fetch sessions of a broker.
-pub(crate) type FetchSessions = SessionCache<SessionKey>;
+pub(crate) type FetchSessions = SessionCache<SessionKey, Watch>;
+
+/// What one fetch reads.
+pub(crate) type Plan = FetchPlan<SessionKey, Watch>;
 
 /// A topic as a client names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

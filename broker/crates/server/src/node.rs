@@ -24,7 +24,7 @@ use barnabas_partitions::{CleanerSettings, LogDir, PartitionKey, Partitions};
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::loggers::Loggers;
 use barnabas_runtime::network::Dialer;
-use barnabas_runtime::{Clock, machine};
+use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use tokio::sync::watch;
@@ -227,6 +227,9 @@ impl Node {
     pub async fn apply(&self, image: &Arc<Image>, changes: &Changes) {
         // Rights count before the logs are open, which may take long.
         self.authorizer.apply(&image.acls);
+        if changes.acls {
+            self.sessions.lock().unpoisoned().rights_changed();
+        }
         // Logs are open and roles known before responses name the new leaders.
         self.partitions.apply(image, changes).await;
         self.image.store(Arc::clone(image));

@@ -54,6 +54,17 @@ impl Follower {
         Ok(())
     }
 
+    /// It has fetched from the same offset again, at the log's end, and nobody looked.
+    pub(super) fn fetched_idle(&mut self, at_ms: i64) {
+        self.last_caught_up_ms = self.last_caught_up_ms.max(at_ms);
+        self.last_fetch_ms = self.last_fetch_ms.max(at_ms);
+    }
+
+    /// Whether its last fetch was from this offset, by this process.
+    pub(super) fn is_at(&self, offset: i64, broker_epoch: BrokerEpoch) -> bool {
+        self.end_offset == Some(offset) && self.broker_epoch == Some(broker_epoch)
+    }
+
     /// Whether a fetch from this offset keeps up with the leader: it is at the log's end, or where
     /// that was at the fetch before.
     pub(super) fn keeps_up(&self, fetch_offset: i64, leader_end: i64) -> bool {

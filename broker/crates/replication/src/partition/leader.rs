@@ -128,6 +128,26 @@ impl Leader {
         Ok(follower.log_start_offset() != started_at)
     }
 
+    /// Whether a follower is in sync at this offset, and no change of the ISR is under way.
+    pub(super) fn is_settled(&self, (node, epoch): (NodeId, BrokerEpoch), offset: i64) -> bool {
+        self.pending.is_none()
+            && self.committed.contains(&node)
+            && self.followers.get(&node).is_some_and(|follower| follower.is_at(offset, epoch))
+    }
+
+    pub(super) fn record_idle_fetch(
+        &mut self,
+        (node, epoch): (NodeId, BrokerEpoch),
+        end_offset: i64,
+        at_ms: i64,
+    ) {
+        if let Some(follower) = self.followers.get_mut(&node)
+            && follower.is_at(end_offset, epoch)
+        {
+            follower.fetched_idle(at_ms);
+        }
+    }
+
     /// Registrations changed: who may join the ISR has to be found out anew.
     pub(super) fn look_up(&mut self, brokers: &dyn Brokers) {
         for (node, follower) in &mut self.followers {

@@ -600,3 +600,32 @@ mod properties {
         }
     }
 }
+
+#[test]
+fn a_partition_is_idle_only_for_followers_that_are_in_sync_at_its_end() {
+    let (mut leader, all) = (leader(&[1, 2], 1), brokers(&[1, 2]));
+    let [two, three] = [2, 3].map(|node| Some((NodeId(node), BrokerEpoch(100))));
+    assert!(leader.is_idle_for(None, 0));
+    assert!(!leader.is_idle_for(two, 0), "it has not fetched yet");
+    leader.follower_fetched(&fetch(2, 0, 0), &all, 0).unwrap();
+    leader.follower_fetched(&fetch(3, 0, 0), &all, 0).unwrap();
+    assert!(leader.is_idle_for(two, 0));
+    assert!(!leader.is_idle_for(three, 0), "it joins with a fetch, once it is unfenced");
+    leader.appended(1, 100, 0);
+    assert!(!leader.is_idle_for(two, 0));
+    assert!(!leader.is_idle_for(None, 0), "the high watermark is about to move");
+}
+
+#[test]
+fn followers_of_an_idle_partition_are_judged_by_the_last_fetch_of_their_session() {
+    let (mut leader, all) = (leader(&[1, 2, 3], 1), brokers(&[1, 2, 3]));
+    let now_ms = 2 * LAG;
+    for (node, at_ms) in [(2, now_ms - SILENCE / 2), (3, now_ms - 2 * SILENCE)] {
+        leader.follower_fetched(&fetch(node, 0, 0), &all, 0).unwrap();
+        leader.follower_fetched_idle((NodeId(node), BrokerEpoch(100)), at_ms);
+    }
+    // An earlier process of that broker does not speak for it.
+    leader.follower_fetched_idle((NodeId(3), BrokerEpoch(99)), now_ms);
+    leader.appended(1, 100, now_ms);
+    assert_eq!(isr_of(&leader.tick(&all, now_ms, 0).alter_partition.unwrap()), [1, 2]);
+}

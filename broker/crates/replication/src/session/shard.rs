@@ -3,24 +3,24 @@
 use std::collections::BTreeMap;
 
 use super::state::Session;
-use super::{EVICTION_MS, SessionId};
+use super::{EVICTION_MS, SessionId, SessionWatch};
 
 #[derive(Debug)]
-pub(super) struct Shard<K> {
+pub(super) struct Shard<K, W> {
     slots: usize,
-    sessions: BTreeMap<SessionId, Session<K>>,
+    sessions: BTreeMap<SessionId, Session<K, W>>,
 }
 
-impl<K: Clone + Ord> Shard<K> {
+impl<K: Clone + Ord, W: SessionWatch> Shard<K, W> {
     pub(super) fn new(slots: usize) -> Self {
         Self { slots, sessions: BTreeMap::new() }
     }
 
-    pub(super) fn get_mut(&mut self, id: SessionId) -> Option<&mut Session<K>> {
+    pub(super) fn get_mut(&mut self, id: SessionId) -> Option<&mut Session<K, W>> {
         self.sessions.get_mut(&id)
     }
 
-    pub(super) fn insert(&mut self, id: SessionId, session: Session<K>) {
+    pub(super) fn insert(&mut self, id: SessionId, session: Session<K, W>) {
         self.sessions.insert(id, session);
     }
 
@@ -34,6 +34,10 @@ impl<K: Clone + Ord> Shard<K> {
 
     pub(super) fn partitions(&self) -> usize {
         self.sessions.values().map(Session::len).sum()
+    }
+
+    pub(super) fn idle_partitions(&self) -> usize {
+        self.sessions.values().map(Session::idle_len).sum()
     }
 
     /// Whether a session of `size` partitions may be added, after evicting another if need be:
@@ -58,7 +62,7 @@ impl<K: Clone + Ord> Shard<K> {
     }
 
     fn smaller(&self, follower: bool, size: usize, now_ms: i64) -> Option<SessionId> {
-        let displaceable = |session: &Session<K>| {
+        let displaceable = |session: &Session<K, W>| {
             let old = now_ms - session.created_ms > EVICTION_MS;
             if follower { !session.follower || old } else { !session.follower && old }
         };

@@ -1,8 +1,13 @@
 //! One session: its partitions in the order in which they are read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use super::SessionRequest;
+use super::{Place, SessionRequest, SessionWatch};
+
+/// A partition may become idle after so many answers without it. That costs about as much as these
+/// reads did, so a partition with rare records costs at most twice as much as it has to.
+const QUIET_ANSWERS: u8 = 3;
 
 /// A partition as a Fetch request names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,15 +42,20 @@ pub struct Answered {
 }
 
 #[derive(Debug)]
-pub(super) struct Session<K> {
+pub(super) struct Session<K, W> {
     pub(super) epoch: i32,
     pub(super) follower: bool,
     pub(super) uses_topic_ids: bool,
     pub(super) created_ms: i64,
     pub(super) last_used_ms: i64,
+    pub(super) watch: Arc<W>,
+    /// How often access rights had changed when all partitions were last read.
+    pub(super) rights: u64,
     /// Partitions by place in line; one that had records goes to the end (fairness of KIP-227).
-    line: BTreeMap<u64, Cached<K>>,
-    places: BTreeMap<K, u64>,
+    line: BTreeMap<Place, Cached<K>>,
+    places: BTreeMap<K, Place>,
+    /// The partitions that are read: all but the idle ones.
+    active: BTreeSet<Place>,
     next_place: u64,
 }
 
@@ -55,18 +65,32 @@ struct Cached<K> {
     request: FetchPartition,
     sent_high_watermark: i64,
     sent_log_start_offset: i64,
+    /// Answers in a row that did not include it.
+    quiet_answers: u8,
 }
 
-impl<K: Clone + Ord> Session<K> {
-    pub(super) fn new(follower: bool, uses_topic_ids: bool, now_ms: i64) -> Self {
+/// What an answer does with a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Noted {
+    Included,
+    LeftOut,
+    /// Left out so often that it may become idle.
+    Quiet(Place),
+}
+
+impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
+    pub(super) fn new(follower: bool, uses_topic_ids: bool, rights: u64, now_ms: i64) -> Self {
         Self {
             epoch: 1,
             follower,
             uses_topic_ids,
             created_ms: now_ms,
             last_used_ms: now_ms,
+            watch: Arc::default(),
+            rights,
             line: BTreeMap::new(),
             places: BTreeMap::new(),
+            active: BTreeSet::new(),
             next_place: 0,
         }
     }
@@ -80,59 +104,114 @@ impl<K: Clone + Ord> Session<K> {
         for (key, partition) in &request.partitions {
             self.put(key.clone(), *partition);
         }
+        let mut forgets_idle = false;
         for key in &request.forgotten {
             if let Some(place) = self.places.remove(key) {
                 self.line.remove(&place);
+                forgets_idle |= !self.active.remove(&place);
             }
+        }
+        if forgets_idle && self.follower {
+            // Further fetches must not count for that partition, which still knows the watch.
+            self.watch = Arc::default();
+            self.activate_all();
         }
     }
 
+    /// The partitions that are read, in order.
     pub(super) fn plan(&self) -> Vec<(K, FetchPartition)> {
-        self.line.values().map(|cached| (cached.key.clone(), cached.request)).collect()
+        self.active.iter().filter_map(|place| self.asked_at(*place)).collect()
     }
 
-    /// Notes the answer for a partition. Returns whether the response has to include it.
-    pub(super) fn note_answer(&mut self, key: &K, answered: &Answered) -> bool {
-        let Some(place) = self.places.get(key).copied() else { return false };
-        let Some(cached) = self.line.get_mut(&place) else { return false };
+    /// Makes the idle partitions active that have changed, and returns them.
+    pub(super) fn activate_changed(&mut self) -> Vec<(K, FetchPartition)> {
+        let mut activated = Vec::new();
+        for place in self.watch.take_changed() {
+            // The partition may have left its place since, or be active for another reason.
+            if let Some(asked) = self.asked_at(place)
+                && self.active.insert(place)
+            {
+                activated.push(asked);
+            }
+        }
+        activated
+    }
+
+    pub(super) fn activate_all(&mut self) {
+        self.active = self.line.keys().copied().collect();
+    }
+
+    pub(super) fn set_idle(&mut self, place: Place) {
+        self.active.remove(&place);
+    }
+
+    pub(super) fn note_answer(&mut self, key: &K, answered: &Answered) -> Noted {
+        let Some(place) = self.places.get(key).copied() else { return Noted::LeftOut };
+        let Some(cached) = self.line.get_mut(&place) else { return Noted::LeftOut };
         let news = cached.sent_high_watermark != answered.high_watermark
             || cached.sent_log_start_offset != answered.log_start_offset;
         cached.sent_log_start_offset = answered.log_start_offset;
         // After an error the next good answer has to be sent even if nothing else is new.
         cached.sent_high_watermark = if answered.has_error { -1 } else { answered.high_watermark };
+        if !(news || answered.has_records || answered.has_error || answered.redirects) {
+            cached.quiet_answers = cached.quiet_answers.saturating_add(1);
+            let is_quiet = cached.quiet_answers >= QUIET_ANSWERS;
+            return if is_quiet { Noted::Quiet(place) } else { Noted::LeftOut };
+        }
+        cached.quiet_answers = 0;
         if answered.has_records {
             self.move_to_end(place);
         }
-        news || answered.has_records || answered.has_error || answered.redirects
+        Noted::Included
     }
 
     pub(super) fn len(&self) -> usize {
         self.line.len()
     }
 
+    pub(super) fn idle_len(&self) -> usize {
+        self.line.len() - self.active.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.line.is_empty()
     }
 
+    fn asked_at(&self, place: Place) -> Option<(K, FetchPartition)> {
+        self.line.get(&place).map(|cached| (cached.key.clone(), cached.request))
+    }
+
     fn put(&mut self, key: K, request: FetchPartition) {
-        if let Some(cached) = self.places.get(&key).and_then(|place| self.line.get_mut(place)) {
+        if let Some(place) = self.places.get(&key)
+            && let Some(cached) = self.line.get_mut(place)
+        {
             cached.request = request;
+            self.active.insert(*place);
             return;
         }
-        let place = self.next_place;
-        self.next_place += 1;
+        let place = self.last_place();
         self.places.insert(key.clone(), place);
-        let cached = Cached { key, request, sent_high_watermark: -1, sent_log_start_offset: -1 };
+        let (sent_high_watermark, sent_log_start_offset) = (-1, -1);
+        let cached =
+            Cached { key, request, sent_high_watermark, sent_log_start_offset, quiet_answers: 0 };
         self.line.insert(place, cached);
     }
 
-    fn move_to_end(&mut self, place: u64) {
+    fn move_to_end(&mut self, place: Place) {
         let Some(cached) = self.line.remove(&place) else { return };
-        let last = self.next_place;
-        self.next_place += 1;
+        self.active.remove(&place);
+        let last = self.last_place();
         if let Some(known) = self.places.get_mut(&cached.key) {
             *known = last;
         }
         self.line.insert(last, cached);
+    }
+
+    /// A new place at the end of the line, for an active partition.
+    fn last_place(&mut self) -> Place {
+        let place = Place(self.next_place);
+        self.next_place += 1;
+        self.active.insert(place);
+        place
     }
 }

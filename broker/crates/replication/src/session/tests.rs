@@ -1,6 +1,19 @@
+use std::cell::RefCell;
+
 use super::*;
 
 const MINUTES: i64 = 60_000;
+
+type Cache = SessionCache<u32, Changes>;
+
+#[derive(Debug, Default)]
+struct Changes(RefCell<Vec<Place>>);
+
+impl SessionWatch for Changes {
+    fn take_changed(&self) -> Vec<Place> {
+        self.0.take()
+    }
+}
 
 fn partition(fetch_offset: i64) -> FetchPartition {
     FetchPartition {
@@ -35,7 +48,7 @@ fn quiet() -> Answered {
 }
 
 /// Opens a session over `keys` and returns its id (0 when refused).
-fn open(cache: &mut SessionCache<u32>, keys: &[u32], follower: bool, now_ms: i64) -> SessionId {
+fn open(cache: &mut Cache, keys: &[u32], follower: bool, now_ms: i64) -> SessionId {
     let request = SessionRequest { follower, ..request(SessionId(0), 0, keys) };
     let plan = cache.plan(request, now_ms).unwrap();
     let answers = vec![quiet(); keys.len()];
@@ -43,7 +56,7 @@ fn open(cache: &mut SessionCache<u32>, keys: &[u32], follower: bool, now_ms: i64
 }
 
 fn next(
-    cache: &mut SessionCache<u32>,
+    cache: &mut Cache,
     id: SessionId,
     epoch: i32,
     answers: &[Answered],
@@ -55,7 +68,7 @@ fn next(
 
 #[test]
 fn an_incremental_answer_has_only_news() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2, 3], false, 0);
     assert_ne!(id, SessionId(0));
     assert_eq!(next(&mut cache, id, 1, &[quiet(); 3]), (vec![1, 2, 3], vec![false; 3]));
@@ -70,7 +83,7 @@ fn an_incremental_answer_has_only_news() {
 
 #[test]
 fn after_an_error_the_next_good_answer_is_sent() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let error = Answered { has_error: true, ..quiet() };
     assert_eq!(next(&mut cache, id, 1, &[error]).1, [true]);
@@ -80,7 +93,7 @@ fn after_an_error_the_next_good_answer_is_sent() {
 
 #[test]
 fn a_partition_with_records_goes_to_the_end_of_the_line() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2, 3], false, 0);
     let records = Answered { has_records: true, ..quiet() };
     assert_eq!(next(&mut cache, id, 1, &[records, quiet(), quiet()]).1, [true, false, false]);
@@ -89,7 +102,7 @@ fn a_partition_with_records_goes_to_the_end_of_the_line() {
 
 #[test]
 fn a_session_takes_additions_updates_and_removals() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2], false, 0);
     let update = SessionRequest {
         partitions: vec![(2, partition(9)), (3, partition(4))],
@@ -103,7 +116,7 @@ fn a_session_takes_additions_updates_and_removals() {
 
 #[test]
 fn a_session_without_partitions_is_closed() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 1, &[]) }, 0).unwrap();
     assert_eq!(cache.answer(&plan, &[], 0).unwrap().session_id, SessionId(0));
@@ -112,7 +125,7 @@ fn a_session_without_partitions_is_closed() {
 
 #[test]
 fn wrong_sessions_are_refused() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     assert_eq!(cache.plan(request(SessionId(9), 1, &[]), 0).unwrap_err(), SessionError::NotFound);
     let id = open(&mut cache, &[1], false, 0);
     assert_eq!(cache.plan(request(id, 2, &[]), 0).unwrap_err(), SessionError::InvalidEpoch);
@@ -124,7 +137,7 @@ fn wrong_sessions_are_refused() {
 
 #[test]
 fn a_final_epoch_closes_the_session() {
-    let mut cache = SessionCache::new(1000, 0);
+    let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(request(id, -1, &[1]), 0).unwrap();
     assert_eq!(plan.partitions.len(), 1);
@@ -140,7 +153,7 @@ fn epochs_wrap_to_one() {
 
 #[test]
 fn a_full_cache_keeps_young_sessions_and_drops_idle_ones() {
-    let mut cache = SessionCache::new(1, 0);
+    let mut cache = Cache::new(1, 0);
     let first = open(&mut cache, &[1], false, 0);
     assert_eq!(open(&mut cache, &[1, 2], false, MINUTES), SessionId(0));
     let second = open(&mut cache, &[1], false, 2 * MINUTES + 1);
@@ -150,7 +163,7 @@ fn a_full_cache_keeps_young_sessions_and_drops_idle_ones() {
 
 #[test]
 fn a_busy_old_session_gives_way_to_one_not_smaller() {
-    let mut cache = SessionCache::new(1, 0);
+    let mut cache = Cache::new(1, 0);
     let id = open(&mut cache, &[1, 2], false, 0);
     cache.plan(request(id, 1, &[]), 3 * MINUTES).unwrap();
     assert_eq!(open(&mut cache, &[1], false, 3 * MINUTES), SessionId(0));
@@ -159,11 +172,93 @@ fn a_busy_old_session_gives_way_to_one_not_smaller() {
 
 #[test]
 fn a_follower_displaces_a_young_consumer_but_not_the_other_way() {
-    let mut cache = SessionCache::new(1, 0);
+    let mut cache = Cache::new(1, 0);
     open(&mut cache, &[1, 2, 3], false, 0);
     let follower = open(&mut cache, &[1], true, 1);
     assert_ne!(follower, SessionId(0));
     cache.plan(request(follower, 1, &[]), 3 * MINUTES).unwrap();
     assert_eq!(open(&mut cache, &[1, 2, 3], false, 3 * MINUTES), SessionId(0));
     assert_ne!(open(&mut cache, &[1], true, 3 * MINUTES), SessionId(0));
+}
+
+/// A session whose partitions 1, 2 and 3 are idle; its next epoch is 4. Returns their places.
+fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<Place>) {
+    let id = open(cache, &[1, 2, 3], follower, 0);
+    let mut places = Vec::new();
+    for epoch in 1..=3 {
+        assert_eq!(places, [], "too early");
+        let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
+        let quiet = cache.answer(&plan, &[quiet(); 3], 0).unwrap().quiet;
+        places = quiet.into_iter().map(|(_, place)| place).collect();
+        cache.set_idle(&plan, &places);
+    }
+    assert_eq!(cache.idle_partitions(), 3);
+    (id, places)
+}
+
+fn keys(plan: &FetchPlan<u32, Changes>) -> Vec<u32> {
+    plan.partitions.iter().map(|(key, _)| *key).collect()
+}
+
+fn report(plan: &FetchPlan<u32, Changes>, place: Place) {
+    plan.watch.as_ref().unwrap().0.borrow_mut().push(place);
+}
+
+#[test]
+fn an_idle_partition_is_read_again_when_it_changes_or_is_named() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, places) = idle_session(&mut cache, false);
+    let mut plan = cache.plan(request(id, 4, &[2]), 0).unwrap();
+    assert_eq!((keys(&plan), plan.has_idle), (vec![2], true));
+    report(&plan, places[2]);
+    report(&plan, places[1]);
+    cache.extend(&mut plan).unwrap();
+    assert_eq!(keys(&plan), [2, 3]);
+    report(&plan, places[0]);
+    let plan = cache.plan(request(id, 5, &[]), 0).unwrap();
+    assert_eq!((keys(&plan), plan.has_idle), (vec![1, 2, 3], false), "each at its place");
+}
+
+#[test]
+fn a_request_that_was_overtaken_hides_no_change_from_its_successor() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, places) = idle_session(&mut cache, false);
+    let mut first = cache.plan(request(id, 4, &[2]), 0).unwrap();
+    let mut second = cache.plan(request(id, 5, &[]), 0).unwrap();
+    report(&first, places[0]);
+    assert_eq!(cache.extend(&mut first), Err(SessionError::InvalidEpoch));
+    cache.set_idle(&first, &[places[1]]);
+    cache.extend(&mut second).unwrap();
+    assert_eq!(keys(&second), [2, 1]);
+    assert_eq!(cache.idle_partitions(), 1);
+}
+
+#[test]
+fn a_change_of_a_forgotten_partition_does_not_bring_it_back() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, places) = idle_session(&mut cache, false);
+    let forget = SessionRequest { forgotten: vec![1], ..request(id, 4, &[]) };
+    let mut plan = cache.plan(forget, 0).unwrap();
+    report(&plan, places[0]);
+    cache.extend(&mut plan).unwrap();
+    assert_eq!((keys(&plan), cache.idle_partitions()), (vec![], 2));
+}
+
+#[test]
+fn the_last_fetch_of_a_session_that_grew_too_large_reads_the_idle_partitions() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, _) = idle_session(&mut cache, false);
+    let many: Vec<u32> = (4..).take(SESSION_PARTITIONS_MAX).collect();
+    let plan = cache.plan(request(id, 4, &many), 0).unwrap();
+    assert_eq!((plan.session_id(), plan.partitions.len()), (SessionId(0), many.len() + 3));
+}
+
+#[test]
+fn a_partition_that_a_follower_has_forgotten_hears_of_no_further_fetch() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, _) = idle_session(&mut cache, true);
+    let known = cache.plan(request(id, 4, &[]), 0).unwrap().watch.unwrap();
+    let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 5, &[]) }, 0).unwrap();
+    assert_eq!(keys(&plan), [2, 3], "they know only the old watch");
+    assert!(!Arc::ptr_eq(&known, &plan.watch.unwrap()));
 }

@@ -4,4 +4,5 @@ mod cluster;
 mod consumers;
 mod failover;
 mod followers;
+mod idle;
 mod transactions;

@@ -17,8 +17,9 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 
 use crate::api::{IntoReply, Reply, RequestContext};
-use crate::fetch_sessions::FetchSessions;
+use crate::fetch_sessions::{FetchSessions, Plan};
 use crate::node::Node;
+use outcome::FetchedPartition;
 use round::Fetch;
 
 /// Serves the API.
@@ -30,41 +31,85 @@ pub(crate) async fn handle(
     if ctx.connection.role == ListenerRole::Controller {
         return metadata::handle(node, ctx, request).await.into_reply();
     }
+    fetch(node, ctx, request).await.unwrap_or_else(refused)
+}
+
+async fn fetch(
+    node: &Arc<Node>,
+    ctx: &RequestContext,
+    request: FetchRequest,
+) -> Result<Reply<FetchResponse>, SessionError> {
     let mut fetch = Fetch::new(node, ctx, &request);
-    let asked = plan::session_request(ctx, request);
-    let planned = sessions(node).plan(asked, node.clock.monotonic_ms());
-    let plan = match planned {
-        Ok(plan) => plan,
-        Err(error) => return refused(error),
-    };
-    let mut round = fetch.read(&plan);
+    let (asked, now_ms) = (plan::session_request(ctx, request), node.clock.monotonic_ms());
+    let mut plan = sessions(node).plan(asked, now_ms)?;
+    if let Some(watch) = &plan.watch {
+        watch.fetched(now_ms);
+    }
+    let round = fetch.read(&plan, Vec::new());
     // Only the first read reports the follower's position: the wait does not change it.
     fetch.mark_position_reported();
-    if let Some(wait) = fetch.wait_for(&round) {
-        let progress = |key: &_| {
-            let replica = node.partitions.get(key)?;
-            let any_replica = !fetch.leader_only();
-            replica.inspect(|core| (any_replica || core.is_leader()).then(|| core.progress()))
-        };
-        ctx.begin_to_wait();
-        let (waiters, since) = (&node.partitions.waiters, Instant::now());
-        waiters.fetch(wait, fetch.min_bytes, fetch.deadline_ms, progress).await;
-        node.metrics.requests.fetch_waits.ended(since);
-        round = fetch.read_again(&plan, round);
-    }
+    let round = wait(node, ctx, &fetch, &mut plan, round).await?;
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
         // The client gets an empty response and asks again, as with Apache Kafka.
         let message = FetchResponse { session_id: plan.session_id().0, ..Default::default() };
-        return Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) };
+        return Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) });
     }
-    let answered: Vec<_> = round.iter().map(outcome::FetchedPartition::answered).collect();
+    let answered: Vec<_> = round.iter().map(FetchedPartition::answered).collect();
     let answer = sessions(node).answer(&plan, &answered, node.clock.monotonic_ms());
-    let reply = match answer {
-        Ok(answer) => answer::build(node, ctx, &plan, round, &answer),
-        Err(error) => refused(error),
+    let reply = answer.map_or_else(refused, |answer| {
+        let watched = fetch.watch(&plan, &round, &answer.quiet);
+        if !watched.is_empty() {
+            sessions(node).set_idle(&plan, &watched);
+        }
+        answer::build(node, ctx, &plan, round, &answer)
+    });
+    Ok(Reply { throttle: Some(throttle), ..reply })
+}
+
+/// Waits until the fetch can be answered, and returns what there is then.
+async fn wait(
+    node: &Node,
+    ctx: &RequestContext,
+    fetch: &Fetch<'_>,
+    plan: &mut Plan,
+    mut round: Vec<FetchedPartition>,
+) -> Result<Vec<FetchedPartition>, SessionError> {
+    let progress = |key: &_| {
+        let replica = node.partitions.get(key)?;
+        let any_replica = !fetch.leader_only();
+        replica.inspect(|core| (any_replica || core.is_leader()).then(|| core.progress()))
     };
-    Reply { throttle: Some(throttle), ..reply }
+    let mut since = None;
+    while let Some(active) = fetch.wait_for(plan, &round) {
+        ctx.begin_to_wait();
+        since.get_or_insert_with(Instant::now);
+        let waiters = &node.partitions.waiters;
+        let is_over = tokio::select! {
+            biased;
+            () = waiters.fetch(active, fetch.min_bytes, fetch.deadline_ms, progress) => true,
+            () = idle_changed(plan) => false,
+        };
+        if plan.has_idle {
+            sessions(node).extend(plan)?;
+        }
+        let were_active = round.len();
+        round = fetch.read(plan, round);
+        if is_over || round.iter().skip(were_active).any(|outcome| outcome.result.is_err()) {
+            break;
+        }
+    }
+    if let Some(since) = since {
+        node.metrics.requests.fetch_waits.ended(since);
+    }
+    Ok(round)
+}
+
+async fn idle_changed(plan: &Plan) {
+    match &plan.watch {
+        Some(watch) if plan.has_idle => watch.changed().await,
+        _ => std::future::pending().await,
+    }
 }
 
 fn sessions(node: &Node) -> std::sync::MutexGuard<'_, FetchSessions> {

@@ -32,7 +32,7 @@ pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
 pub(super) const KEY: PartitionKey = PartitionKey { topic: TOPIC_ID, partition: 0 };
 const NODES: i32 = 3;
 /// Longer than anything here takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(super) struct Cluster {
     quorum: Arc<Quorum>,
@@ -124,10 +124,12 @@ impl Cluster {
     where
         R: WireRequest + Send + 'static,
     {
-        let port = self.running(id).port;
-        let to = PeerAddress { id, host: "127.0.0.1".into(), port };
         let versions = VersionRange { min: version, max: version };
-        self.peers.call_in(&to, versions, request, PATIENCE).await.unwrap()
+        self.peers.call_in(&self.address(id), versions, request, PATIENCE).await.unwrap()
+    }
+
+    pub(super) fn address(&self, id: i32) -> PeerAddress {
+        PeerAddress { id, host: "127.0.0.1".into(), port: self.running(id).port }
     }
 
     pub(super) async fn produce(

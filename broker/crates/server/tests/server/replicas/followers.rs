@@ -123,7 +123,11 @@ async fn a_follower_that_deletion_has_overtaken_starts_anew() {
     assert!((0..3).all(|id| cluster.replica(id).log.start_offset() == 9));
 }
 
-async fn delete(cluster: &Cluster, offset: i64, timeout_ms: i32) -> DeleteRecordsPartitionResult {
+pub(super) async fn delete(
+    cluster: &Cluster,
+    offset: i64,
+    timeout_ms: i32,
+) -> DeleteRecordsPartitionResult {
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
             name: TOPIC.into(),

@@ -4,15 +4,18 @@ use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{AclsImage, Delta, Provenance};
-use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
+use barnabas_metadata::record::{
+    AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
+};
 use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Authorizer, Operation, ResourceType, StandardAuthorizer};
 use barnabas_server::api::ROUTES;
-use barnabas_wire::ApiKey;
+use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use barnabas_wire::{ApiKey, ErrorCode, encode_request};
 
 use super::access::{Refusal, refusal, rights};
-use super::broker::Broker;
+use super::broker::{Broker, TOPIC, TOPIC_ID};
 use crate::support::records;
 
 /// What a request needs besides the rights without which it is refused as a whole.
@@ -70,4 +73,30 @@ async fn an_api_is_open_to_those_whose_acls_have_the_rights_of_apache_kafka() {
             }
         }
     }
+}
+
+#[tokio::test]
+async fn a_consumer_of_an_idle_partition_learns_that_it_may_read_no_longer() {
+    let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
+    let granted = records::grant(1, Operation::Read, ResourceType::Topic, TOPIC);
+    let revoked = RemoveAccessControlEntryRecord { id: granted.id };
+    let with_acls = |node: &mut barnabas_server::Node| node.authorizer = Arc::new(authorizer);
+    let broker = Broker::start_with(vec![granted.into()], with_acls).await;
+    let partitions = vec![FetchPartition::default()];
+    let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
+    let mut next = FetchRequest { session_epoch: 0, topics, ..FetchRequest::default() };
+    let mut fetch = async || {
+        let frame = encode_request(13, 1, None, &next).unwrap();
+        let (_, response) = broker.send::<FetchRequest>(ListenerRole::Broker, 13, frame).await;
+        (next.session_id, next.topics) = (response.session_id, Vec::new());
+        next.session_epoch += 1;
+        response.responses
+    };
+    for _ in 0..4 {
+        fetch().await;
+    }
+    assert_eq!(broker.node().sessions.lock().unwrap().idle_partitions(), 1);
+    broker.commit(&[revoked.into()]).await;
+    let refused = fetch().await;
+    assert_eq!(refused[0].partitions[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
 }

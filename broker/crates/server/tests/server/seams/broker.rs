@@ -14,7 +14,7 @@ use barnabas_server::access::Principal;
 use barnabas_server::node::NodeParts;
 use barnabas_server::{Node, api};
 use barnabas_storage::{Disk, SimDisk};
-use barnabas_wire::{ApiKey, Decoder, Message, Request, ResponseHeader, Uuid};
+use barnabas_wire::{ApiKey, Decoder, Frame, Message, Request, ResponseHeader, Uuid};
 use futures::future::BoxFuture;
 
 use super::samples;
@@ -37,7 +37,7 @@ impl Dialer for Nowhere {
 
 pub(super) struct Broker {
     member: Member,
-    _quorum: Arc<Quorum>,
+    quorum: Arc<Quorum>,
 }
 
 impl Broker {
@@ -61,11 +61,16 @@ impl Broker {
         let member = Member::join(node, &quorum).await;
         quorum.commit(&records::topic(TOPIC, TOPIC_ID, 1, &[NODE])).await;
         quorum.commit(&more).await;
-        Self { member, _quorum: quorum }
+        Self { member, quorum }
     }
 
     pub(super) fn node(&self) -> &Arc<Node> {
         &self.member.node
+    }
+
+    /// Changes the metadata.
+    pub(super) async fn commit(&self, records: &[MetadataRecord]) {
+        self.quorum.commit(records).await;
     }
 
     /// Whether one of its tasks has panicked.
@@ -102,9 +107,18 @@ impl Broker {
         role: ListenerRole,
         version: i16,
     ) -> (Answered, R::Response) {
-        let frame = samples::frame(R::KEY, version).bytes.slice(4..);
+        self.send::<R>(role, version, samples::frame(R::KEY, version)).await
+    }
+
+    /// The same with any request.
+    pub(super) async fn send<R: Request>(
+        &self,
+        role: ListenerRole,
+        version: i16,
+        frame: Frame,
+    ) -> (Answered, R::Response) {
         let session = self.connect("PLAINTEXT", role);
-        let pending = session.start(frame).expect("it is served");
+        let pending = session.start(frame.bytes.slice(4..)).expect("it is served");
         let answered = pending.await.expect("answerable");
         let outgoing = answered.outgoing.as_ref().expect("an answer");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));

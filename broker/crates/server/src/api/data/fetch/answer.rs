@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_partitions::PartitionKey;
-use barnabas_replication::{FetchPlan, SessionAnswer};
+use barnabas_replication::SessionAnswer;
 use barnabas_runtime::network::FileSlice;
 use barnabas_storage::FileRange;
 use barnabas_wire::api::fetch::{
@@ -17,7 +17,7 @@ use super::outcome::FetchedPartition;
 use super::room::INLINE_TOTAL_MAX;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
-use crate::fetch_sessions::{SessionKey, TopicRef};
+use crate::fetch_sessions::{Plan, TopicRef};
 use crate::node::Node;
 
 /// Ranges up to this size are read and sent with the rest of the response; larger ones are sent
@@ -33,7 +33,7 @@ const LEADERS_SINCE: i16 = 16;
 pub(super) fn build(
     node: &Node,
     ctx: &RequestContext,
-    plan: &FetchPlan<SessionKey>,
+    plan: &Plan,
     round: Vec<FetchedPartition>,
     answer: &SessionAnswer,
 ) -> Reply<FetchResponse> {

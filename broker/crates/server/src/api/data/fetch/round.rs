@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_metadata::Image;
 use barnabas_partitions::{ImageBrokers, PartitionKey, Read, ReadKind, Replica, Wanted};
 use barnabas_replication::{
-    Bound, BrokerEpoch, FetchPartition, FetchPlan, FollowerFetch, FollowerFetchError, NodeId,
+    Bound, BrokerEpoch, FetchPartition, FollowerFetch, FollowerFetchError, NodeId, Place,
     WaitingFetch,
 };
 use barnabas_wire::ErrorCode;
@@ -17,7 +17,7 @@ use super::plan;
 use super::room::Room;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
-use crate::fetch_sessions::{SessionKey, TopicRef};
+use crate::fetch_sessions::{Plan, SessionKey, TopicRef};
 use crate::node::Node;
 
 /// From this version on, consumers may fetch from followers (KIP-392).
@@ -102,36 +102,36 @@ impl<'a> Fetch<'a> {
         self.ctx.charge(self.node, Usage { fetched_bytes: bytes, ..self.ctx.usage() })
     }
 
-    /// Finds records for the partitions in order, until the response is full.
-    pub(super) fn read(&self, plan: &FetchPlan<SessionKey>) -> Vec<FetchedPartition> {
+    /// Finds records for the partitions in order, until the response is full. What was found
+    /// `before` a wait stays, where nothing has happened since.
+    pub(super) fn read(&self, plan: &Plan, before: Vec<FetchedPartition>) -> Vec<FetchedPartition> {
         let image = self.node.image.load();
         let mut room = Room::new(self.max_bytes);
-        plan.partitions
-            .iter()
-            .map(|(key, asked)| {
+        let mut before = before.into_iter();
+        let read = plan.partitions.iter().map(|(key, asked)| {
+            before.next().filter(|outcome| self.is_unchanged(outcome)).unwrap_or_else(|| {
                 room.fill(|most, is_first| self.read_one(&image, key, asked, most, is_first))
             })
-            .collect()
+        });
+        read.collect()
     }
 
-    /// The same after a wait: only partitions where something happened are looked at again. A
-    /// follower's session may have hundreds that nothing happens to.
-    pub(super) fn read_again(
+    /// Has those of the `quiet` partitions watched that were read to their end, and returns them.
+    pub(super) fn watch(
         &self,
-        plan: &FetchPlan<SessionKey>,
-        round: Vec<FetchedPartition>,
-    ) -> Vec<FetchedPartition> {
-        let image = self.node.image.load();
-        let mut room = Room::new(self.max_bytes);
-        let before = plan.partitions.iter().zip(round);
-        before
-            .map(|((key, asked), outcome)| {
-                if self.is_unchanged(&outcome) {
-                    return outcome;
-                }
-                room.fill(|most, is_first| self.read_one(&image, key, asked, most, is_first))
-            })
-            .collect()
+        plan: &Plan,
+        round: &[FetchedPartition],
+        quiet: &[(usize, Place)],
+    ) -> Vec<Place> {
+        let watch = |(index, place): &(usize, Place)| {
+            let ((_, asked), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
+            let offset = asked.fetch_offset;
+            let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
+            let replica = self.node.partitions.get(&outcome.key?)?;
+            let watcher = (plan.watch.as_ref()?, *place);
+            replica.watch(watcher, self.follower, offset, read).then_some(*place)
+        };
+        quiet.iter().filter_map(watch).collect()
     }
 
     fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
@@ -150,6 +150,7 @@ impl<'a> Fetch<'a> {
     /// What to wait for; `None` if the answer is ready.
     pub(super) fn wait_for(
         &self,
+        plan: &Plan,
         round: &[FetchedPartition],
     ) -> Option<Vec<WaitingFetch<PartitionKey>>> {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
@@ -158,7 +159,9 @@ impl<'a> Fetch<'a> {
         }
         // An unknown topic is no reason to keep a client busy that waits for others, too.
         let mut found = round.iter().filter(|outcome| outcome.key.is_some()).peekable();
-        found.peek()?;
+        if found.peek().is_none() && !plan.has_idle {
+            return None;
+        }
         found
             .filter(|outcome| !outcome.held_back)
             .map(|outcome| {

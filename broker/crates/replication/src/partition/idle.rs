@@ -1,0 +1,26 @@
+//! Readers at the end of the log, whose fetches need not look at the partition until it changes.
+
+use super::Partition;
+use crate::ids::{BrokerEpoch, NodeId};
+
+impl Partition {
+    /// Whether a fetch from this offset finds nothing and changes nothing, however often it is
+    /// repeated. `follower` is the replica that fetches; none for a consumer.
+    #[must_use]
+    pub fn is_idle_for(&self, follower: Option<(NodeId, BrokerEpoch)>, offset: i64) -> bool {
+        let is_settled =
+            |follower| self.leading.as_ref().is_some_and(|it| it.is_settled(follower, offset));
+        self.leader.is_some()
+            && (self.high_watermark(), self.end_offset()) == (offset, offset)
+            && follower.is_none_or(is_settled)
+    }
+
+    /// When a follower for which the partition is idle has last fetched. To be called before the
+    /// log grows: the follower would count as silent since the partition became idle.
+    pub fn follower_fetched_idle(&mut self, follower: (NodeId, BrokerEpoch), at_ms: i64) {
+        let end_offset = self.end_offset();
+        if let Some(leading) = &mut self.leading {
+            leading.record_idle_fetch(follower, end_offset, at_ms);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Partitions that a fetch session does not read until they change.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use barnabas_client::Peers;
+use barnabas_metadata::record::{PartitionChangeRecord, RemoveTopicRecord};
+use barnabas_runtime::network::TcpDialer;
+use barnabas_wire::api::fetch::{
+    FetchPartition, FetchRequest, FetchTopic, PartitionData, ReplicaState,
+};
+use barnabas_wire::{ErrorCode, Records, VersionRange};
+
+use super::cluster::{Cluster, PATIENCE, TOPIC_ID, batch};
+use super::followers::delete;
+use crate::support::records;
+
+/// Followers fetch often, so that their partitions are soon idle.
+const HASTY: &[(&str, &str)] = &[("replica.fetch.wait.max.ms", "20")];
+
+/// A fetch session of the one partition, on a connection of its own.
+struct Reader<'a> {
+    cluster: &'a Cluster,
+    broker: i32,
+    peers: Peers,
+    next: FetchRequest,
+}
+
+impl<'a> Reader<'a> {
+    /// Reads at `offset` until the partition is idle. `follower` is -1 for a consumer.
+    async fn idle(cluster: &'a Cluster, broker: i32, follower: i32, offset: i64) -> Self {
+        let partitions = vec![FetchPartition {
+            fetch_offset: offset,
+            log_start_offset: 0,
+            partition_max_bytes: 1 << 20,
+            ..FetchPartition::default()
+        }];
+        let replica_epoch = records::epoch_of(follower);
+        let next = FetchRequest {
+            replica_state: ReplicaState { replica_id: follower, replica_epoch },
+            min_bytes: 1,
+            session_epoch: 0,
+            topics: vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }],
+            ..FetchRequest::default()
+        };
+        let peers = Peers::new(Arc::new(TcpDialer), "reader".into());
+        let mut reader = Self { cluster, broker, peers, next };
+        let before = idle_partitions(cluster, broker);
+        for _ in 0..4 {
+            reader.fetch(0).await;
+        }
+        cluster.until("it is idle", |cluster| idle_partitions(cluster, broker) > before).await;
+        reader
+    }
+
+    /// What the response says of the partition.
+    async fn fetch(&mut self, max_wait_ms: i32) -> Option<PartitionData> {
+        let (to, versions) = (self.cluster.address(self.broker), VersionRange { min: 15, max: 15 });
+        let request = FetchRequest { max_wait_ms, ..self.next.clone() };
+        let mut response = self.peers.call_in(&to, versions, request, PATIENCE).await.unwrap();
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        self.next.session_id = response.session_id;
+        self.next.session_epoch += 1;
+        self.next.topics.clear();
+        response.responses.pop()?.partitions.pop()
+    }
+
+    /// What ends a wait that is longer than the test's patience.
+    async fn woken_by(&mut self, change: impl Future) -> PartitionData {
+        let (cluster, broker) = (self.cluster, self.broker);
+        let is_consumer = self.next.replica_state.replica_id < 0;
+        // The fetches of the followers wait there, too.
+        let others = if broker == 0 && is_consumer { 2 } else { 0 };
+        let change = async {
+            let waits =
+                |cluster: &Cluster| cluster.node(broker).partitions.waiters.len().0 > others;
+            cluster.until("the fetch waits", waits).await;
+            change.await;
+        };
+        tokio::join!(self.fetch(i32::MAX), change).0.expect("the partition is in the response")
+    }
+}
+
+fn idle_partitions(cluster: &Cluster, broker: i32) -> usize {
+    cluster.node(broker).sessions.lock().unwrap().idle_partitions()
+}
+
+async fn until_followers_are_idle(cluster: &Cluster) {
+    cluster.until("idle for both followers", |cluster| idle_partitions(cluster, 0) == 2).await;
+}
+
+/// A cluster with one record, which is idle for both followers.
+async fn idle_cluster() -> Cluster {
+    let cluster = Cluster::start_with(&[], HASTY).await;
+    cluster.produce(0, -1, batch(b"first")).await;
+    cluster.until_same(1).await;
+    until_followers_are_idle(&cluster).await;
+    cluster
+}
+
+fn bytes(data: &PartitionData) -> usize {
+    data.records.as_ref().map_or(0, Records::len)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_for_an_idle_partition_ends_the_wait_at_leaders_and_followers() {
+    for broker in [0, 1] {
+        let cluster = idle_cluster().await;
+        let mut consumer = Reader::idle(&cluster, broker, -1, 1).await;
+        let found = consumer.woken_by(cluster.produce(0, -1, batch(b"second"))).await;
+        assert_eq!((found.high_watermark, bytes(&found)), (2, batch(b"second").len()));
+        cluster.until_same(2).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_fetch_of_idle_partitions_waits_as_long_as_it_was_asked_to() {
+    let cluster = idle_cluster().await;
+    let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
+    let begun = Instant::now();
+    assert_eq!(consumer.fetch(200).await, None);
+    assert!(begun.elapsed() >= Duration::from_millis(190), "{:?}", begun.elapsed());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_for_an_idle_partition_is_not_enough_for_who_wants_more() {
+    let cluster = idle_cluster().await;
+    let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
+    let one = batch(&[7; 1000]);
+    consumer.next.min_bytes = 1500;
+    let two = async {
+        cluster.produce(0, -1, one.clone()).await;
+        cluster.produce(0, -1, one.clone()).await;
+    };
+    assert_eq!(bytes(&consumer.woken_by(two).await), 2 * one.len());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn readers_of_an_idle_partition_learn_that_records_were_deleted() {
+    let cluster = idle_cluster().await;
+    let at_leader = Reader::idle(&cluster, 0, -1, 1).await;
+    let at_follower = Reader::idle(&cluster, 1, -1, 1).await;
+    let deleted = delete(&cluster, 1, 20_000).await;
+    assert_eq!((deleted.error_code, deleted.low_watermark), (ErrorCode::NONE, 1));
+    for mut consumer in [at_leader, at_follower] {
+        assert_eq!(consumer.fetch(0).await.unwrap().log_start_offset, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reader_of_an_idle_partition_learns_that_its_topic_was_deleted() {
+    let cluster = idle_cluster().await;
+    let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
+    let removed = [RemoveTopicRecord { topic_id: TOPIC_ID }.into()];
+    let code = consumer.woken_by(cluster.publish(&removed)).await.error_code;
+    let gone = [ErrorCode::UNKNOWN_TOPIC_ID, ErrorCode::NOT_LEADER_OR_FOLLOWER];
+    assert!(gone.contains(&code), "{code:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reader_of_an_idle_partition_learns_at_once_that_another_broker_leads() {
+    let cluster = idle_cluster().await;
+    cluster.suspend(1).await;
+    cluster.suspend(2).await;
+    let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
+    let refused = follower.woken_by(cluster.elect(1, &[0, 1, 2])).await;
+    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_was_taken_out_of_the_isr_of_an_idle_partition_joins_again() {
+    let cluster = idle_cluster().await;
+    let isr = Some(vec![0, 1]);
+    let without =
+        PartitionChangeRecord { topic_id: TOPIC_ID, partition_id: 0, isr, ..Default::default() };
+    cluster.publish(&[without.into()]).await;
+    cluster.until_isr(&[0, 1, 2]).await;
+    until_followers_are_idle(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
+    let cluster = idle_cluster().await;
+    cluster.suspend(2).await;
+    let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
+    let silence_ms = cluster.node(0).replication.silence_max_ms().unsigned_abs();
+    tokio::time::sleep(Duration::from_millis(silence_ms)).await;
+    let begun = Instant::now();
+    follower.fetch(0).await;
+    // It fetches no more: the record is acknowledged when it has left the ISR.
+    assert_eq!(cluster.produce(0, -1, batch(b"late")).await.error_code, ErrorCode::NONE);
+    assert!(begun.elapsed() >= Duration::from_millis(silence_ms - 10), "{:?}", begun.elapsed());
+    cluster.until_isr(&[0, 1]).await;
+}
