@@ -27,6 +27,7 @@ use crate::network::Heard;
 use crate::sharing;
 use changes::Changes;
 use committed::{Committed, Copy};
+use decisions::Decisions;
 use elections::Elections;
 use images::Images;
 use leaders::{Leaders, Marks};
@@ -42,6 +43,7 @@ pub struct Observer {
     committed: Committed,
     changes: Changes,
     images: Images,
+    decisions: Decisions,
     newest: Arc<Image>,
     /// Ids of topics that were deleted.
     deleted: BTreeSet<[u8; 16]>,

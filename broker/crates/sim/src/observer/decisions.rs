@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use barnabas_metadata::Image;
 use barnabas_metadata::image::AclsImage;
 use barnabas_server::access::{Authorizer, Operation, Principal, Requester, Resource};
 
@@ -12,9 +13,34 @@ use crate::history::Kind;
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
 
+/// A node decides by the ACLs of an image before it shows that image: it opens logs in between. So
+/// a decision is wrong only if it stays so with a later image that has the same ACLs.
+#[derive(Debug, Default)]
+pub(super) struct Decisions {
+    /// By node: the end of its last image, the ACLs, and what contradicted them.
+    suspects: BTreeMap<i32, (i64, AclsImage, Vec<Finding>)>,
+}
+
+impl Decisions {
+    /// A node shows this image, and decides so.
+    pub(super) fn look(
+        &mut self,
+        node: i32,
+        image: &Image,
+        authorizer: &dyn Authorizer,
+    ) -> Option<Finding> {
+        let found: Vec<Finding> = judge(node, &image.acls, authorizer).collect();
+        let end = image.provenance.end_offset();
+        let (ended, acls, before) =
+            self.suspects.insert(node, (end, image.acls.clone(), found.clone()))?;
+        let again = found.into_iter().find(|finding| before.contains(finding));
+        again.filter(|_| ended < end && acls == image.acls)
+    }
+}
+
 /// Compares the decisions of a node with its ACLs. All of them say whether one user may describe
 /// one topic.
-pub(super) fn judge(
+fn judge(
     node: i32,
     acls: &AclsImage,
     authorizer: &dyn Authorizer,

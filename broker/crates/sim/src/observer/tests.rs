@@ -431,7 +431,7 @@ mod of_decisions {
     const DENY: i8 = 2;
     const ALLOW: i8 = 3;
 
-    fn image(permissions: &[i8]) -> Image {
+    fn image(permissions: &[i8], offset: i64) -> Image {
         let acl = |(id, permission_type): (u8, &i8)| {
             MetadataRecord::from(AccessControlEntryRecord {
                 id: Uuid([id; 16]),
@@ -444,7 +444,7 @@ mod of_decisions {
                 permission_type: *permission_type,
             })
         };
-        image_of(&(1..).zip(permissions).map(acl).collect::<Vec<_>>(), 1)
+        image_of(&(1..).zip(permissions).map(acl).collect::<Vec<_>>(), offset)
     }
 
     #[test]
@@ -458,10 +458,22 @@ mod of_decisions {
         for (applied, known, expected) in cases {
             let rules = AccessRules::new(SuperUsers::default(), false);
             let authorizer = StandardAuthorizer::new(rules);
-            authorizer.apply(&image(applied).acls);
-            let newest = image(known);
-            let found = decisions::judge(1, &newest.acls, &authorizer).next();
+            authorizer.apply(&image(applied, 1).acls);
+            let mut decisions = Decisions::default();
+            decisions.look(1, &image(known, 1), &authorizer);
+            let found = decisions.look(1, &image(known, 2), &authorizer);
             assert_eq!(kind(found), expected, "{applied:?}, {known:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_may_decide_by_acls_that_it_is_about_to_show() {
+        let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
+        let (shown, next) = (image(&[ALLOW], 1), image(&[ALLOW, DENY], 2));
+        authorizer.apply(&next.acls);
+        let mut decisions = Decisions::default();
+        for image in [&shown, &shown, &next] {
+            assert_eq!(kind(decisions.look(1, image, &authorizer)), None);
         }
     }
 }
