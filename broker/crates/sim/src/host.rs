@@ -143,6 +143,7 @@ impl Host {
         };
         let (stop, stopped) = oneshot::channel();
         let node = Arc::new(OnceLock::new());
+        self.world.network.attach_node(self.address, Arc::downgrade(&node));
         let (config, cluster_id) = (self.config.clone(), self.cluster_id.clone());
         let voters = self.voters.clone();
         let (shown, trace, id) = (Arc::clone(&node), self.world.trace.clone(), self.id);

@@ -7,6 +7,7 @@
 
 mod endings;
 mod hub;
+mod marking;
 mod pipe;
 mod stream;
 mod tap;
@@ -16,13 +17,14 @@ mod tests;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{
     Acceptor, Claim, Dialer, Network, PeerStream, SocketBuffers, Stream,
 };
+use barnabas_server::Node;
 use barnabas_storage::SimDisk;
 use barnabas_wire::api::write_txn_markers::WriteTxnMarkersRequest;
 use futures::future::BoxFuture;
@@ -39,6 +41,9 @@ pub const CONTROLLER_PORT: u16 = 9093;
 
 /// How long a client waits before it knocks again, when nobody answered; doubled each time.
 const KNOCK_AGAIN: Duration = Duration::from_secs(1);
+
+/// The node of a process, once it has started and until it ends.
+type NodeView = Weak<OnceLock<Arc<Node>>>;
 
 /// The network; clones share it.
 #[derive(Clone, Debug)]
@@ -62,6 +67,11 @@ impl SimNetwork {
     /// Whose crash silences a host.
     pub fn attach_disk(&self, host: IpAddr, disk: SimDisk) {
         self.hub().attach_disk(host, disk);
+    }
+
+    /// Whose answers come from a host from now on.
+    pub fn attach_node(&self, host: IpAddr, node: NodeView) {
+        self.hub().nodes.insert(host, node);
     }
 
     /// The machine loses its power: its peers hear nothing any more.

@@ -94,13 +94,19 @@ impl Observer {
                 let key = PartitionKey { topic, partition: wanted.partition_index };
                 self.changes.altered(key, wanted, &made)
             }
+            Heard::Marked { partition, end, high_watermark } => {
+                (high_watermark <= end).then(|| {
+                    let text = format!("{partition}: from {end} on, {high_watermark} is committed");
+                    (Kind::MarkedEarly, text)
+                })
+            }
         }
     }
 
     fn image(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let image = node.image.load_full();
         findings.extend(self.images.look(id, &image));
-        findings.extend(decisions::judge(id, &image.acls, node.authorizer.as_ref()));
+        findings.extend(self.decisions.look(id, &image, node.authorizer.as_ref()));
         if image.provenance.end_offset() <= self.newest.provenance.end_offset() {
             return;
         }

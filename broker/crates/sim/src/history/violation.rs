@@ -14,6 +14,8 @@ pub enum Kind {
     AbortedRead,
     /// Of a transaction, only a part can be read.
     TornTransaction,
+    /// The marker of a transaction was confirmed before the replicas had it.
+    MarkedEarly,
     /// An offset had two values.
     InconsistentOffset,
     /// Records are there that were deleted.

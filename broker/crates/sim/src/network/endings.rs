@@ -36,7 +36,7 @@ impl Endings {
         }
         self.coordinator = Some(node);
         if self.markers.len() < MARKERS_MAX {
-            self.markers.extend(request(bytes).map(|request| (broker, request)));
+            self.markers.extend(markers(bytes).map(|(_, request)| (broker, request)));
         }
     }
 }
@@ -46,12 +46,19 @@ fn key(bytes: &[u8]) -> Option<i16> {
     Some(i16::from_be_bytes(*bytes.get(PREFIX..)?.first_chunk()?))
 }
 
-fn request(bytes: &[u8]) -> Option<WriteTxnMarkersRequest> {
+/// The frame at the beginning, if it is whole.
+pub(super) fn frame(bytes: &[u8]) -> Option<Decoder> {
     let length = usize::try_from(i32::from_be_bytes(*bytes.first_chunk()?)).ok()?;
-    let frame = bytes.get(PREFIX..)?.get(..length)?;
-    let mut decoder = Decoder::new(Bytes::copy_from_slice(frame));
+    Some(Decoder::new(Bytes::copy_from_slice(bytes.get(PREFIX..)?.get(..length)?)))
+}
+
+/// The request at the beginning, if it is a whole one with markers.
+pub(super) fn markers(bytes: &[u8]) -> Option<(RequestHeader, WriteTxnMarkersRequest)> {
+    key(bytes).filter(|key| *key == ApiKey::WriteTxnMarkers as i16)?;
+    let mut decoder = frame(bytes)?;
     let header = RequestHeader::decode(&mut decoder).ok()?;
-    WriteTxnMarkersRequest::decode(&mut decoder, header.api_version).ok()
+    let request = WriteTxnMarkersRequest::decode(&mut decoder, header.api_version).ok()?;
+    Some((header, request))
 }
 
 #[cfg(test)]

@@ -11,10 +11,11 @@ use barnabas_storage::SimDisk;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::CONTROLLER_PORT;
-use super::endings::Endings;
+use super::endings::{Endings, markers};
+use super::marking::Marking;
 use super::pipe::{Found, Pipe};
 use super::tap::{Heard, Tap};
+use super::{CONTROLLER_PORT, NodeView};
 use crate::random::Random;
 use crate::trace::Trace;
 
@@ -28,6 +29,7 @@ pub(super) struct Hub {
     random: Random,
     trace: Trace,
     disks: BTreeMap<IpAddr, SimDisk>,
+    pub(super) nodes: BTreeMap<IpAddr, NodeView>,
     off: BTreeSet<IpAddr>,
     cuts: BTreeSet<(IpAddr, IpAddr)>,
     delays: BTreeMap<(IpAddr, IpAddr), Range<u64>>,
@@ -61,6 +63,8 @@ struct Connection {
     tap: Option<Tap>,
     /// Where side 0 asks, if that is a broker.
     broker: Option<SocketAddr>,
+    /// The last request with markers, until it is answered.
+    marking: Option<Marking>,
 }
 
 /// What became of a knock.
@@ -83,6 +87,7 @@ impl Hub {
             random,
             trace,
             disks: BTreeMap::new(),
+            nodes: BTreeMap::new(),
             off: BTreeSet::new(),
             cuts: BTreeSet::new(),
             delays: BTreeMap::new(),
@@ -234,6 +239,7 @@ impl Hub {
                 gone: [false, false],
                 tap: (to.port() == CONTROLLER_PORT).then(Tap::default),
                 broker: (to.port() != CONTROLLER_PORT).then_some(to),
+                marking: None,
             },
         );
         self.trace.event(|| format!("net {from} connects to {to}: {id}"));
@@ -330,15 +336,27 @@ impl Hub {
         if let Some(tap) = &mut connection.tap {
             tap.sent(side, &bytes[..count], &mut self.heard);
         }
-        if let Some(broker) = connection.broker.filter(|_| side == 0) {
-            if self.disks.contains_key(&me) {
-                self.endings.node_asks(me, broker, bytes);
-            } else {
-                self.endings.client_asks(broker, bytes);
-            }
-        }
+        self.overhear(id, side, bytes);
         self.trace.event(|| format!("net {me} to {peer} on {id}: {count} bytes"));
         Ok(Turn::Done(count))
+    }
+
+    /// Listens for the ends of transactions, on a connection to a broker.
+    fn overhear(&mut self, id: u64, side: usize, bytes: &[u8]) -> Option<()> {
+        let connection = self.connections.get_mut(&id)?;
+        let (asker, broker) = (connection.hosts[0], connection.broker?);
+        let node = || self.nodes.get(&broker.ip())?.upgrade()?.get().cloned();
+        if side == 1 {
+            self.heard.extend(connection.marking.as_ref()?.answered(&*node()?, bytes)?);
+            connection.marking = None;
+        } else if self.disks.contains_key(&asker) {
+            self.endings.node_asks(asker, broker, bytes);
+            let (header, request) = markers(bytes)?;
+            connection.marking = Some(Marking::new(&*node()?, header, &request));
+        } else {
+            self.endings.client_asks(broker, bytes);
+        }
+        Some(())
     }
 
     /// A side ends what it sends, or is dropped.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_partitions::PartitionKey;
 use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, RequestPartitionData, ResponsePartitionData,
 };
@@ -43,6 +44,15 @@ pub enum Heard {
         wanted: RequestPartitionData,
         /// The controller's answer for the partition.
         made: ResponsePartitionData,
+    },
+    /// A leader confirmed the marker of a transaction.
+    Marked {
+        /// Where the marker is.
+        partition: PartitionKey,
+        /// The end of the log before the marker came.
+        end: i64,
+        /// The leader's high watermark when it answered.
+        high_watermark: i64,
     },
 }
 
