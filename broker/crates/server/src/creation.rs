@@ -34,6 +34,22 @@ pub struct NotCreated {
     pub reason: String,
 }
 
+/// The topics that a request wanted and that do not come to be because of it.
+#[derive(Debug, Default)]
+pub struct Unmade {
+    /// Those that the controller refused.
+    pub refused: Vec<NotCreated>,
+    /// Those that were being made already, or found too many others under way.
+    skipped: Vec<String>,
+}
+
+impl Unmade {
+    /// The names of all of them. Other topics may still be under way.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.refused.iter().map(|it| &it.topic).chain(&self.skipped).map(String::as_str)
+    }
+}
+
 /// Names of the topics that are being made, and of those that were refused. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Creations {
@@ -56,26 +72,29 @@ impl Creations {
     }
 
     /// Has topics made, but for those that are being made already. Afterwards they are in the
-    /// image, or the client has to try again. Returns those that the controller refused.
-    /// [`Self::take_paused`] finds these for `pause`. The request arrived at `received_ms`.
+    /// image, or the client has to try again. [`Self::take_paused`] finds those that the
+    /// controller refused for `pause`. The request arrived at `received_ms`.
     pub async fn create(
         &self,
         controller: &ControllerHandle,
-        mut topics: Vec<CreatableTopic>,
+        topics: Vec<CreatableTopic>,
         pause: Duration,
         received_ms: i64,
-    ) -> Vec<NotCreated> {
-        topics.retain(|topic| self.begin(&topic.name));
+    ) -> Unmade {
+        let (topics, skipped): (Vec<_>, Vec<_>) =
+            topics.into_iter().partition(|topic| self.begin(&topic.name));
+        let skipped = skipped.into_iter().map(|topic| topic.name).collect();
         if topics.is_empty() {
-            return Vec::new();
+            return Unmade { refused: Vec::new(), skipped };
         }
         let created = machine::spawn(create(self.clone(), controller.clone(), topics, pause));
         // It goes on, also when the client has gone.
         let left_ms = u64::try_from(received_ms + PATIENCE_MS - self.clock.monotonic_ms());
-        match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
+        let refused = match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
             Ok(Ok(refused)) => refused,
             _ => Vec::new(),
-        }
+        };
+        Unmade { refused, skipped }
     }
 
     fn begin(&self, name: &str) -> bool {

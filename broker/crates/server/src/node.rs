@@ -36,7 +36,7 @@ use crate::access::{
 use crate::audit::Audit;
 use crate::config::{RequestBounds, SaslConfig};
 use crate::controller_link::ControllerHandle;
-use crate::creation::{Creations, NotCreated};
+use crate::creation::{Creations, Unmade};
 use crate::fetch_sessions::FetchSessions;
 use crate::http::Health;
 use crate::producer_ids::ProducerIds;
@@ -289,11 +289,7 @@ impl Node {
     }
 
     /// Has topics made that a client needs, see [`Creations::create`].
-    pub async fn create_topics(
-        &self,
-        topics: Vec<CreatableTopic>,
-        received_ms: i64,
-    ) -> Vec<NotCreated> {
+    pub async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) -> Unmade {
         self.creations.create(&self.controller, topics, Duration::ZERO, received_ms).await
     }
 

@@ -111,7 +111,6 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
     let explain = |it: NotCreated| format!("{} ({})", it.topic, it.reason);
     let mut trouble: Vec<String> =
         node.creations.take_paused(&mut topics).into_iter().map(explain).collect();
-    let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let mut mutations = Mutations::new(node, ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
@@ -120,11 +119,9 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
     });
     let interval_ms = u64::try_from(answer.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
-    let refused = node.creations.create(&node.controller, topics, pause, ctx.received_ms).await;
-    trouble.extend(refused.into_iter().map(explain));
-    let image = node.image.load_full();
-    let missing = names.iter().filter(|name| image.topics.by_name(name).is_none());
-    mutations.give_back(missing.map(String::as_str));
+    let unmade = node.creations.create(&node.controller, topics, pause, ctx.received_ms).await;
+    mutations.give_back(unmade.names());
+    trouble.extend(unmade.refused.into_iter().map(explain));
     if !trouble.is_empty() {
         let shown = trouble[..trouble.len().min(SHOWN)].join(", ");
         let more = match trouble.len().saturating_sub(SHOWN) {

@@ -10,6 +10,7 @@ use barnabas_runtime::Clock;
 use barnabas_server::http::HttpServer;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::create_topics::CreatableTopic;
+use barnabas_wire::api::metadata::MetadataRequestTopic;
 use barnabas_wire::api::{
     CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, FetchRequest, FetchResponse,
     MetadataRequest,
@@ -225,6 +226,21 @@ async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
     let (error, longer_ms) = delete(&server, 4).await;
     assert_eq!((error, partitions()), (ErrorCode::NONE, None));
     assert!(longer_ms > throttle_ms, "{longer_ms} after {throttle_ms}");
+}
+
+#[tokio::test]
+async fn a_topic_that_is_created_on_demand_counts_also_if_nobody_waits_for_it() {
+    let server = Server::start(1, &[]).await;
+    set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
+    let topic = MetadataRequestTopic { name: Some("late".to_owned()), ..Default::default() };
+    let asked = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
+    let mut client = server.connect().await;
+    // The time for which a request waits for a topic is over when its turn comes.
+    let first = client.send(13, &fetch(&[(0, 0)], 1, 1_100)).await;
+    let second = client.send(9, &asked).await;
+    client.receive::<FetchRequest>(13, first).await;
+    client.receive::<MetadataRequest>(9, second).await;
+    assert_eq!(create(&server, 7, "next").await.0, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
 }
 
 #[tokio::test]

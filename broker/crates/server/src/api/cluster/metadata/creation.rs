@@ -49,9 +49,8 @@ pub(super) async fn create_missing(
         mutations.charge(&topic.name, partitions).is_ok()
     });
     topics.extend(own);
-    node.create_topics(topics, ctx.received_ms).await;
-    let image = node.image.load();
-    mutations.give_back(missing.into_iter().filter(|name| image.topics.by_name(name).is_none()));
+    let unmade = node.create_topics(topics, ctx.received_ms).await;
+    mutations.give_back(unmade.names());
 }
 
 /// Whether a topic that is missing, and that the client may see, would have been made for somebody
