@@ -308,9 +308,9 @@ impl Replica {
     pub(super) fn move_start<T>(&self, change: impl FnOnce(&Log) -> T) -> T {
         let before = self.log.start_offset();
         let outcome = change(&self.log);
-        let start = self.log.start_offset();
-        if start != before {
-            self.core_to_change().log_start_moved(start);
+        if self.log.start_offset() != before {
+            // Read under the lock: the log may be cut meanwhile.
+            self.core_to_change().log_start_moved(self.log.start_offset());
         }
         outcome
     }

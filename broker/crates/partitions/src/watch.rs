@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
-use barnabas_replication::{BrokerEpoch, NodeId, Partition, Place, SessionWatch};
+use barnabas_replication::{BrokerEpoch, LinePlace, NodeId, Partition, SessionWatch};
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Notify;
 
@@ -12,7 +12,7 @@ use crate::{Read, Replica};
 /// The changes of the idle partitions of one session.
 #[derive(Debug, Default)]
 pub struct Watch {
-    changed: Mutex<Vec<Place>>,
+    changed: Mutex<Vec<LinePlace>>,
     notify: Notify,
     /// When the session last fetched, monotonic ms. Partitions need it after the session's end.
     fetched_ms: Arc<AtomicI64>,
@@ -36,13 +36,13 @@ impl Watch {
         }
     }
 
-    fn places(&self) -> MutexGuard<'_, Vec<Place>> {
+    fn places(&self) -> MutexGuard<'_, Vec<LinePlace>> {
         self.changed.lock().unpoisoned()
     }
 }
 
 impl SessionWatch for Watch {
-    fn take_changed(&self) -> Vec<Place> {
+    fn take_changed(&self) -> Vec<LinePlace> {
         std::mem::take(&mut *self.places())
     }
 }
@@ -51,7 +51,7 @@ impl SessionWatch for Watch {
 #[derive(Debug)]
 pub(super) struct Watcher {
     watch: Weak<Watch>,
-    place: Place,
+    place: LinePlace,
     follower: Option<(NodeId, BrokerEpoch)>,
     fetched_ms: Arc<AtomicI64>,
 }
@@ -70,7 +70,7 @@ impl Replica {
     /// as it was `read`. Returns whether it is.
     pub fn watch(
         &self,
-        (watch, place): (&Arc<Watch>, Place),
+        (watch, place): (&Arc<Watch>, LinePlace),
         follower: Option<(NodeId, BrokerEpoch)>,
         offset: i64,
         read: &Read,

@@ -36,7 +36,7 @@ pub use purgatory::{
     WaitingFetch, WaitingProduce,
 };
 pub use session::{
-    Answered, FetchPartition, FetchPlan, Place, SessionAnswer, SessionCache, SessionError,
+    Answered, FetchPartition, FetchPlan, LinePlace, SessionAnswer, SessionCache, SessionError,
     SessionId, SessionRequest, SessionWatch,
 };
 pub use throttle::Throttle;

@@ -25,12 +25,12 @@ pub struct SessionId(pub i32);
 
 /// Where a partition stands in the line of its session. An idle partition keeps its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place(u64);
+pub struct LinePlace(u64);
 
 /// Learns of changes of the idle partitions of one session.
 pub trait SessionWatch: Default {
     /// The partitions that have changed since the last call.
-    fn take_changed(&self) -> Vec<Place>;
+    fn take_changed(&self) -> Vec<LinePlace>;
 }
 
 /// No session is made for more partitions: the client goes on with full requests.
@@ -101,7 +101,7 @@ pub struct SessionAnswer {
     /// For every partition of the plan whether the response includes it.
     pub included: Vec<bool>,
     /// The partitions that may [become idle](SessionCache::set_idle), by their index in the plan.
-    pub quiet: Vec<(usize, Place)>,
+    pub quiet: Vec<(usize, LinePlace)>,
 }
 
 /// The request's session cannot be used.
@@ -213,7 +213,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
 
     /// These partitions of an answered plan are not read until its watch reports them. They stay
     /// active if the session has gone on: the next request may have taken such a report already.
-    pub fn set_idle(&mut self, plan: &FetchPlan<K, W>, watched: &[Place]) {
+    pub fn set_idle(&mut self, plan: &FetchPlan<K, W>, watched: &[LinePlace]) {
         if let Kind::Incremental { id, next_epoch } = plan.kind
             && let Ok(session) = self.session_at(id, next_epoch)
         {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Place, SessionRequest, SessionWatch};
+use super::{LinePlace, SessionRequest, SessionWatch};
 
 /// A partition may become idle after so many answers without it. That costs about as much as these
 /// reads did, so a partition with rare records costs at most twice as much as it has to.
@@ -52,10 +52,10 @@ pub(super) struct Session<K, W> {
     /// How often access rights had changed when all partitions were last read.
     pub(super) rights: u64,
     /// Partitions by place in line; one that had records goes to the end (fairness of KIP-227).
-    line: BTreeMap<Place, Cached<K>>,
-    places: BTreeMap<K, Place>,
+    line: BTreeMap<LinePlace, Cached<K>>,
+    places: BTreeMap<K, LinePlace>,
     /// The partitions that are read: all but the idle ones.
-    active: BTreeSet<Place>,
+    active: BTreeSet<LinePlace>,
     next_place: u64,
 }
 
@@ -67,6 +67,8 @@ struct Cached<K> {
     sent_log_start_offset: i64,
     /// Answers in a row that did not include it.
     quiet_answers: u8,
+    /// Whether it was idle and has not changed since: it may be active for another reason.
+    is_watched: bool,
 }
 
 /// What an answer does with a partition.
@@ -75,7 +77,7 @@ pub(super) enum Noted {
     Included,
     LeftOut,
     /// Left out so often that it may become idle.
-    Quiet(Place),
+    Quiet(LinePlace),
 }
 
 impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
@@ -104,14 +106,14 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         for (key, partition) in &request.partitions {
             self.put(key.clone(), *partition);
         }
-        let mut forgets_idle = false;
+        let mut forgets_watched = false;
         for key in &request.forgotten {
             if let Some(place) = self.places.remove(key) {
-                self.line.remove(&place);
-                forgets_idle |= !self.active.remove(&place);
+                self.active.remove(&place);
+                forgets_watched |= self.line.remove(&place).is_some_and(|cached| cached.is_watched);
             }
         }
-        if forgets_idle && self.follower {
+        if forgets_watched && self.follower {
             // Further fetches must not count for that partition, which still knows the watch.
             self.watch = Arc::default();
             self.activate_all();
@@ -120,7 +122,8 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
 
     /// The partitions that are read, in order.
     pub(super) fn plan(&self) -> Vec<(K, FetchPartition)> {
-        self.active.iter().filter_map(|place| self.asked_at(*place)).collect()
+        let active = self.active.iter().filter_map(|place| self.line.get(place));
+        active.map(|cached| (cached.key.clone(), cached.request)).collect()
     }
 
     /// Makes the idle partitions active that have changed, and returns them.
@@ -128,10 +131,10 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         let mut activated = Vec::new();
         for place in self.watch.take_changed() {
             // The partition may have left its place since, or be active for another reason.
-            if let Some(asked) = self.asked_at(place)
-                && self.active.insert(place)
-            {
-                activated.push(asked);
+            let Some(cached) = self.line.get_mut(&place) else { continue };
+            cached.is_watched = false;
+            if self.active.insert(place) {
+                activated.push((cached.key.clone(), cached.request));
             }
         }
         activated
@@ -141,8 +144,11 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         self.active = self.line.keys().copied().collect();
     }
 
-    pub(super) fn set_idle(&mut self, place: Place) {
-        self.active.remove(&place);
+    pub(super) fn set_idle(&mut self, place: LinePlace) {
+        if let Some(cached) = self.line.get_mut(&place) {
+            cached.is_watched = true;
+            self.active.remove(&place);
+        }
     }
 
     pub(super) fn note_answer(&mut self, key: &K, answered: &Answered) -> Noted {
@@ -177,10 +183,6 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         self.line.is_empty()
     }
 
-    fn asked_at(&self, place: Place) -> Option<(K, FetchPartition)> {
-        self.line.get(&place).map(|cached| (cached.key.clone(), cached.request))
-    }
-
     fn put(&mut self, key: K, request: FetchPartition) {
         if let Some(place) = self.places.get(&key)
             && let Some(cached) = self.line.get_mut(place)
@@ -192,12 +194,18 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         let place = self.last_place();
         self.places.insert(key.clone(), place);
         let (sent_high_watermark, sent_log_start_offset) = (-1, -1);
-        let cached =
-            Cached { key, request, sent_high_watermark, sent_log_start_offset, quiet_answers: 0 };
+        let cached = Cached {
+            key,
+            request,
+            sent_high_watermark,
+            sent_log_start_offset,
+            quiet_answers: 0,
+            is_watched: false,
+        };
         self.line.insert(place, cached);
     }
 
-    fn move_to_end(&mut self, place: Place) {
+    fn move_to_end(&mut self, place: LinePlace) {
         let Some(cached) = self.line.remove(&place) else { return };
         self.active.remove(&place);
         let last = self.last_place();
@@ -208,8 +216,8 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     }
 
     /// A new place at the end of the line, for an active partition.
-    fn last_place(&mut self) -> Place {
-        let place = Place(self.next_place);
+    fn last_place(&mut self) -> LinePlace {
+        let place = LinePlace(self.next_place);
         self.next_place += 1;
         self.active.insert(place);
         place

@@ -7,10 +7,10 @@ const MINUTES: i64 = 60_000;
 type Cache = SessionCache<u32, Changes>;
 
 #[derive(Debug, Default)]
-struct Changes(RefCell<Vec<Place>>);
+struct Changes(RefCell<Vec<LinePlace>>);
 
 impl SessionWatch for Changes {
-    fn take_changed(&self) -> Vec<Place> {
+    fn take_changed(&self) -> Vec<LinePlace> {
         self.0.take()
     }
 }
@@ -182,7 +182,7 @@ fn a_follower_displaces_a_young_consumer_but_not_the_other_way() {
 }
 
 /// A session whose partitions 1, 2 and 3 are idle; its next epoch is 4. Returns their places.
-fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<Place>) {
+fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<LinePlace>) {
     let id = open(cache, &[1, 2, 3], follower, 0);
     let mut places = Vec::new();
     for epoch in 1..=3 {
@@ -200,7 +200,7 @@ fn keys(plan: &FetchPlan<u32, Changes>) -> Vec<u32> {
     plan.partitions.iter().map(|(key, _)| *key).collect()
 }
 
-fn report(plan: &FetchPlan<u32, Changes>, place: Place) {
+fn report(plan: &FetchPlan<u32, Changes>, place: LinePlace) {
     plan.watch.as_ref().unwrap().0.borrow_mut().push(place);
 }
 
@@ -257,7 +257,8 @@ fn the_last_fetch_of_a_session_that_grew_too_large_reads_the_idle_partitions() {
 fn a_partition_that_a_follower_has_forgotten_hears_of_no_further_fetch() {
     let mut cache = Cache::new(1000, 0);
     let (id, _) = idle_session(&mut cache, true);
-    let known = cache.plan(request(id, 4, &[]), 0).unwrap().watch.unwrap();
+    // That a request names it does not end its watch.
+    let known = cache.plan(request(id, 4, &[1]), 0).unwrap().watch.unwrap();
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 5, &[]) }, 0).unwrap();
     assert_eq!(keys(&plan), [2, 3], "they know only the old watch");
     assert!(!Arc::ptr_eq(&known, &plan.watch.unwrap()));

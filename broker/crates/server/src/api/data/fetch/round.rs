@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_metadata::Image;
 use barnabas_partitions::{ImageBrokers, PartitionKey, Read, ReadKind, Replica, Wanted};
 use barnabas_replication::{
-    Bound, BrokerEpoch, FetchPartition, FollowerFetch, FollowerFetchError, NodeId, Place,
+    Bound, BrokerEpoch, FetchPartition, FollowerFetch, FollowerFetchError, LinePlace, NodeId,
     WaitingFetch,
 };
 use barnabas_wire::ErrorCode;
@@ -121,9 +121,9 @@ impl<'a> Fetch<'a> {
         &self,
         plan: &Plan,
         round: &[FetchedPartition],
-        quiet: &[(usize, Place)],
-    ) -> Vec<Place> {
-        let watch = |(index, place): &(usize, Place)| {
+        quiet: &[(usize, LinePlace)],
+    ) -> Vec<LinePlace> {
+        let watch = |(index, place): &(usize, LinePlace)| {
             let ((_, asked), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
             let offset = asked.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
