@@ -13,12 +13,21 @@ use crate::history::Kind;
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
 
+/// A decision is wrong when it contradicts so many images in a row that have the same ACLs.
+const IMAGES: u32 = 3;
+
 /// A node decides by the ACLs of an image before it shows that image: it opens logs in between. So
-/// a decision is wrong only if it stays so with a later image that has the same ACLs.
+/// one image that a decision contradicts proves nothing.
 #[derive(Debug, Default)]
-pub(super) struct Decisions {
-    /// By node: the end of its last image, the ACLs, and what contradicted them.
-    suspects: BTreeMap<i32, (i64, AclsImage, Vec<Finding>)>,
+pub(super) struct Decisions(BTreeMap<i32, Suspicion>);
+
+#[derive(Debug)]
+struct Suspicion {
+    finding: Finding,
+    acls: AclsImage,
+    /// Where the last of the images ends, and how many they were.
+    end: i64,
+    images: u32,
 }
 
 impl Decisions {
@@ -29,12 +38,14 @@ impl Decisions {
         image: &Image,
         authorizer: &dyn Authorizer,
     ) -> Option<Finding> {
-        let found: Vec<Finding> = judge(node, &image.acls, authorizer).collect();
+        let before = self.0.remove(&node);
+        let finding = judge(node, &image.acls, authorizer).next()?;
         let end = image.provenance.end_offset();
-        let (ended, acls, before) =
-            self.suspects.insert(node, (end, image.acls.clone(), found.clone()))?;
-        let again = found.into_iter().find(|finding| before.contains(finding));
-        again.filter(|_| ended < end && acls == image.acls)
+        let before = before.filter(|it| it.finding == finding && it.acls == image.acls);
+        let images = before.map_or(1, |it| it.images + u32::from(it.end < end));
+        let acls = image.acls.clone();
+        self.0.insert(node, Suspicion { finding: finding.clone(), acls, end, images });
+        (images >= IMAGES).then_some(finding)
     }
 }
 

@@ -460,8 +460,7 @@ mod of_decisions {
             let authorizer = StandardAuthorizer::new(rules);
             authorizer.apply(&image(applied, 1).acls);
             let mut decisions = Decisions::default();
-            decisions.look(1, &image(known, 1), &authorizer);
-            let found = decisions.look(1, &image(known, 2), &authorizer);
+            let found = (1..=3).find_map(|end| decisions.look(1, &image(known, end), &authorizer));
             assert_eq!(kind(found), expected, "{applied:?}, {known:?}");
         }
     }
@@ -472,7 +471,7 @@ mod of_decisions {
         let (shown, next) = (image(&[ALLOW], 1), image(&[ALLOW, DENY], 2));
         authorizer.apply(&next.acls);
         let mut decisions = Decisions::default();
-        for image in [&shown, &shown, &next] {
+        for image in [&shown, &shown, &shown, &next] {
             assert_eq!(kind(decisions.look(1, image, &authorizer)), None);
         }
     }
