@@ -146,6 +146,12 @@ impl Coordinator {
         self.decided.iter().filter_map(marker).collect()
     }
 
+    /// The ids of open transactions with two phases (KIP-939), which no timeout ends.
+    pub fn endless(&self) -> impl Iterator<Item = &str> {
+        let endless = self.transactions.iter().filter(|(_, kept)| kept.transaction().is_endless());
+        endless.map(|(id, _)| &**id)
+    }
+
     /// The partitions of a marker have it. Returns whether the transaction is complete.
     pub fn marked(&mut self, marker: &Marker, now_ms: i64, records: &mut Vec<Record>) -> bool {
         self.change(&marker.transactional_id, now_ms, records, |transaction, wall_ms| {

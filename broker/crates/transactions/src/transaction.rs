@@ -99,12 +99,17 @@ impl Transaction {
         self.value.started_ms
     }
 
+    /// Whether it is open and has two phases, so that nothing here ends it.
+    pub(crate) fn is_endless(&self) -> bool {
+        self.state == State::Ongoing && self.value.timeout_ms == NO_TIMEOUT_MS
+    }
+
     /// When an open transaction is aborted, if ever, or an unused transactional id is forgotten:
     /// on the wall's clock.
     pub(crate) fn deadline_ms(&self, id_expiration_ms: i64) -> Option<i64> {
         let value = &self.value;
         match self.state {
-            State::Ongoing if value.timeout_ms == NO_TIMEOUT_MS => None,
+            State::Ongoing if self.is_endless() => None,
             State::Ongoing if is_seeded(Bug::KeepOpenTransactions) => None,
             State::Ongoing => Some(value.started_ms.saturating_add(value.timeout_ms.into())),
             State::PrepareCommit | State::PrepareAbort => None,

@@ -6,6 +6,9 @@ use barnabas_transactions::{Config, Coordinator, Record};
 
 use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
 
+/// Transactional ids in a warning.
+const SHOWN: usize = 10;
+
 impl Core for Coordinator {
     const CONTENT: &'static str = "transactions";
     const TIMERS_WAIT: bool = true;
@@ -30,6 +33,14 @@ impl Core for Coordinator {
     fn loaded(&mut self, unreadable: u64, _: i64, _: &mut Vec<Record>) {
         if unreadable > 0 {
             tracing::warn!(unreadable, "skipped records of transactions that cannot be read");
+        }
+        let ids: Vec<&str> = self.endless().take(SHOWN).collect();
+        if !ids.is_empty() {
+            tracing::warn!(
+                ?ids,
+                "transactions with two phases (KIP-939) stay open, and read_committed consumers \
+                 wait for them: end them in Apache Kafka"
+            );
         }
     }
 

@@ -68,7 +68,8 @@ fn a_transaction_that_is_open_for_too_long_is_aborted_and_its_producer_fenced() 
 #[test]
 fn a_transaction_with_two_phases_is_never_aborted() {
     let coordinator = loaded(&TransactionValue { timeout_ms: i32::MAX, ..ongoing() });
-    assert_eq!(coordinator.next_deadline(), None);
+    assert_eq!((coordinator.next_deadline(), coordinator.endless().count()), (None, 1));
+    assert_eq!(loaded(&ongoing()).endless().count(), 0);
 }
 
 #[test]
