@@ -29,7 +29,10 @@ impl<'a> Properties<'a> {
     pub(crate) fn number(&self, name: &str) -> i64 {
         match self.layers().value(defined(name)) {
             Some(Value::Integer(number)) => number,
-            _ => 0,
+            other => {
+                debug_assert!(other.is_none(), "{name} is no integer");
+                0
+            }
         }
     }
 

@@ -189,7 +189,7 @@ impl Source<'_> {
     fn long(&self, name: &str) -> i64 {
         match self.value(name) {
             Some(Value::Integer(number)) => number,
-            _ => 0,
+            other => unset(name, other.as_ref()),
         }
     }
 
@@ -200,12 +200,15 @@ impl Source<'_> {
     fn double(&self, name: &str) -> f64 {
         match self.value(name) {
             Some(Value::Double(number)) => number,
-            _ => 0.0,
+            other => unset(name, other.as_ref()),
         }
     }
 
     fn boolean(&self, name: &str) -> bool {
-        self.value(name) == Some(Value::Boolean(true))
+        match self.value(name) {
+            Some(Value::Boolean(value)) => value,
+            other => unset(name, other.as_ref()),
+        }
     }
 
     fn text(&self, name: &str) -> String {
@@ -261,4 +264,10 @@ impl Source<'_> {
             _ => TimestampType::CreateTime,
         }
     }
+}
+
+/// What counts for a config without a value. One of another type would be read as that, too.
+fn unset<T: Default>(name: &str, value: Option<&Value>) -> T {
+    debug_assert!(value.is_none(), "{name} has another type");
+    T::default()
 }
