@@ -350,7 +350,8 @@ impl<S: Stream> Connection<S> {
             && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())
     }
 
-    /// Bytes in memory that the peer has not taken, also of what waits for its turn.
+    /// Bytes in memory that the peer has not taken: responses, also those whose turn has not come,
+    /// and deferred requests.
     fn unsent(&self) -> usize {
         self.outbox.memory() + self.requests.iter().map(Slot::memory).sum::<usize>()
     }
@@ -361,7 +362,7 @@ impl<S: Stream> Connection<S> {
 
     /// Whether there is nothing left to do: the broker stops and all is answered, or the client
     /// has hung up (as in Kafka, one that closes its half does not wait for answers) and all that
-    /// it sent was begun.
+    /// it sent was begun, deferred requests apart.
     fn finished(&self) -> bool {
         let answered = self.requests.is_empty() && self.outbox.is_empty();
         let hung_up = self.end_of_input && !self.input.has_frame();

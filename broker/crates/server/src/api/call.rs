@@ -29,7 +29,6 @@ pub(super) enum BadRequest {
     /// It names more than there can be.
     #[error("{} of {bytes} bytes: it may have {max_bytes}", key.name())]
     TooLong {
-        /// The API.
         key: ApiKey,
         /// The size of the request's frame.
         bytes: usize,
@@ -38,11 +37,7 @@ pub(super) enum BadRequest {
     },
     /// The API is not served here, or not in that version.
     #[error("{} version {version} is not served on this listener", key.name())]
-    Unsupported {
-        /// The API.
-        key: ApiKey,
-        version: i16,
-    },
+    Unsupported { key: ApiKey, version: i16 },
 }
 
 /// What a route's function gets.

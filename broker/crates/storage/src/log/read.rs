@@ -42,7 +42,7 @@ impl Log {
     /// # Errors
     /// `OutOfRange` for an offset below the log's start or above its end.
     pub fn read(&self, request: &ReadRequest) -> Result<ReadResult, ReadError> {
-        // Who waits at the end needs no files: followers ask for every idle log twice a second.
+        // Who waits at the end needs no files: readers ask for idle logs again and again.
         if request.offset < request.upper {
             self.touch();
         }
