@@ -32,6 +32,7 @@ mod space;
 mod verification;
 mod waiters;
 mod watch;
+mod watching;
 
 pub use append::{Produced, Source};
 pub use assignments::{Assignment, Assignments};
