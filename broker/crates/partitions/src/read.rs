@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_replication::{LeaderEpoch, NodeId, Progress};
+use barnabas_replication::{LeaderEpoch, NodeId, Partition, Progress};
 use barnabas_storage::{AbortedTxn, EpochEnd, FileRange, ReadRequest};
 
 use crate::replica::Bounds;
@@ -74,6 +74,16 @@ impl Replica {
     pub fn read(&self, wanted: &Wanted) -> Result<Read, Fault> {
         self.check_online()?;
         self.find(wanted).inspect_err(|fault| self.judge(fault))
+    }
+
+    /// Whether nothing has changed since `read`. `core` is the replica's own, which the caller
+    /// has locked.
+    #[must_use]
+    pub fn is_as_read(&self, core: &Partition, read: &Read) -> bool {
+        core.leader_epoch() == read.leader_epoch
+            && core.progress() == read.progress
+            && (core.end_offset(), core.high_watermark()) == (read.end_offset, read.high_watermark)
+            && self.log.start_offset() == read.log_start_offset
     }
 
     fn find(&self, wanted: &Wanted) -> Result<Read, Fault> {

@@ -11,9 +11,9 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub struct Watch {
     changed: Mutex<Vec<LinePlace>>,
-    pub(super) notify: Notify,
+    notify: Notify,
     /// When the session last fetched, monotonic ms. Partitions need it after the session's end.
-    pub(super) fetched_ms: Arc<AtomicI64>,
+    fetched_ms: Arc<AtomicI64>,
 }
 
 impl Watch {
@@ -34,7 +34,7 @@ impl Watch {
         }
     }
 
-    pub(super) fn places(&self) -> MutexGuard<'_, Vec<LinePlace>> {
+    fn places(&self) -> MutexGuard<'_, Vec<LinePlace>> {
         self.changed.lock().unpoisoned()
     }
 }
@@ -48,13 +48,35 @@ impl SessionWatch for Watch {
 /// A session for which a partition is idle.
 #[derive(Debug)]
 pub(super) struct Watcher {
-    pub(super) watch: Weak<Watch>,
-    pub(super) place: LinePlace,
-    pub(super) follower: Option<(NodeId, BrokerEpoch)>,
-    pub(super) fetched_ms: Arc<AtomicI64>,
+    watch: Weak<Watch>,
+    place: LinePlace,
+    follower: Option<(NodeId, BrokerEpoch)>,
+    fetched_ms: Arc<AtomicI64>,
 }
 
 impl Watcher {
+    pub(super) fn new(
+        watch: &Arc<Watch>,
+        place: LinePlace,
+        follower: Option<(NodeId, BrokerEpoch)>,
+    ) -> Self {
+        let fetched_ms = Arc::clone(&watch.fetched_ms);
+        Self { watch: Arc::downgrade(watch), place, follower, fetched_ms }
+    }
+
+    /// Whether its session still exists, and is not the one of `watch`.
+    pub(super) fn is_of_another(&self, watch: &Arc<Watch>) -> bool {
+        self.watch.upgrade().is_some_and(|own| !Arc::ptr_eq(&own, watch))
+    }
+
+    /// The session learns that the partition is no longer idle.
+    pub(super) fn report_change(self) {
+        if let Some(watch) = self.watch.upgrade() {
+            watch.places().push(self.place);
+            watch.notify.notify_waiters();
+        }
+    }
+
     /// The leader learns of the fetches that have passed over the partition.
     pub(super) fn report_fetches(&self, core: &mut Partition) {
         if let Some(follower) = self.follower {

@@ -19,22 +19,18 @@ impl Replica {
         read: &Read,
     ) -> bool {
         let mut core = self.core();
-        let is_as_read = core.leader_epoch() == read.leader_epoch
-            && (core.end_offset(), core.high_watermark()) == (read.end_offset, read.high_watermark)
-            && self.log.start_offset() == read.log_start_offset;
-        if !is_as_read || !core.is_idle_for(follower, offset) || self.is_offline() {
+        if !self.is_as_read(&core, read) || !core.is_idle_for(follower, offset) || self.is_offline()
+        {
             return false;
         }
-        let fetched_ms = Arc::clone(&watch.fetched_ms);
-        let new = Watcher { watch: Arc::downgrade(watch), place, follower, fetched_ms };
         let mut watchers = self.watchers.lock().unpoisoned();
         // One for each session that exists, so that sessions which come and go leave nothing.
         watchers.retain(|known| {
             known.report_fetches(&mut core);
-            known.watch.strong_count() > 0 && !known.watch.ptr_eq(&new.watch)
+            known.is_of_another(watch)
         });
         watchers.reserve_exact(1);
-        watchers.push(new);
+        watchers.push(Watcher::new(watch, place, follower));
         true
     }
 
@@ -50,10 +46,7 @@ impl Replica {
         let watchers = std::mem::take(&mut *self.watchers.lock().unpoisoned());
         for watcher in watchers {
             watcher.report_fetches(core);
-            if let Some(watch) = watcher.watch.upgrade() {
-                watch.places().push(watcher.place);
-                watch.notify.notify_waiters();
-            }
+            watcher.report_change();
         }
     }
 }

@@ -137,14 +137,10 @@ impl<'a> Fetch<'a> {
     fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
         let (Some(key), Ok(read)) = (&outcome.key, &outcome.result) else { return false };
         let Some(replica) = self.node.partitions.get(key) else { return false };
-        let is_same = replica.inspect(|core| {
-            (core.is_leader() || !self.leader_only())
-                && core.leader_epoch() == read.leader_epoch
-                && core.progress() == read.progress
-                && (core.end_offset(), core.high_watermark())
-                    == (read.end_offset, read.high_watermark)
-        });
-        read.range.is_none() && is_same && replica.log.start_offset() == read.log_start_offset
+        read.range.is_none()
+            && replica.inspect(|core| {
+                (core.is_leader() || !self.leader_only()) && replica.is_as_read(core, read)
+            })
     }
 
     /// What to wait for; `None` if the answer is ready.
