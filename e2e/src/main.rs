@@ -34,13 +34,13 @@ enum Command {
     Bed(BedCommand),
     /// Broker, operator, a cluster and a topic; a text file goes through it.
     Up {
-        /// Where.
+        /// Where to start them.
         #[arg(long, value_enum, default_value = "bed")]
         target: deployment::Target,
     },
     /// Ends what `up` started.
     Down {
-        /// Where.
+        /// Where `up` started it.
         #[arg(long, value_enum, default_value = "bed")]
         target: deployment::Target,
     },
@@ -147,7 +147,7 @@ enum Command {
     },
     /// A client's own test suite against a fresh broker.
     Suite {
-        /// Which.
+        /// The client whose tests run.
         suite: Suite,
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]

@@ -35,7 +35,7 @@ const NO_MACOS: &str =
 
 /// The programs for one architecture.
 pub struct Programs {
-    /// Which.
+    /// The processor that the programs are built for.
     pub architecture: Architecture,
     /// `barnabas-broker`.
     pub broker: PathBuf,

@@ -34,7 +34,7 @@ pub enum TokenKeysError {
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// Why.
+        /// What the operating system reported.
         source: std::io::Error,
     },
     /// The file has no keys.
@@ -42,7 +42,7 @@ pub enum TokenKeysError {
     Content {
         /// The file that has no usable keys.
         path: PathBuf,
-        /// Why.
+        /// What is wrong with its content.
         source: InvalidKeys,
     },
     /// It is not known whom to trust.
@@ -50,7 +50,7 @@ pub enum TokenKeysError {
     Tls {
         /// The URL that the keys are fetched from.
         url: String,
-        /// Why.
+        /// What is wrong with the settings of TLS.
         source: TlsError,
     },
 }

@@ -17,7 +17,7 @@ pub enum TlsError {
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// Why.
+        /// What the operating system reported.
         source: io::Error,
     },
     /// A store in Java's own format.

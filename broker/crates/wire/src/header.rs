@@ -9,7 +9,7 @@ const PLAIN: Version = Version { number: 1, flexible: false };
 /// What precedes every request: header version 1, or 2 when the request's version is flexible.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestHeader {
-    /// The API.
+    /// The API that the request calls.
     pub api_key: ApiKey,
     /// The version of the request, and of the response to it. Not checked: a client may ask for
     /// any, and ApiVersions must answer even then.

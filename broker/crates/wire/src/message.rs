@@ -51,7 +51,7 @@ pub trait Message: Value {
 
 /// The request of an API.
 pub trait Request: Message {
-    /// The API.
+    /// The API that this request calls.
     const KEY: ApiKey;
     /// What answers it, in the same version.
     type Response: Message;

@@ -38,7 +38,7 @@ pub enum LoadError {
     Replay {
         /// Offset of the record.
         offset: i64,
-        /// Why.
+        /// What is wrong with the record.
         source: ReplayError,
     },
     /// A transaction begins inside another.

@@ -25,7 +25,7 @@ pub struct QuorumView {
 /// One replica in a [`QuorumView`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplicaView {
-    /// Who.
+    /// The node and the directory of the replica.
     pub key: ReplicaKey,
     /// Where its log ends, absent until it has fetched.
     pub end_offset: Option<i64>,

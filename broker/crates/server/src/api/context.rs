@@ -21,7 +21,7 @@ pub struct RequestContext {
     pub connection: Arc<ConnectionContext>,
     /// Who it acts for.
     pub principal: Principal,
-    /// The API.
+    /// The API that the request calls.
     pub key: ApiKey,
     /// Version of the request and of the response to it.
     pub version: i16,

@@ -18,7 +18,7 @@ impl Route {
         Self { key: R::KEY, call }
     }
 
-    /// The API.
+    /// The API whose requests take this route.
     #[must_use]
     pub fn key(&self) -> ApiKey {
         self.key

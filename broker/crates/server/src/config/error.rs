@@ -34,7 +34,7 @@ pub enum SettingsError {
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// Why.
+        /// What the operating system reported.
         source: std::io::Error,
     },
     /// The file is not a properties file.

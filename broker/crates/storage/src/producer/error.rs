@@ -15,7 +15,7 @@ pub enum ProducerError {
     /// Kafka: `INVALID_PRODUCER_EPOCH`.
     #[error("producer {producer_id} has epoch {epoch}, the current one is {current}")]
     InvalidEpoch {
-        /// Who.
+        /// The producer that sent the batch.
         producer_id: i64,
         /// Epoch of the batch.
         epoch: i16,
@@ -25,13 +25,13 @@ pub enum ProducerError {
     /// Kafka: `INVALID_TXN_STATE`.
     #[error("the batch of producer {producer_id} is not part of its open transaction")]
     InvalidTxnState {
-        /// Who.
+        /// The producer that sent the batch.
         producer_id: i64,
     },
     /// Kafka: `OUT_OF_ORDER_SEQUENCE_NUMBER`.
     #[error("producer {producer_id} sent sequence {sequence} after {last}")]
     OutOfOrderSequence {
-        /// Who.
+        /// The producer that sent the batch.
         producer_id: i64,
         /// First sequence of the batch.
         sequence: i32,
