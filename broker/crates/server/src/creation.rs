@@ -34,22 +34,6 @@ pub struct NotCreated {
     pub reason: String,
 }
 
-/// The topics that a request wanted and that do not come to be because of it.
-#[derive(Debug, Default)]
-pub struct Unmade {
-    /// Those that the controller refused.
-    pub refused: Vec<NotCreated>,
-    /// Those that were being made already, or found too many others under way.
-    skipped: Vec<String>,
-}
-
-impl Unmade {
-    /// The names of all of them. Other topics may still be under way.
-    pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.refused.iter().map(|it| &it.topic).chain(&self.skipped).map(String::as_str)
-    }
-}
-
 /// Names of the topics that are being made, and of those that were refused. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Creations {
@@ -72,29 +56,32 @@ impl Creations {
     }
 
     /// Has topics made, but for those that are being made already. Afterwards they are in the
-    /// image, or the client has to try again. [`Self::take_paused`] finds those that the
-    /// controller refused for `pause`. The request arrived at `received_ms`.
+    /// image, or the client has to try again. Returns those that the controller refused;
+    /// [`Self::take_paused`] finds them for `pause`. The request arrived at `received_ms`.
+    ///
+    /// `not_made` gets each topic that this call does not make, maybe after it has returned.
     pub async fn create(
         &self,
         controller: &ControllerHandle,
-        topics: Vec<CreatableTopic>,
+        mut topics: Vec<CreatableTopic>,
         pause: Duration,
         received_ms: i64,
-    ) -> Unmade {
-        let (topics, skipped): (Vec<_>, Vec<_>) =
-            topics.into_iter().partition(|topic| self.begin(&topic.name));
-        let skipped = skipped.into_iter().map(|topic| topic.name).collect();
-        if topics.is_empty() {
-            return Unmade { refused: Vec::new(), skipped };
+        not_made: impl Fn(&str) + Send + 'static,
+    ) -> Vec<NotCreated> {
+        for skipped in topics.extract_if(.., |topic| !self.begin(&topic.name)) {
+            not_made(&skipped.name);
         }
-        let created = machine::spawn(create(self.clone(), controller.clone(), topics, pause));
+        if topics.is_empty() {
+            return Vec::new();
+        }
         // It goes on, also when the client has gone.
+        let created =
+            machine::spawn(create(self.clone(), controller.clone(), topics, pause, not_made));
         let left_ms = u64::try_from(received_ms + PATIENCE_MS - self.clock.monotonic_ms());
-        let refused = match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
+        match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
             Ok(Ok(refused)) => refused,
             _ => Vec::new(),
-        };
-        Unmade { refused, skipped }
+        }
     }
 
     fn begin(&self, name: &str) -> bool {
@@ -123,13 +110,19 @@ async fn create(
     controller: ControllerHandle,
     topics: Vec<CreatableTopic>,
     pause: Duration,
+    not_made: impl Fn(&str),
 ) -> Vec<NotCreated> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
     let refused = match controller.ask(request).await {
-        Ok(response) => refused(response),
+        Ok(response) => {
+            let failed = response.topics.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
+            failed.for_each(|topic| not_made(&topic.name));
+            refused(response)
+        }
         Err(_) => {
             tracing::warn!(?names, "topics not created: no controller answered");
+            names.iter().map(String::as_str).for_each(not_made);
             Vec::new()
         }
     };

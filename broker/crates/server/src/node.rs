@@ -36,7 +36,7 @@ use crate::access::{
 use crate::audit::Audit;
 use crate::config::{RequestBounds, SaslConfig};
 use crate::controller_link::ControllerHandle;
-use crate::creation::{Creations, Unmade};
+use crate::creation::Creations;
 use crate::fetch_sessions::FetchSessions;
 use crate::http::Health;
 use crate::producer_ids::ProducerIds;
@@ -288,9 +288,9 @@ impl Node {
         partition.is_some_and(|partition| partition.adding_replicas.contains(&broker))
     }
 
-    /// Has topics made that a client needs, see [`Creations::create`].
-    pub async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) -> Unmade {
-        self.creations.create(&self.controller, topics, Duration::ZERO, received_ms).await
+    /// Has internal topics made, which count for no quota. See [`Creations::create`].
+    pub async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) {
+        self.creations.create(&self.controller, topics, Duration::ZERO, received_ms, |_| ()).await;
     }
 
     /// A producer id that nobody had before.

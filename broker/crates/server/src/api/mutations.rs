@@ -1,6 +1,7 @@
 //! The quota for creating and deleting partitions (KIP-599, `ControllerMutationQuotaManager`).
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_wire::ErrorCode;
@@ -57,6 +58,16 @@ impl<'a> Mutations<'a> {
         let partitions: usize = topics.filter_map(|topic| self.charged.get(topic)).sum();
         if partitions > 0 {
             self.node.quotas.mutate(self.ctx.requester(), -(partitions as f64));
+        }
+    }
+
+    /// Gives back what was charged for a topic, also after the request was answered.
+    pub(super) fn refund(self, node: Arc<Node>) -> impl Fn(&str) + Send + use<> {
+        let (ctx, charged) = (self.ctx.clone(), self.charged);
+        move |topic| {
+            if let Some(partitions) = charged.get(topic) {
+                node.quotas.mutate(ctx.requester(), -(*partitions as f64));
+            }
         }
     }
 

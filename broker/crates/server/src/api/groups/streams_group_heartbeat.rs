@@ -119,9 +119,9 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
     });
     let interval_ms = u64::try_from(answer.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
-    let unmade = node.creations.create(&node.controller, topics, pause, ctx.received_ms).await;
-    mutations.give_back(unmade.names());
-    trouble.extend(unmade.refused.into_iter().map(explain));
+    let refund = mutations.refund(Arc::clone(node));
+    let refused = node.creations.create(&node.controller, topics, pause, ctx.received_ms, refund);
+    trouble.extend(refused.await.into_iter().map(explain));
     if !trouble.is_empty() {
         let shown = trouble[..trouble.len().min(SHOWN)].join(", ");
         let more = match trouble.len().saturating_sub(SHOWN) {

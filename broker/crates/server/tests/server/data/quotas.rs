@@ -228,19 +228,38 @@ async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
     assert!(longer_ms > throttle_ms, "{longer_ms} after {throttle_ms}");
 }
 
-#[tokio::test]
-async fn a_topic_that_is_created_on_demand_counts_also_if_nobody_waits_for_it() {
-    let server = Server::start(1, &[]).await;
-    set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
-    let topic = MetadataRequestTopic { name: Some("late".to_owned()), ..Default::default() };
+/// Asks for a missing topic when the time for which a request waits for it is over.
+async fn demand_late(server: &Server, name: &str) {
+    let topic = MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() };
     let asked = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
     let mut client = server.connect().await;
-    // The time for which a request waits for a topic is over when its turn comes.
     let first = client.send(13, &fetch(&[(0, 0)], 1, 1_100)).await;
     let second = client.send(9, &asked).await;
     client.receive::<FetchRequest>(13, first).await;
     client.receive::<MetadataRequest>(9, second).await;
+}
+
+#[tokio::test]
+async fn a_topic_that_is_created_on_demand_counts_also_if_nobody_waits_for_it() {
+    let server = Server::start(1, &[]).await;
+    set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
+    demand_late(&server, "late").await;
     assert_eq!(create(&server, 7, "next").await.0, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+}
+
+#[tokio::test]
+async fn a_topic_that_is_refused_after_the_answer_does_not_count() {
+    let server = Server::start(1, &[]).await;
+    assert_eq!(create(&server, 7, "a.b").await.0, ErrorCode::NONE);
+    set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
+    // The controller refuses a name that differs from another only in this.
+    demand_late(&server, "a_b").await;
+    let created = async {
+        while create(&server, 7, "next").await.0 != ErrorCode::NONE {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), created).await.expect("the quota is free again");
 }
 
 #[tokio::test]

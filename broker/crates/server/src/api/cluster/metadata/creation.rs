@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_controller::validate_topic_name;
 use barnabas_coordinators::OFFSETS_TOPIC;
@@ -38,6 +39,9 @@ pub(super) async fn create_missing(
         .filter(|name| may_create(node, ctx, name))
         .take(MAX_CREATED)
         .collect();
+    if missing.is_empty() {
+        return;
+    }
     let own = missing.contains(OFFSETS_TOPIC).then(|| node.groups.topic());
     let theirs = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
     let mut topics: Vec<_> =
@@ -49,8 +53,8 @@ pub(super) async fn create_missing(
         mutations.charge(&topic.name, partitions).is_ok()
     });
     topics.extend(own);
-    let unmade = node.create_topics(topics, ctx.received_ms).await;
-    mutations.give_back(unmade.names());
+    let refund = mutations.refund(Arc::clone(node));
+    node.creations.create(&node.controller, topics, Duration::ZERO, ctx.received_ms, refund).await;
 }
 
 /// Whether a topic that is missing, and that the client may see, would have been made for somebody
