@@ -50,7 +50,7 @@ pub struct Read {
     pub log_start_offset: i64,
     /// Records, if there are any.
     pub range: Option<FileRange>,
-    /// Waiting adds nothing to them: they are in a segment that does not grow.
+    /// They are sent without a wait for more, as when their segment does not grow.
     pub is_final: bool,
     /// Aborted transactions in the range, with [`ReadKind::Committed`].
     pub aborted: Option<Vec<AbortedTxn>>,

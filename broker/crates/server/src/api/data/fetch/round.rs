@@ -226,6 +226,8 @@ impl<'a> Fetch<'a> {
             if throttled {
                 let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
                 self.node.throttles.sent(bytes as u64);
+                // After a wait the records would be read and counted again.
+                read.is_final |= bytes > 0;
             }
             Ok(read)
         });
