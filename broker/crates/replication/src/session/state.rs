@@ -67,8 +67,9 @@ struct Cached<K> {
     sent_log_start_offset: i64,
     /// Answers in a row that did not include it.
     quiet_answers: u8,
-    /// Whether it was idle and has not changed since: it may be active for another reason.
-    is_watched: bool,
+    /// Whether it was idle, so that it may know the watch. A report of a change does not prove
+    /// the opposite: it may be from an earlier time of being idle.
+    was_idle: bool,
 }
 
 /// What an answer does with a partition.
@@ -110,7 +111,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         for key in &request.forgotten {
             if let Some(place) = self.places.remove(key) {
                 self.active.remove(&place);
-                forgets_watched |= self.line.remove(&place).is_some_and(|cached| cached.is_watched);
+                forgets_watched |= self.line.remove(&place).is_some_and(|cached| cached.was_idle);
             }
         }
         if forgets_watched && self.follower {
@@ -131,8 +132,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         let mut activated = Vec::new();
         for place in self.watch.take_changed() {
             // The partition may have left its place since, or be active for another reason.
-            let Some(cached) = self.line.get_mut(&place) else { continue };
-            cached.is_watched = false;
+            let Some(cached) = self.line.get(&place) else { continue };
             if self.active.insert(place) {
                 activated.push((cached.key.clone(), cached.request));
             }
@@ -146,7 +146,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
 
     pub(super) fn set_idle(&mut self, place: LinePlace) {
         if let Some(cached) = self.line.get_mut(&place) {
-            cached.is_watched = true;
+            cached.was_idle = true;
             self.active.remove(&place);
         }
     }
@@ -200,7 +200,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
             sent_high_watermark,
             sent_log_start_offset,
             quiet_answers: 0,
-            is_watched: false,
+            was_idle: false,
         };
         self.line.insert(place, cached);
     }

@@ -263,3 +263,15 @@ fn a_partition_that_a_follower_has_forgotten_hears_of_no_further_fetch() {
     assert_eq!(keys(&plan), [2, 3], "they know only the old watch");
     assert!(!Arc::ptr_eq(&known, &plan.watch.unwrap()));
 }
+
+#[test]
+fn a_late_report_does_not_hide_that_a_forgotten_partition_knows_the_watch() {
+    let mut cache = Cache::new(1000, 0);
+    let (id, places) = idle_session(&mut cache, true);
+    let named = cache.plan(request(id, 4, &[1]), 0).unwrap();
+    report(&named, places[0]);
+    cache.set_idle(&named, &places[..1]);
+    cache.plan(request(id, 5, &[]), 0).unwrap();
+    let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 6, &[]) }, 0).unwrap();
+    assert!(!Arc::ptr_eq(&named.watch.unwrap(), &plan.watch.unwrap()));
+}
