@@ -24,7 +24,7 @@ use state::{Noted, Session};
 pub struct SessionId(pub i32);
 
 /// Where a partition stands in the line of its session. An idle partition keeps its place.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinePlace(u64);
 
 /// Learns of changes of the idle partitions of one session.

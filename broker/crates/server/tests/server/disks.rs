@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_partitions::{
-    DirectoryFailure, Fault, MoveError, Produced, Read, ReadKind, Replica, Wanted,
+    DirectoryFailure, Fault, MoveError, Produced, Read, ReadKind, Replica, Wanted, Watch,
 };
 use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_replication::LinePlace;
 use barnabas_runtime::SystemClock;
 use barnabas_server::metadata_log::MetadataOptions;
 use barnabas_storage::directory::TopicPartition;
@@ -86,6 +87,13 @@ impl Broker {
         })
     }
 
+    /// The watch of a reader at the end of a partition.
+    fn watch(replica: &Replica) -> Arc<Watch> {
+        let (watch, read) = (Arc::default(), Self::read(replica).unwrap());
+        assert!(replica.watch((&watch, LinePlace::default()), None, read.end_offset, &read));
+        watch
+    }
+
     fn fail(&self, operation: &'static str, path: &'static str) {
         let kind = FaultKind::Io;
         self.disk.inject(DiskFault { operation, path, after: 0, times: u64::MAX, kind });
@@ -118,6 +126,34 @@ async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
     assert_eq!(broker.node.partitions.offline_dir_count(), 1);
     // Reported at once, not with the next heartbeat a minute later.
     broker.until(|image| image.cluster.broker(1).unwrap().log_dirs == [id(1)]).await;
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn readers_of_an_idle_partition_learn_that_its_directory_has_failed() {
+    let broker = Broker::start_on(SimDisk::new(1), &DIRS[..1]).await;
+    broker.create("t", 2).await;
+    let all = broker.node.partitions.all();
+    let watch = Broker::watch(&all[0]);
+    broker.fail("write", "/a/");
+    assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
+    tokio::time::timeout(Duration::from_secs(60), watch.changed()).await.unwrap();
+    assert_eq!(code(Broker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn readers_of_an_idle_partition_learn_of_a_start_that_moved_in_a_call_that_failed() {
+    let broker = Broker::start(SimDisk::new(1)).await;
+    broker.create("t", 4).await;
+    let replica = broker.in_dir("/a");
+    broker.produce(&replica).unwrap();
+    broker.produce(&replica).unwrap();
+    let watch = Broker::watch(&replica);
+    broker.fail("write", "leader-epoch-checkpoint");
+    assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
+    assert_eq!(replica.log.start_offset(), 1);
+    tokio::time::timeout(Duration::from_secs(60), watch.changed()).await.unwrap();
+    broker.disk.heal();
     broker.stop().await;
 }
 

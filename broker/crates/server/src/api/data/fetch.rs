@@ -46,7 +46,8 @@ async fn fetch(
         watch.fetched(now_ms);
     }
     let round = fetch.read(&plan, Vec::new());
-    // Only the first read reports the follower's position: the wait does not change it.
+    // Only the first read reports the follower's position: the wait does not change it. Idle
+    // partitions learn of the fetch from the watch.
     fetch.mark_position_reported();
     let round = wait(node, ctx, &fetch, &mut plan, round).await?;
     let throttle = fetch.charge(&round);
