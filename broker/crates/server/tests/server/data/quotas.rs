@@ -228,15 +228,12 @@ async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
     assert!(longer_ms > throttle_ms, "{longer_ms} after {throttle_ms}");
 }
 
-/// Asks for a missing topic when the time for which a request waits for it is over.
+/// Asks for a missing topic. The controller decides only after the answer.
 async fn demand_late(server: &Server, name: &str) {
     let topic = MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() };
     let asked = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
-    let mut client = server.connect().await;
-    let first = client.send(13, &fetch(&[(0, 0)], 1, 1_100)).await;
-    let second = client.send(9, &asked).await;
-    client.receive::<FetchRequest>(13, first).await;
-    client.receive::<MetadataRequest>(9, second).await;
+    let _paused = server.quorum.pause().await;
+    server.connect().await.ask(9, &asked).await;
 }
 
 #[tokio::test]

@@ -33,9 +33,9 @@ const BROKER: i32 = 1;
 pub(super) struct Server {
     pub node: Arc<Node>,
     pub clock: Arc<SystemClock>,
+    pub quorum: Arc<Quorum>,
     address: SocketAddr,
     _member: Member,
-    _quorum: Arc<Quorum>,
     _stop: watch::Sender<bool>,
     _dir: TempDir,
 }
@@ -68,7 +68,7 @@ impl Server {
         quorum.commit(&metadata).await;
         let (stop, node) = (watch::Sender::new(false), Arc::clone(&member.node));
         let address = listen(&node, "PLAINTEXT", &stop);
-        Self { node, clock, address, _member: member, _quorum: quorum, _stop: stop, _dir: dir }
+        Self { node, clock, quorum, address, _member: member, _stop: stop, _dir: dir }
     }
 
     /// Another broker leads a partition from now on, which clients cannot see yet.

@@ -76,6 +76,11 @@ impl Quorum {
         committed.image.clone()
     }
 
+    /// The controller answers nobody until the result is dropped.
+    pub(crate) async fn pause(&self) -> impl Drop {
+        self.committed.lock().await
+    }
+
     pub(crate) async fn image(&self) -> Image {
         self.committed.lock().await.image.clone()
     }
