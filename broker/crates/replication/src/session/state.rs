@@ -107,14 +107,14 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         for (key, partition) in &request.partitions {
             self.put(key.clone(), *partition);
         }
-        let mut forgets_watched = false;
+        let mut forgets_idle = false;
         for key in &request.forgotten {
             if let Some(place) = self.places.remove(key) {
                 self.active.remove(&place);
-                forgets_watched |= self.line.remove(&place).is_some_and(|cached| cached.was_idle);
+                forgets_idle |= self.line.remove(&place).is_some_and(|cached| cached.was_idle);
             }
         }
-        if forgets_watched && self.follower {
+        if forgets_idle && self.follower {
             // Further fetches must not count for that partition, which still knows the watch.
             self.watch = Arc::default();
             self.activate_all();
