@@ -19,7 +19,7 @@ use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
-use super::support::Alone;
+use super::support::{Alone, PATIENCE};
 
 const DIRS: [&str; 2] = ["/a", "/b"];
 
@@ -137,8 +137,10 @@ async fn readers_of_an_idle_partition_learn_that_its_directory_has_failed() {
     let watch = Broker::watch(&all[0]);
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
-    tokio::time::timeout(Duration::from_secs(60), watch.changed()).await.unwrap();
+    tokio::time::timeout(PATIENCE, watch.changed()).await.unwrap();
     assert_eq!(code(Broker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
+    broker.disk.heal();
+    broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -152,7 +154,7 @@ async fn readers_of_an_idle_partition_learn_of_a_start_that_moved_in_a_call_that
     broker.fail("write", "leader-epoch-checkpoint");
     assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
     assert_eq!(replica.log.start_offset(), 1);
-    tokio::time::timeout(Duration::from_secs(60), watch.changed()).await.unwrap();
+    tokio::time::timeout(PATIENCE, watch.changed()).await.unwrap();
     broker.disk.heal();
     broker.stop().await;
 }

@@ -10,6 +10,7 @@ pub(crate) mod records;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_net::Limits;
 use barnabas_runtime::SystemClock;
@@ -22,6 +23,9 @@ pub(crate) use log::Log;
 pub(crate) use member::Member;
 pub(crate) use page::Page;
 pub(crate) use quorum::{Quorum, TOKEN_SECRET};
+
+/// Longer than anything here takes on a busy machine.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Node 1 with Kafka's defaults and delegation tokens, and without log directories.
 pub(crate) fn parts() -> NodeParts {

@@ -19,6 +19,7 @@ use barnabas_wire::{ErrorCode, Records, encode_request};
 use bytes::Bytes;
 
 use super::server::{Server, TOPIC, batch, fetch, produce};
+use crate::support::PATIENCE;
 
 /// Sets a quota of every client id, or address; none removes it.
 fn set(server: &Server, key: &str, limit: Option<f64>) {
@@ -256,7 +257,7 @@ async fn a_topic_that_is_refused_after_the_answer_does_not_count() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), created).await.expect("the quota is free again");
+    tokio::time::timeout(PATIENCE, created).await.expect("the quota is free again");
 }
 
 #[tokio::test]

@@ -16,6 +16,7 @@ use barnabas_server::Node;
 use barnabas_server::follower::replicate;
 use barnabas_server::node::{Identity, NodeParts};
 use barnabas_storage::{ReadRequest, RealDisk};
+use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
 use barnabas_wire::api::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
 };
@@ -230,6 +231,23 @@ fn change(leader: i32, isr: &[i32]) -> PartitionChangeRecord {
         leader,
         isr: Some(isr.to_vec()),
         ..PartitionChangeRecord::default()
+    }
+}
+
+/// A Fetch of the partition, for version 15. `follower` is -1 for a consumer.
+pub(super) fn fetch(follower: i32, fetch_offset: i64) -> FetchRequest {
+    let partitions = vec![FetchPartition {
+        fetch_offset,
+        log_start_offset: 0,
+        partition_max_bytes: 1 << 20,
+        ..FetchPartition::default()
+    }];
+    let replica_epoch = records::epoch_of(follower);
+    FetchRequest {
+        replica_state: ReplicaState { replica_id: follower, replica_epoch },
+        min_bytes: 1,
+        topics: vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }],
+        ..FetchRequest::default()
     }
 }
 

@@ -6,11 +6,10 @@ use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsTopic,
 };
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
+use barnabas_wire::api::fetch::FetchRequest;
 use barnabas_wire::{ErrorCode, Records};
 
-use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch};
-use crate::support::records;
+use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch, fetch};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_acknowledged_by_all_is_in_every_log() {
@@ -176,14 +175,7 @@ async fn records_that_the_throttle_has_counted_are_sent_without_a_wait_for_more(
     cluster.elect(0, &[0, 1]).await;
     let one = batch(b"one");
     cluster.produce(0, -1, one.clone()).await;
-    let partitions = vec![FetchPartition { partition_max_bytes: 1 << 20, ..Default::default() }];
-    let request = FetchRequest {
-        replica_state: ReplicaState { replica_id: 2, replica_epoch: records::epoch_of(2) },
-        min_bytes: 1 << 20,
-        max_wait_ms: i32::MAX,
-        topics: vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }],
-        ..FetchRequest::default()
-    };
+    let request = FetchRequest { min_bytes: 1 << 20, max_wait_ms: i32::MAX, ..fetch(2, 0) };
     let response = cluster.call(0, 15, request).await;
     let found = response.responses[0].partitions[0].records.as_ref();
     assert_eq!(found.map(Records::len), Some(one.len()));

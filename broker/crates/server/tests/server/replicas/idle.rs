@@ -6,14 +6,11 @@ use std::time::{Duration, Instant};
 use barnabas_client::Peers;
 use barnabas_metadata::record::{PartitionChangeRecord, RemoveTopicRecord};
 use barnabas_runtime::network::TcpDialer;
-use barnabas_wire::api::fetch::{
-    FetchPartition, FetchRequest, FetchTopic, PartitionData, ReplicaState,
-};
+use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::{ErrorCode, Records, VersionRange};
 
-use super::cluster::{Cluster, PATIENCE, TOPIC_ID, batch};
+use super::cluster::{Cluster, PATIENCE, TOPIC_ID, batch, fetch};
 use super::followers::delete;
-use crate::support::records;
 
 /// Followers fetch often, so that their partitions are soon idle.
 const HASTY: &[(&str, &str)] = &[("replica.fetch.wait.max.ms", "20")];
@@ -29,20 +26,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Reads at `offset` until the partition is idle. `follower` is -1 for a consumer.
     async fn idle(cluster: &'a Cluster, broker: i32, follower: i32, offset: i64) -> Self {
-        let partitions = vec![FetchPartition {
-            fetch_offset: offset,
-            log_start_offset: 0,
-            partition_max_bytes: 1 << 20,
-            ..FetchPartition::default()
-        }];
-        let replica_epoch = records::epoch_of(follower);
-        let next = FetchRequest {
-            replica_state: ReplicaState { replica_id: follower, replica_epoch },
-            min_bytes: 1,
-            session_epoch: 0,
-            topics: vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }],
-            ..FetchRequest::default()
-        };
+        let next = FetchRequest { session_epoch: 0, ..fetch(follower, offset) };
         let peers = Peers::new(Arc::new(TcpDialer), "reader".into());
         let mut reader = Self { cluster, broker, peers, next };
         let before = idle_partitions(cluster, broker);

@@ -13,13 +13,11 @@ use barnabas_wire::{ApiKey, Arbitrary, Request, Source, Uuid, Vocabulary, encode
 use tokio::time::timeout;
 
 use super::broker::{Broker, DIR_ID, NODE, TOPIC, TOPIC_ID};
-use crate::support::records;
+use crate::support::{PATIENCE, records};
 
 /// Requests of each API in each version.
 const REQUESTS: usize = 6;
 const SEED: u64 = 1;
-/// Longer than any answer takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// After how long a client gives up that has asked to wait for records, maybe for weeks.
 const WAIT: Duration = Duration::from_millis(5);
 /// More than all tests of this process need, and less than a byte for each element of a list that

@@ -18,10 +18,8 @@ use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::task::JoinSet;
 
-use super::{member, parts};
+use super::{PATIENCE, member, parts};
 
-/// Longer than anything here takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// Longer than any test: nothing is owed to a heartbeat, and nobody is missed for want of one.
 const NEVER: Duration = Duration::from_secs(24 * 3600);
 
