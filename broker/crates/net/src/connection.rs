@@ -55,14 +55,14 @@ pub(super) async fn serve<S: Stream>(
     service: &dyn Service,
     mut stop: watch::Receiver<bool>,
 ) {
-    let peer = context.peer;
+    let (peer, busy) = (context.peer, context.busy.clone());
     let mut connection = Connection::new(stream, context, connections, service);
     let end = tokio::select! {
         biased;
-        end = poll_fn(|cx| connection.poll(cx)) => end,
+        end = poll_fn(|cx| busy.measure(|| connection.poll(cx))) => end,
         () = stopped(&mut stop) => {
             connection.draining = true;
-            poll_fn(|cx| connection.poll(cx)).await
+            poll_fn(|cx| busy.measure(|| connection.poll(cx))).await
         }
     };
     match end {
@@ -435,3 +435,6 @@ impl<S: Stream> Connection<S> {
         self.timer.as_mut().reset(at);
     }
 }
+
+#[cfg(test)]
+mod tests;

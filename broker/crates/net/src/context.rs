@@ -5,6 +5,8 @@ use std::sync::{Arc, OnceLock};
 
 use barnabas_security::Principal;
 
+use crate::BusyTime;
+
 /// What a listener is for: decides which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListenerRole {
@@ -31,6 +33,8 @@ pub struct ConnectionContext {
     pub principal: Principal,
     /// The library that it uses, once it has named it.
     pub software: OnceLock<Software>,
+    /// How long threads have worked for it.
+    pub busy: BusyTime,
 }
 
 /// A client's library, by its own account (KIP-511).

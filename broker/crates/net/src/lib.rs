@@ -3,6 +3,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
 
 mod arrivals;
+mod busy_time;
 mod connection;
 mod connections;
 mod context;
@@ -17,6 +18,7 @@ mod pace;
 mod service;
 
 pub use arrivals::Arrivals;
+pub use busy_time::BusyTime;
 pub use connections::Connections;
 pub use context::{ConnectionContext, ListenerRole, Software};
 pub use encryption::Encryption;

@@ -12,7 +12,7 @@ use barnabas_security::Principal;
 use tokio::sync::watch;
 
 use crate::connection::{serve, stopped};
-use crate::{ConnectionContext, Connections, Encryption, ListenerRole, Refusal, Service};
+use crate::{BusyTime, ConnectionContext, Connections, Encryption, ListenerRole, Refusal, Service};
 
 /// Pause when there are no descriptors or no memory for a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -172,6 +172,7 @@ impl Listening {
             is_encrypted: false,
             principal: Principal::anonymous(),
             software: OnceLock::new(),
+            busy: BusyTime::default(),
         };
         let (connections, service) = (Arc::clone(connections), Arc::clone(service));
         let (encryption, mut stop) = (self.encryption.clone(), stop.clone());

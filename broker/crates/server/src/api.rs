@@ -5,7 +5,6 @@
 //! and add a line to [`ROUTES`]. ApiVersions, decoding, quotas and encoding follow from it.
 
 mod authentication;
-mod busy;
 mod call;
 mod cluster;
 mod configs;

@@ -77,10 +77,6 @@ impl Quotas for ClientQuotas {
         wait
     }
 
-    fn limit_time(&self) -> bool {
-        self.busy.is_limited()
-    }
-
     fn fetch_bytes_max(&self, requester: Requester<'_>) -> usize {
         let most = self.fetched.when_limited(|meters| meters.most(client(requester)));
         most.flatten().map_or(usize::MAX, |most| most as usize)

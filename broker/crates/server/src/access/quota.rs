@@ -14,7 +14,7 @@ pub struct Usage {
     pub produced_bytes: usize,
     /// Bytes of records for a consumer. They are sent, and count, only if it is not throttled.
     pub fetched_bytes: usize,
-    /// How long threads worked on the request.
+    /// How long threads worked for the connection since its last request was charged.
     pub busy: Duration,
 }
 
@@ -23,11 +23,6 @@ pub trait Quotas: Debug + Send + Sync {
     /// Charges a request that has been processed, before it is answered. The answer goes out at
     /// once and contains the returned time. The connection is not read for that long (KIP-219).
     fn charge(&self, requester: Requester<'_>, usage: Usage) -> Duration;
-
-    /// Whether [`Usage::busy`] is limited, and worth measuring.
-    fn limit_time(&self) -> bool {
-        false
-    }
 
     /// The most bytes of records that a consumer can get without being throttled for certain.
     fn fetch_bytes_max(&self, _: Requester<'_>) -> usize {

@@ -107,6 +107,6 @@ impl Call {
     fn charge(&self) -> Duration {
         let is_produce = self.context.key == ApiKey::Produce;
         let produced_bytes = if is_produce { self.frame_bytes } else { 0 };
-        self.context.charge(&self.node, Usage { produced_bytes, ..self.context.usage() })
+        self.context.charge(&self.node, Usage { produced_bytes, ..self.context.take_usage() })
     }
 }

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_wire::{ApiKey, RequestHeader};
 
-use super::busy::Busy;
 use super::user_controller::{Missed, UserController};
 use crate::access::{Operation, Principal, Requester, Resource, Usage};
 use crate::audit::Occasion;
@@ -33,8 +32,6 @@ pub struct RequestContext {
     pub(super) apis: &'static [ApiKey],
     /// Monotonic time at which the request was whole, ms.
     pub received_ms: i64,
-    /// How long threads have worked on it.
-    pub(super) busy: Busy,
     /// When it began to wait for others, if it did.
     waits_since: OnceLock<Instant>,
     /// Whether a node has forwarded it, with the name of its client.
@@ -62,7 +59,6 @@ impl RequestContext {
             client_id: header.client_id,
             apis,
             received_ms: node.clock.monotonic_ms(),
-            busy: Busy::new(node.quotas.limit_time()),
             waits_since: OnceLock::new(),
             is_forwarded: false,
             is_given_up: false,
@@ -117,9 +113,10 @@ impl RequestContext {
         (self.connection.role == ListenerRole::Broker).then(|| waited.unwrap_or(total))
     }
 
-    /// What the request has used so far, bytes apart.
-    pub(super) fn usage(&self) -> Usage {
-        Usage { busy: self.busy.time(), ..Usage::default() }
+    /// What the request has used, bytes apart. Also a request without quotas has to take it, or
+    /// the next one of the connection is charged for it.
+    pub(super) fn take_usage(&self) -> Usage {
+        Usage { busy: self.connection.busy.take(), ..Usage::default() }
     }
 
     /// Charges the client; returns for how long it is throttled.

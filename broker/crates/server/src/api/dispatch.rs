@@ -56,10 +56,7 @@ pub(super) fn run(call: Call) -> Result<Pending, BadRequest> {
     let (key, version) = (call.context.key, call.context.version);
     let route = find(key).filter(|route| route.is_served_on(call.context.connection.role));
     match route {
-        Some(route) if route.versions().contains(version) => {
-            let busy = call.context.busy.clone();
-            Ok(busy.measure((route.call)(call)))
-        }
+        Some(route) if route.versions().contains(version) => Ok((route.call)(call)),
         Some(_) if key == ApiKey::ApiVersions => Ok(Box::pin(async move {
             let response = api_versions::unsupported(&call.node, &call.context);
             Ok(call.finish(0, Reply::new(response, Vec::new()))?)

@@ -61,7 +61,7 @@ async fn serve(
         shares.end_session(member.group_id, member.member_id);
     }
     let records = fetched.values().flatten().map(|fetched| fetched.records.len());
-    let usage = Usage { fetched_bytes: records.sum(), ..ctx.usage() };
+    let usage = Usage { fetched_bytes: records.sum(), ..ctx.take_usage() };
     // The member has the records already: it gets them, and is held back afterwards.
     let throttle = ctx.charge(node, usage);
     let lock_ms = shares.rules(member.group_id).limits.lock_ms;

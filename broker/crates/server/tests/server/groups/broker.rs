@@ -8,7 +8,7 @@ use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord, RemoveTopicRecord,
 };
-use barnabas_net::{ConnectionContext, ListenerRole, Session};
+use barnabas_net::{BusyTime, ConnectionContext, ListenerRole, Session};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::Dialer;
 use barnabas_security::acl::{AccessRules, SuperUsers};
@@ -98,6 +98,7 @@ impl Broker {
             is_encrypted: false,
             principal: Principal::anonymous(),
             software: OnceLock::new(),
+            busy: BusyTime::default(),
         });
         Self { node, disk, connection, quorum, member }
     }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_metadata::record::MetadataRecord;
-use barnabas_net::{Answered, ConnectionContext, ListenerRole, Session};
+use barnabas_net::{Answered, BusyTime, ConnectionContext, ListenerRole, Session};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_server::access::Principal;
@@ -32,6 +32,24 @@ struct Nowhere;
 impl Dialer for Nowhere {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         Box::pin(std::future::ready(Err(io::Error::from(io::ErrorKind::ConnectionRefused))))
+    }
+}
+
+/// What is known about a new connection of somebody.
+pub(super) fn connection(
+    principal: Principal,
+    listener: &str,
+    role: ListenerRole,
+) -> ConnectionContext {
+    ConnectionContext {
+        listener: listener.into(),
+        role,
+        is_internal: false,
+        peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
+        is_encrypted: false,
+        principal,
+        software: OnceLock::new(),
+        busy: BusyTime::default(),
     }
 }
 
@@ -90,15 +108,7 @@ impl Broker {
         listener: &str,
         role: ListenerRole,
     ) -> Box<dyn Session> {
-        api::service(&self.member.node).connect(ConnectionContext {
-            listener: listener.into(),
-            role,
-            is_internal: false,
-            peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
-            is_encrypted: false,
-            principal,
-            software: OnceLock::new(),
-        })
+        api::service(&self.member.node).connect(connection(principal, listener, role))
     }
 
     /// Sends the sample request of an API; returns what the connection gets, and the response.

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
-use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
 use barnabas_quorum::QuorumView;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
@@ -151,6 +151,7 @@ async fn ask<R: Request>(
         is_encrypted: false,
         principal: Principal::user(user),
         software: OnceLock::new(),
+        busy: BusyTime::default(),
     });
     let answered = session.start(frame(version, request)).expect("it is served").await;
     let outgoing = answered.expect("answerable").outgoing.expect("an answer");

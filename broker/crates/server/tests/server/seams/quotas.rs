@@ -1,14 +1,15 @@
 //! The answers to a client that has used more than its quota.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_net::ListenerRole;
-use barnabas_server::access::{Quotas, Requester, Usage};
-use barnabas_server::api::ROUTES;
-use barnabas_wire::{Decoder, Encoder, Message, Request};
+use barnabas_server::access::{Principal, Quotas, Requester, Usage};
+use barnabas_server::api::{self, ROUTES};
+use barnabas_wire::api::{FetchRequest, MetadataRequest};
+use barnabas_wire::{Decoder, Encoder, Message, Request, encode_request};
 
-use super::broker::Broker;
+use super::broker::{Broker, connection};
 
 const THROTTLE_MS: i32 = 1_234;
 
@@ -64,4 +65,36 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
     probe.encode(&mut encoder, version).expect("encodable");
     let decoded = M::decode(&mut Decoder::new(encoder.into_bytes()), version).expect("decodable");
     decoded.throttle_time_ms() == Some(7)
+}
+
+/// Notes the request time of each charge.
+#[derive(Debug, Default)]
+struct Times(Mutex<Vec<Duration>>);
+
+impl Quotas for Times {
+    fn charge(&self, _: Requester<'_>, usage: Usage) -> Duration {
+        self.0.lock().unwrap().push(usage.busy);
+        Duration::ZERO
+    }
+}
+
+#[tokio::test]
+async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
+    const WORK: Duration = Duration::from_millis(1);
+    let times = Arc::new(Times::default());
+    let broker = Broker::start(|node| node.quotas = times.clone()).await;
+    let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
+    let busy = connection.busy.clone();
+    let session = api::service(broker.node()).connect(connection);
+    let follower = FetchRequest { replica_id: 2, ..FetchRequest::default() };
+    let fetch = encode_request(13, 1, None, &follower).unwrap();
+    let metadata = encode_request(12, 2, None, &MetadataRequest::default()).unwrap();
+    for first in [&fetch, &metadata] {
+        busy.measure(|| std::thread::sleep(WORK));
+        for frame in [first, &metadata] {
+            session.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
+        }
+    }
+    let charged: Vec<_> = times.0.lock().unwrap().iter().map(|time| *time >= WORK).collect();
+    assert_eq!(charged, [false, true, false]);
 }

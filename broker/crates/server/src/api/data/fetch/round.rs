@@ -84,6 +84,7 @@ impl<'a> Fetch<'a> {
     /// Counts the records that were found; returns for how long a consumer is throttled.
     pub(super) fn charge(&self, round: &[FetchedPartition]) -> Duration {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
+        let usage = Usage { fetched_bytes: bytes, ..self.ctx.take_usage() };
         let allows = || self.ctx.allows(self.node, Operation::ClusterAction, Resource::Cluster);
         if let Some((NodeId(follower), _)) = self.follower
             && allows()
@@ -99,7 +100,7 @@ impl<'a> Fetch<'a> {
             replicas.reassigned_out.inc_by(reassigned as u64);
             return Duration::ZERO;
         }
-        self.ctx.charge(self.node, Usage { fetched_bytes: bytes, ..self.ctx.usage() })
+        self.ctx.charge(self.node, usage)
     }
 
     /// Finds records for the partitions in order, until the response is full. What was found

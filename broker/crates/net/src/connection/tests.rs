@@ -1,0 +1,146 @@
+//! What the requests of a connection are charged for.
+
+use std::fmt::Display;
+use std::io::IoSlice;
+use std::net::SocketAddr;
+use std::sync::OnceLock;
+use std::thread;
+
+use barnabas_runtime::network::FileSlice;
+use barnabas_security::Principal;
+use barnabas_wire::Frame;
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
+
+use super::*;
+use crate::{BusyTime, ConnectionLimits, ListenerRole, Outgoing};
+
+/// What each read and each write of a [`Slow`] stream takes at least.
+const TRANSFER: Duration = Duration::from_millis(10);
+/// How long each request waits for others.
+const WAIT: Duration = Duration::from_millis(30);
+
+/// A stream that keeps the thread busy for its bytes, as TLS does.
+struct Slow(DuplexStream);
+
+fn slowly<T>(polled: Poll<T>) -> Poll<T> {
+    if polled.is_ready() {
+        thread::sleep(TRANSFER);
+    }
+    polled
+}
+
+impl AsyncRead for Slow {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        room: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        slowly(Pin::new(&mut self.0).poll_read(cx, room))
+    }
+}
+
+impl AsyncWrite for Slow {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        slowly(Pin::new(&mut self.0).poll_write(cx, bytes))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(cx)
+    }
+}
+
+impl Stream for Slow {
+    fn poll_send_file(
+        &mut self,
+        cx: &mut Context<'_>,
+        slice: &FileSlice,
+        skip: usize,
+    ) -> Poll<io::Result<Option<usize>>> {
+        self.0.poll_send_file(cx, slice, skip)
+    }
+
+    fn poll_write_more(
+        &mut self,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        slowly(self.0.poll_write_more(cx, slices))
+    }
+}
+
+/// Answers each request with the nanoseconds that it is charged.
+#[derive(Debug, Default)]
+struct Charges(BusyTime);
+
+impl Service for Charges {
+    fn connect(&self, connection: ConnectionContext) -> Box<dyn Session> {
+        Box::new(Self(connection.busy))
+    }
+
+    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+}
+
+impl Session for Charges {
+    fn start(&self, _: Bytes) -> Result<Pending, BadRequest> {
+        let busy = self.0.clone();
+        Ok(Box::pin(async move {
+            // The test has one thread, so the connection cannot work during this wait.
+            tokio::spawn(async { thread::sleep(WAIT) }).await?;
+            let nanos = u64::try_from(busy.take().as_nanos())?;
+            let frame = Frame { bytes: nanos.to_be_bytes().to_vec().into(), cuts: Vec::new() };
+            let outgoing = Some(Outgoing { frame, files: Vec::new() });
+            Ok(Answered { outgoing, throttle: Duration::ZERO, hang_up: false })
+        }))
+    }
+
+    fn waits_for_earlier(&self, _: &[u8]) -> bool {
+        false
+    }
+}
+
+fn connect() -> DuplexStream {
+    let (client, server) = tokio::io::duplex(1024);
+    let context = ConnectionContext {
+        listener: "PLAINTEXT".into(),
+        role: ListenerRole::Broker,
+        is_internal: false,
+        peer: SocketAddr::from(([127, 0, 0, 1], 4711)),
+        is_encrypted: false,
+        principal: Principal::anonymous(),
+        software: OnceLock::new(),
+        busy: BusyTime::default(),
+    };
+    tokio::spawn(async {
+        let connections = Connections::new(Limits::default(), ConnectionLimits::default());
+        let (_running, stop) = watch::channel(false);
+        serve(Slow(server), context, &connections, &Charges::default(), stop).await;
+    });
+    client
+}
+
+/// Sends a request; returns what it was charged.
+async fn ask(client: &mut DuplexStream) -> Duration {
+    let frame = [&16_u32.to_be_bytes()[..], &[0; 16]].concat();
+    client.write_all(&frame).await.unwrap();
+    Duration::from_nanos(client.read_u64().await.unwrap())
+}
+
+#[tokio::test]
+async fn reading_and_writing_count_as_request_time_and_waiting_does_not() {
+    let started = Instant::now();
+    let mut client = connect();
+    let (first, second) = (ask(&mut client).await, ask(&mut client).await);
+    assert!(first >= TRANSFER, "{first:?} for reading a request");
+    assert!(second >= TRANSFER * 2, "{second:?} for writing an answer and reading a request");
+    let took = started.elapsed();
+    assert!(first + second + WAIT * 2 <= took, "{first:?} and {second:?} of {took:?}");
+}
