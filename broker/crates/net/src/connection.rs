@@ -288,11 +288,16 @@ impl<S: Stream> Connection<S> {
             if let Some(memory) = memory {
                 self.grant = Grant::new(memory);
             }
-            self.requests.push_back(if is_deferred {
+            let slot = if is_deferred {
                 Slot::Deferred(pending, frame_bytes)
             } else {
                 Slot::begin(pending, cx)?
-            });
+            };
+            if let Slot::Done(answered) = &slot {
+                // Otherwise a client would get many requests for one wait by sending them at once.
+                self.mute(answered.throttle);
+            }
+            self.requests.push_back(slot);
         }
         Ok(())
     }
@@ -322,15 +327,18 @@ impl<S: Stream> Connection<S> {
         if let Some(outgoing) = answered.outgoing {
             self.outbox.push(outgoing)?;
         }
-        if answered.throttle > Duration::ZERO {
-            let until = Instant::now() + answered.throttle;
-            self.muted_until = self.muted_until.max(Some(until));
-        }
+        self.mute(answered.throttle);
         if answered.hang_up {
             self.hangs_up = true;
             self.requests.clear();
         }
         Ok(())
+    }
+
+    fn mute(&mut self, throttle: Duration) {
+        if throttle > Duration::ZERO {
+            self.muted_until = self.muted_until.max(Some(Instant::now() + throttle));
+        }
     }
 
     /// Whether a deferred request may begin: its answer can be many times as large as it is.

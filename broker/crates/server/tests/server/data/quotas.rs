@@ -144,6 +144,18 @@ async fn operators_see_who_needs_too_much_time() {
 }
 
 #[tokio::test]
+async fn requests_that_are_sent_at_once_do_not_share_a_wait() {
+    let server = Server::start(1, &[]).await;
+    set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
+    let (mut client, request) = (server.connect().await, MetadataRequest::default());
+    let started = Instant::now();
+    let (first, second) = (client.send(12, &request).await, client.send(12, &request).await);
+    assert_eq!(client.receive::<MetadataRequest>(12, first).await.throttle_time_ms, 1_000);
+    client.receive::<MetadataRequest>(12, second).await;
+    assert!(started.elapsed() >= Duration::from_secs(1), "{:?}", started.elapsed());
+}
+
+#[tokio::test]
 async fn followers_are_not_throttled() {
     let server = Server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
