@@ -31,15 +31,17 @@ pub(crate) async fn handle(
     if ctx.connection.role == ListenerRole::Controller {
         return metadata::handle(node, ctx, request).await.into_reply();
     }
-    fetch(node, ctx, request).await.unwrap_or_else(refused)
+    let mut fetch = Fetch::new(node, ctx, &request);
+    let served = serve(node, ctx, &mut fetch, request).await;
+    served.unwrap_or_else(|error| Reply { throttle: Some(fetch.charge(&[])), ..refused(error) })
 }
 
-async fn fetch(
+async fn serve(
     node: &Arc<Node>,
     ctx: &RequestContext,
+    fetch: &mut Fetch<'_>,
     request: FetchRequest,
 ) -> Result<Reply<FetchResponse>, SessionError> {
-    let mut fetch = Fetch::new(node, ctx, &request);
     let (asked, now_ms) = (plan::session_request(ctx, request), node.clock.monotonic_ms());
     let mut plan = sessions(node).plan(asked, now_ms)?;
     if let Some(watch) = &plan.watch {
@@ -49,7 +51,7 @@ async fn fetch(
     // Only the first read reports the follower's position: the wait does not change it. Idle
     // partitions learn of the fetch from the watch.
     fetch.mark_position_reported();
-    let round = wait(node, ctx, &fetch, &mut plan, round).await?;
+    let round = wait(node, ctx, fetch, &mut plan, round).await?;
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
         // The client gets an empty response and asks again, as with Apache Kafka.

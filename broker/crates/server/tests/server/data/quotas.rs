@@ -162,6 +162,10 @@ async fn followers_are_not_throttled() {
     let follower = FetchRequest { replica_id: 2, ..fetch(&[(0, 0)], 1, 0) };
     let response = server.connect().await.ask(13, &follower).await;
     assert_eq!(response.throttle_time_ms, 0);
+    let unknown = FetchRequest { session_id: 7, session_epoch: 1, ..follower };
+    let refused = server.connect().await.ask(13, &unknown).await;
+    assert_eq!(refused.error_code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
+    assert_eq!(refused.throttle_time_ms, 0);
     let consumer = server.connect().await.ask(13, &fetch(&[(0, 0)], 1, 0)).await;
     assert_eq!(consumer.throttle_time_ms, 1_000, "a sample is the longest wait for request time");
 }
