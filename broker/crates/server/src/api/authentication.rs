@@ -104,7 +104,8 @@ impl Authentication {
         if authenticator.expects_token() && !progress.are_wrapped {
             return Ok(Turn::Answered(exchange.raw(&mut progress, frame)?));
         }
-        let call = dispatch::open(node, connection, &Principal::anonymous(), frame.clone())?;
+        let mut call = dispatch::open(node, connection, &Principal::anonymous(), frame.clone())?;
+        call.context.is_login = true;
         exchange.answer(&mut progress, call).map(Turn::Answered)
     }
 

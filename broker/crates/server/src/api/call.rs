@@ -105,6 +105,10 @@ impl Call {
     }
 
     fn charge(&self) -> Duration {
+        if self.context.is_login {
+            // The first request of the user pays for it. Otherwise all logins would share a quota.
+            return Duration::ZERO;
+        }
         let is_produce = self.context.key == ApiKey::Produce;
         let produced_bytes = if is_produce { self.frame_bytes } else { 0 };
         self.context.charge(&self.node, Usage { produced_bytes, ..self.context.take_usage() })

@@ -38,6 +38,8 @@ pub struct RequestContext {
     is_forwarded: bool,
     /// Whether it is answered without the controller, which could not be reached in time.
     is_given_up: bool,
+    /// Whether it is a step of a login, before which the user is not known.
+    pub(super) is_login: bool,
     /// Whether it should have gone to another controller.
     pub(super) missed: Missed,
 }
@@ -62,6 +64,7 @@ impl RequestContext {
             waits_since: OnceLock::new(),
             is_forwarded: false,
             is_given_up: false,
+            is_login: false,
             missed: Missed::default(),
         }
     }

@@ -5,6 +5,7 @@ mod absurd;
 mod access;
 mod acls;
 mod broker;
+mod charges;
 mod delegation_tokens;
 mod envelope;
 mod holes;

@@ -1,6 +1,6 @@
 //! The answers to a client that has used more than its quota.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_net::ListenerRole;
@@ -10,6 +10,7 @@ use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{Decoder, Encoder, Message, Request, encode_request};
 
 use super::broker::{Broker, connection};
+use super::charges::Charges;
 
 const THROTTLE_MS: i32 = 1_234;
 
@@ -67,22 +68,11 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
     decoded.throttle_time_ms() == Some(7)
 }
 
-/// Notes the request time of each charge.
-#[derive(Debug, Default)]
-struct Times(Mutex<Vec<Duration>>);
-
-impl Quotas for Times {
-    fn charge(&self, _: Requester<'_>, usage: Usage) -> Duration {
-        self.0.lock().unwrap().push(usage.busy);
-        Duration::ZERO
-    }
-}
-
 #[tokio::test]
 async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
     const WORK: Duration = Duration::from_millis(1);
-    let times = Arc::new(Times::default());
-    let broker = Broker::start(|node| node.quotas = times.clone()).await;
+    let charges = Arc::new(Charges::default());
+    let broker = Broker::start(|node| node.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
     let busy = connection.busy.clone();
     let session = api::service(broker.node()).connect(connection);
@@ -95,6 +85,6 @@ async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
             session.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
         }
     }
-    let charged: Vec<_> = times.0.lock().unwrap().iter().map(|time| *time >= WORK).collect();
+    let charged: Vec<_> = charges.times().iter().map(|time| *time >= WORK).collect();
     assert_eq!(charged, [false, true, false]);
 }

@@ -27,6 +27,7 @@ use bytes::Bytes;
 use tokio::time::{Instant, timeout};
 
 use super::broker::Broker;
+use super::charges::Charges;
 
 const CONFIG: &str = r#"
 process.roles=broker,controller
@@ -104,6 +105,7 @@ pub(super) struct Scene {
     broker: Broker,
     pub(super) clock: Arc<ManualClock>,
     pub(super) witness: Arc<Witness>,
+    charges: Arc<Charges>,
 }
 
 impl Scene {
@@ -112,13 +114,15 @@ impl Scene {
         let config = BrokerConfig::new(settings.expect("well formed")).expect("valid");
         TokenKeysReader::open(config.sasl.token_keys(), &Machine::real()).expect("keys, if any");
         let (clock, witness) = (Arc::new(ManualClock::default()), Arc::new(Witness::default()));
+        let charges = Arc::new(Charges::default());
         let users = ScramMechanism::ALL.map(credential).to_vec();
         let broker = Broker::start_with(users, |node| {
             node.sasl = config.sasl;
             node.clock = Arc::clone(&clock) as _;
             node.authorizer = Arc::clone(&witness) as _;
+            node.quotas = Arc::clone(&charges) as _;
         });
-        Self { broker: broker.await, clock, witness }
+        Self { broker: broker.await, clock, witness, charges }
     }
 
     pub(super) fn connect(&self) -> Client {
@@ -220,6 +224,16 @@ async fn each_mechanism_leads_to_the_user() {
         let asked = std::mem::take(&mut *scene.witness.0.lock().expect("no panic before"));
         assert_eq!(asked.first().map(String::as_str), Some("User:alice"), "{mechanism}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn logins_do_not_share_the_quota_of_the_anonymous_user() {
+    let scene = Scene::new("").await;
+    let client = scene.connect();
+    client.ask(0, &ApiVersionsRequest::default()).await.expect("versions come first");
+    client.log_in(Mechanism::Plain, "alice", "pencil").await.expect("in");
+    client.work().await.expect("served");
+    assert_eq!(scene.charges.users(), ["alice"]);
 }
 
 #[tokio::test(start_paused = true)]
