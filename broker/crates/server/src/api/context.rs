@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
 use barnabas_wire::{ApiKey, RequestHeader};
 
 use super::user_controller::{Missed, UserController};
@@ -81,6 +81,8 @@ impl RequestContext {
             is_internal: false,
             peer: (address, 0).into(),
             principal: principal.clone(),
+            // All users whose requests a node forwards share its connection.
+            busy: BusyTime::default(),
             ..(*self.connection).clone()
         });
         let context = Self::new(node, self.apis, &connection, principal, header);

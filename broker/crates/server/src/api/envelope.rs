@@ -1,6 +1,7 @@
 //! Envelope: a node forwards what a client has asked it. The request is served as if the client had
 //! sent it to this controller (KIP-590, `EnvelopeUtils`).
 
+use std::future::poll_fn;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -42,9 +43,10 @@ async fn answer(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes, ErrorCo
         return Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     let inner = open(call, envelope)?;
-    let missed = inner.context.missed.clone();
-    let pending = (call.serve)(inner).map_err(|error| fault(&error))?;
-    let answered = pending.await.map_err(|error| {
+    let (missed, busy) = (inner.context.missed.clone(), inner.context.connection.busy.clone());
+    let mut pending = (call.serve)(inner).map_err(|error| fault(&error))?;
+    let measured = poll_fn(|cx| busy.measure(|| pending.as_mut().poll(cx)));
+    let answered = measured.await.map_err(|error| {
         error.downcast_ref::<BadRequest>().map_or(ErrorCode::UNKNOWN_SERVER_ERROR, fault)
     })?;
     if missed.is_so() {

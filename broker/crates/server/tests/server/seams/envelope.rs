@@ -4,6 +4,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
@@ -28,7 +29,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use super::broker::Broker;
+use super::broker::{Broker, connection};
+use super::charges::Charges;
 use crate::support::{Log, parts, records};
 
 /// Where clients are.
@@ -209,6 +211,22 @@ async fn a_forwarded_request_whose_answer_was_lost_has_succeeded() {
     let controller = controller().await;
     let broker = broker(&controller, true);
     assert_eq!(create(&broker, "ann", HOME, "new").await, ErrorCode::NONE);
+}
+
+#[tokio::test]
+async fn a_forwarded_request_is_charged_for_its_own_time_only() {
+    let charges = Arc::new(Charges::default());
+    let controller = Broker::start(|node| node.quotas = Arc::clone(&charges) as _).await;
+    let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
+    // The work for other users of the node.
+    connection.busy.measure(|| std::thread::sleep(Duration::from_millis(100)));
+    let session = api::service(controller.node()).connect(connection);
+    let started = Instant::now();
+    let request = frame(0, &envelope(frame(VERSION, &creation("new"))));
+    session.start(request).expect("it is served").await.expect("answerable");
+    assert_eq!(charges.users(), ["ann"]);
+    let time = charges.times()[0];
+    assert!(!time.is_zero() && time <= started.elapsed(), "{time:?}");
 }
 
 /// An envelope for a request of `User:ann`.
