@@ -95,7 +95,7 @@ struct Connection<S> {
     requests: VecDeque<Slot>,
     outbox: Outbox,
     timer: Pin<Box<Sleep>>,
-    /// When bytes last came in or went out.
+    /// When bytes last came in or went out, or a mute ended.
     active: Instant,
     /// When [`Connection::timer`] fires.
     armed: Instant,
@@ -386,6 +386,8 @@ impl<S: Stream> Connection<S> {
             let now = Instant::now();
             if self.muted_until.is_some_and(|until| until <= now) {
                 self.muted_until = None;
+                // The peer was neither idle nor stalled: its requests had to wait in the buffer.
+                self.active = now;
                 cx.waker().wake_by_ref();
             }
             let limits = &self.limits;

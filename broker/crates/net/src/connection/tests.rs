@@ -1,9 +1,10 @@
-//! What the requests of a connection are charged for.
+//! What the requests of a connection are charged for, and how they are throttled.
 
 use std::fmt::Display;
 use std::io::IoSlice;
 use std::net::SocketAddr;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use barnabas_runtime::network::FileSlice;
@@ -107,7 +108,31 @@ impl Session for Charges {
     }
 }
 
-fn connect() -> DuplexStream {
+/// Counts requests that expect no response, and throttles each for half of the idle time.
+#[derive(Clone, Debug, Default)]
+struct Throttles(Arc<AtomicUsize>);
+
+impl Service for Throttles {
+    fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
+        Box::new(self.clone())
+    }
+
+    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+}
+
+impl Session for Throttles {
+    fn start(&self, _: Bytes) -> Result<Pending, BadRequest> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        let throttle = Limits::default().max_idle / 2;
+        Ok(Box::pin(async move { Ok(Answered { outgoing: None, throttle, hang_up: false }) }))
+    }
+
+    fn waits_for_earlier(&self, _: &[u8]) -> bool {
+        false
+    }
+}
+
+fn connect(service: impl Service + 'static) -> DuplexStream {
     let (client, server) = tokio::io::duplex(1024);
     let context = ConnectionContext {
         listener: "PLAINTEXT".into(),
@@ -119,28 +144,40 @@ fn connect() -> DuplexStream {
         software: OnceLock::new(),
         busy: BusyTime::default(),
     };
-    tokio::spawn(async {
+    tokio::spawn(async move {
         let connections = Connections::new(Limits::default(), ConnectionLimits::default());
         let (_running, stop) = watch::channel(false);
-        serve(Slow(server), context, &connections, &Charges::default(), stop).await;
+        serve(Slow(server), context, &connections, &service, stop).await;
     });
     client
 }
 
+fn request() -> Vec<u8> {
+    [&16_u32.to_be_bytes()[..], &[0; 16]].concat()
+}
+
 /// Sends a request; returns what it was charged.
 async fn ask(client: &mut DuplexStream) -> Duration {
-    let frame = [&16_u32.to_be_bytes()[..], &[0; 16]].concat();
-    client.write_all(&frame).await.unwrap();
+    client.write_all(&request()).await.unwrap();
     Duration::from_nanos(client.read_u64().await.unwrap())
 }
 
 #[tokio::test]
 async fn reading_and_writing_count_as_request_time_and_waiting_does_not() {
     let started = Instant::now();
-    let mut client = connect();
+    let mut client = connect(Charges::default());
     let (first, second) = (ask(&mut client).await, ask(&mut client).await);
     assert!(first >= TRANSFER, "{first:?} for reading a request");
     assert!(second >= TRANSFER * 2, "{second:?} for writing an answer and reading a request");
     let took = started.elapsed();
     assert!(first + second + WAIT * 2 <= took, "{first:?} and {second:?} of {took:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_connection_whose_requests_are_throttled_is_neither_stalled_nor_idle() {
+    let service = Throttles::default();
+    let mut client = connect(service.clone());
+    client.write_all(&request().repeat(5)).await.unwrap();
+    assert!(client.read_u8().await.is_err(), "it is idle in the end");
+    assert_eq!(service.0.load(Ordering::Relaxed), 5);
 }
