@@ -1,6 +1,7 @@
 //! What the tests start: nodes in this process, whose metadata a real controller decides.
 
 mod alone;
+mod connection;
 mod listener;
 mod log;
 mod member;
@@ -18,6 +19,7 @@ use barnabas_runtime::network::TcpDialer;
 use barnabas_server::node::{Identity, NodeParts};
 
 pub(crate) use alone::{Alone, registration};
+pub(crate) use connection::connection;
 pub(crate) use listener::{listen, listen_with_tls};
 pub(crate) use log::Log;
 pub(crate) use member::Member;

@@ -1,14 +1,13 @@
 //! A broker without listeners: requests are frames.
 
-use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord, RemoveTopicRecord,
 };
-use barnabas_net::{BusyTime, ConnectionContext, ListenerRole, Session};
+use barnabas_net::{ListenerRole, Session};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::Dialer;
 use barnabas_security::acl::{AccessRules, SuperUsers};
@@ -19,7 +18,7 @@ use barnabas_storage::disk::CrashKind;
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{Decoder, Message, Request, ResponseHeader, Uuid, encode_request};
 
-use crate::support::{Member, Quorum, parts, properties, records};
+use crate::support::{Member, Quorum, connection, parts, properties, records};
 
 pub(super) const NODE: i32 = 1;
 pub(super) const OTHER_NODE: i32 = 2;
@@ -90,16 +89,8 @@ impl Broker {
 
     fn serve(disk: SimDisk, quorum: Arc<Quorum>, member: Member) -> Self {
         let node = Arc::clone(&member.node);
-        let connection = api::service(&node).connect(ConnectionContext {
-            listener: "PLAINTEXT".into(),
-            role: ListenerRole::Broker,
-            is_internal: false,
-            peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
-            is_encrypted: false,
-            principal: Principal::anonymous(),
-            software: OnceLock::new(),
-            busy: BusyTime::default(),
-        });
+        let context = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
+        let connection = api::service(&node).connect(context);
         Self { node, disk, connection, quorum, member }
     }
 

@@ -2,12 +2,11 @@
 
 use std::fmt::Debug;
 use std::io;
-use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use barnabas_metadata::record::MetadataRecord;
-use barnabas_net::{Answered, BusyTime, ConnectionContext, ListenerRole, Session};
+use barnabas_net::{Answered, ListenerRole, Session};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_server::access::Principal;
@@ -18,7 +17,7 @@ use barnabas_wire::{ApiKey, Decoder, Frame, Message, Request, ResponseHeader, Uu
 use futures::future::BoxFuture;
 
 use super::samples;
-use crate::support::{Member, Quorum, parts, records};
+use crate::support::{Member, Quorum, connection, parts, records};
 
 pub(super) const TOPIC: &str = "t";
 pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
@@ -32,24 +31,6 @@ struct Nowhere;
 impl Dialer for Nowhere {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         Box::pin(std::future::ready(Err(io::Error::from(io::ErrorKind::ConnectionRefused))))
-    }
-}
-
-/// What is known about a new connection of somebody.
-pub(super) fn connection(
-    principal: Principal,
-    listener: &str,
-    role: ListenerRole,
-) -> ConnectionContext {
-    ConnectionContext {
-        listener: listener.into(),
-        role,
-        is_internal: false,
-        peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
-        is_encrypted: false,
-        principal,
-        software: OnceLock::new(),
-        busy: BusyTime::default(),
     }
 }
 

@@ -2,14 +2,14 @@
 //! users count.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
-use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
+use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_quorum::QuorumView;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
@@ -29,9 +29,9 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use super::broker::{Broker, connection};
+use super::broker::Broker;
 use super::charges::Charges;
-use crate::support::{Log, parts, records};
+use crate::support::{Log, connection, parts, records};
 
 /// Where clients are.
 const HOME: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
@@ -146,14 +146,9 @@ async fn ask<R: Request>(
     request: &R,
 ) -> R::Response {
     let session = api::service(node).connect(ConnectionContext {
-        listener: "PLAINTEXT".into(),
-        role,
         is_internal: role == ListenerRole::Controller,
         peer: SocketAddr::from((address, 4711)),
-        is_encrypted: false,
-        principal: Principal::user(user),
-        software: OnceLock::new(),
-        busy: BusyTime::default(),
+        ..connection(Principal::user(user), "PLAINTEXT", role)
     });
     let answered = session.start(frame(version, request)).expect("it is served").await;
     let outgoing = answered.expect("answerable").outgoing.expect("an answer");

@@ -9,8 +9,9 @@ use barnabas_server::api::{self, ROUTES};
 use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{Decoder, Encoder, Message, Request, encode_request};
 
-use super::broker::{Broker, connection};
+use super::broker::Broker;
 use super::charges::Charges;
+use crate::support::connection;
 
 const THROTTLE_MS: i32 = 1_234;
 

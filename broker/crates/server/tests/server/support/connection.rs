@@ -1,0 +1,25 @@
+//! Connections without a socket.
+
+use std::net::SocketAddr;
+use std::sync::OnceLock;
+
+use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
+use barnabas_server::access::Principal;
+
+/// What is known about a new connection of somebody.
+pub(crate) fn connection(
+    principal: Principal,
+    listener: &str,
+    role: ListenerRole,
+) -> ConnectionContext {
+    ConnectionContext {
+        listener: listener.into(),
+        role,
+        is_internal: false,
+        peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
+        is_encrypted: false,
+        principal,
+        software: OnceLock::new(),
+        busy: BusyTime::default(),
+    }
+}
