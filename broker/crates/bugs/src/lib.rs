@@ -31,6 +31,8 @@ macro_rules! invariant {
 /// A seeded bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
+    /// A leader aborts an open transaction as soon as coordinators do not list it.
+    AbortOnEmptyList,
     /// A marker that comes once more ends the next transaction of its producer.
     AcceptRepeatedMarkers,
     /// acks=all is answered before the high watermark has passed the batch.
@@ -47,6 +49,8 @@ pub enum Bug {
     ArchiveReleased,
     /// A member of a consumer group gets partitions that others still have.
     AssignTaken,
+    /// Compaction removes tombstones and markers that an assigned replica does not have.
+    CleanMarkersEarly,
     /// The offsets of a transaction count although it is aborted.
     CommitAbortedOffsets,
     /// A committed offset is acknowledged before it is replicated.
@@ -55,6 +59,8 @@ pub enum Bug {
     CompleteMovesEarly,
     /// A transaction is complete when the first of its partitions have the marker.
     CompleteWithoutMarkers,
+    /// A late WriteTxnMarkers response completes a later transaction of the producer.
+    CreditLateMarkers,
     /// A replica that is to follow cuts its log to its high watermark, not to where the logs
     /// diverge.
     CutToHighWatermark,
@@ -66,6 +72,8 @@ pub enum Bug {
     EndLocksEarly,
     /// A leader adds replicas to the ISR that are behind.
     ExpandBehind,
+    /// A quorum follower has two Fetch requests in flight and applies both responses.
+    FetchMetadataTwice,
     /// A follower keeps no state of producers.
     FollowWithoutProducers,
     /// A log that is recovered forgets which transactions were aborted.
@@ -98,6 +106,8 @@ pub enum Bug {
     IgnoreHolders,
     /// A member of a consumer group is served in an epoch that is over.
     IgnoreMemberEpochs,
+    /// A node that cannot append to its metadata log keeps running with stale metadata.
+    IgnoreMetadataWriteErrors,
     /// A leader goes on with fewer replicas in sync than `min.insync.replicas`.
     IgnoreMinIsr,
     /// The controller accepts an ISR that is based on an older one.
@@ -112,10 +122,14 @@ pub enum Bug {
     KeepCredentials,
     /// A member of a share group has its records until its session ends.
     KeepLocks,
+    /// A replica whose log directory was removed stays in the ELR.
+    KeepLostReplicaEligible,
     /// A transaction has no timeout.
     KeepOpenTransactions,
     /// A member of a group stays when its session ends.
     KeepSilentMembers,
+    /// A fixed timeout covers the whole transfer of a replica Fetch response.
+    LimitWholeFetch,
     /// A coordinator does not read the last batch of its log.
     LoadOffsetsInPart,
     /// ACLs are left out of metadata snapshots.
@@ -132,6 +146,10 @@ pub enum Bug {
     ReadUncommitted,
     /// The last stable offset is the high watermark.
     ReadUnstable,
+    /// A transaction marker may not use the reserve of a full volume.
+    RejectMarkersWhenFull,
+    /// A node replays a metadata log whose start no snapshot covers.
+    ReplayWithoutSnapshot,
     /// InitProducerId gives out the epoch that the last producer had.
     ReuseEpochs,
     /// The controller gives out the same block of producer ids again.
@@ -146,6 +164,8 @@ pub enum Bug {
     SkipHeldRecords,
     /// Metadata is committed before it is synced.
     SkipMetadataSync,
+    /// A broker that has completed a controlled shutdown gets no new replicas.
+    SkipStoppedBrokers,
     /// A log is not synced where it should be.
     SkipSync,
     /// An append is acknowledged before the sync that the topic asks for.
@@ -163,6 +183,7 @@ pub enum Bug {
 impl Bug {
     /// Every bug.
     pub const ALL: &[Self] = &[
+        Self::AbortOnEmptyList,
         Self::AcceptRepeatedMarkers,
         Self::AckWithoutReplicas,
         Self::AcknowledgeFailures,
@@ -171,15 +192,18 @@ impl Bug {
         Self::AnswerOffsetZero,
         Self::ArchiveReleased,
         Self::AssignTaken,
+        Self::CleanMarkersEarly,
         Self::CommitAbortedOffsets,
         Self::CommitWithoutReplicas,
         Self::CompleteMovesEarly,
         Self::CompleteWithoutMarkers,
+        Self::CreditLateMarkers,
         Self::CutToHighWatermark,
         Self::ElectAnybody,
         Self::EndLaterTransaction,
         Self::EndLocksEarly,
         Self::ExpandBehind,
+        Self::FetchMetadataTwice,
         Self::FollowWithoutProducers,
         Self::ForgetAbortedTransactions,
         Self::ForgetDecisions,
@@ -196,6 +220,7 @@ impl Bug {
         Self::IgnoreEpochsOfCommits,
         Self::IgnoreHolders,
         Self::IgnoreMemberEpochs,
+        Self::IgnoreMetadataWriteErrors,
         Self::IgnoreMinIsr,
         Self::IgnorePartitionEpochs,
         Self::IgnoreRenewals,
@@ -203,8 +228,10 @@ impl Bug {
         Self::JoinWithOldEpoch,
         Self::KeepCredentials,
         Self::KeepLocks,
+        Self::KeepLostReplicaEligible,
         Self::KeepOpenTransactions,
         Self::KeepSilentMembers,
+        Self::LimitWholeFetch,
         Self::LoadOffsetsInPart,
         Self::LoseAclsOfSnapshot,
         Self::LoseRecordOfImage,
@@ -213,6 +240,8 @@ impl Bug {
         Self::MarkWithoutReplicas,
         Self::ReadUncommitted,
         Self::ReadUnstable,
+        Self::RejectMarkersWhenFull,
+        Self::ReplayWithoutSnapshot,
         Self::ReuseEpochs,
         Self::ReuseProducerIds,
         Self::ReuseTopicIds,
@@ -220,6 +249,7 @@ impl Bug {
         Self::ShowUnstableOffsets,
         Self::SkipHeldRecords,
         Self::SkipMetadataSync,
+        Self::SkipStoppedBrokers,
         Self::SkipSync,
         Self::SkipSyncBeforeAck,
         Self::SkipVerification,
