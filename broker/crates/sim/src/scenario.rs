@@ -111,6 +111,8 @@ pub struct Member {
     pub broker: bool,
     /// Whether it is a controller.
     pub controller: bool,
+    /// `broker.rack`. Either all brokers of a scenario have one, or none.
+    pub rack: Option<&'static str>,
 }
 
 /// One simulation.
@@ -159,7 +161,7 @@ impl Scenario {
             let counts = [1, 3, 3, 3, 3, 3, 4, 5];
             choices.of("nodes").pick(&counts)
         });
-        let members = members(&choices.of("members"), nodes);
+        let members = with_racks(members(&choices.of("members"), nodes), &choices.of("racks"));
         let dynamic = choices.may("dynamic voters", 0.5);
         let replication = nodes.min(3);
         let min_isr = if replication == 3 { 2 } else { 1 };
@@ -201,6 +203,19 @@ impl Scenario {
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds,
         }
+    }
+
+    /// The random stream of the named choice, independent of all other choices of the seed.
+    #[must_use]
+    pub fn choice(&self, name: &str) -> Random {
+        Choices(self.seed).of(name)
+    }
+
+    /// The value of a setting that all nodes share, or `None` if it has its default.
+    #[must_use]
+    pub fn setting(&self, name: &str) -> Option<&str> {
+        let mut settings = self.settings.iter().rev();
+        settings.find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
     /// Who votes at the beginning.
@@ -253,7 +268,7 @@ impl Scenario {
     /// Settings of one node.
     #[must_use]
     pub fn settings_of(&self, member: Member) -> Vec<(String, String)> {
-        let Member { id, broker, controller } = member;
+        let Member { id, broker, controller, rack } = member;
         let address = address_of(id);
         let (mut roles, mut listeners) = (Vec::new(), Vec::new());
         if broker {
@@ -280,7 +295,8 @@ impl Scenario {
             (name, voters.join(",")),
             ("log.dirs", "/data".to_owned()),
         ];
-        let own = own.into_iter().map(|(name, value)| (name.to_owned(), value));
+        let own = own.into_iter().chain(rack.map(|rack| ("broker.rack", rack.to_owned())));
+        let own = own.map(|(name, value)| (name.to_owned(), value));
         let identity = self.faults.access.then(|| identity::settings(broker));
         own.chain(identity.into_iter().flatten()).chain(self.settings.iter().cloned()).collect()
     }
@@ -289,11 +305,23 @@ impl Scenario {
 /// Nodes with both roles, or as many brokers and some controllers.
 fn members(random: &Random, nodes: i32) -> Vec<Member> {
     let separate = nodes > 1 && random.chance(0.3);
-    let both = |id| Member { id, broker: true, controller: !separate && id <= 3 };
+    let both = |id| Member { id, broker: true, controller: !separate && id <= 3, rack: None };
     let mut members: Vec<Member> = (1..=nodes).map(both).collect();
     if separate {
-        let controller = |id| Member { id: nodes + id, broker: false, controller: true };
+        let controller =
+            |id| Member { id: nodes + id, broker: false, controller: true, rack: None };
         members.extend((1..=random.pick(&[1, 3])).map(controller));
+    }
+    members
+}
+
+/// Assigns brokers to two or three racks, usually of different sizes, in most seeds.
+fn with_racks(mut members: Vec<Member>, random: &Random) -> Vec<Member> {
+    let racks: &[&'static str] = random.pick(&[&[][..], &["a", "b"], &["a", "b", "c"]]);
+    if !racks.is_empty() {
+        for member in members.iter_mut().filter(|member| member.broker) {
+            member.rack = Some(random.pick(racks));
+        }
     }
     members
 }
