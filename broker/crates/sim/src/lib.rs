@@ -26,6 +26,7 @@ pub mod sharing;
 mod standstill;
 pub mod trace;
 pub mod transfers;
+pub mod workload;
 
 pub use run::{Outcome, simulate};
 pub use scenario::Scenario;

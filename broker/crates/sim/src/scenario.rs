@@ -14,6 +14,7 @@ use crate::host::{CLIENT_PORT, address_of};
 use crate::identity;
 use crate::network::CONTROLLER_PORT;
 use crate::random::Random;
+use crate::workload::Workload;
 
 /// After how many bytes of metadata a snapshot is written.
 const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots";
@@ -140,6 +141,8 @@ pub struct Scenario {
     pub sharers: usize,
     /// Mean pause of a client, ms.
     pub pause_ms: u64,
+    /// The optional clients.
+    pub workload: Workload,
     /// Faults.
     pub faults: Faults,
     /// What the cluster promises under them.
@@ -184,8 +187,11 @@ impl Scenario {
         if has_sharers {
             settings.extend(of_share_group(&choices.of("settings of sharers"), min_isr));
         }
+        let workload = Workload::new(seed, nodes, synced);
+        settings.extend(workload.settings());
         Self {
             seed,
+            workload,
             members,
             dynamic,
             topics: topics(&choices.of("topics"), nodes, min_isr),

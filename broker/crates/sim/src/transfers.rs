@@ -9,7 +9,6 @@ use tokio::task::JoinSet;
 
 use crate::client::{Auditor, Late, Router, TopicPlan, Transactor, read_committed};
 use crate::history::{History, Partition};
-use crate::random::Random;
 use crate::scenario::{Faults, Scenario};
 
 const PARTITIONS: i32 = 3;
@@ -24,9 +23,7 @@ const PAUSE_MS: u64 = 100;
 /// transactions needs logs that last.
 #[must_use]
 pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
-    let random = Random::new(scenario.seed ^ 0x7a45_fe25);
-    let is_wanted = random.chance(0.5) && scenario.promise.durable;
-    is_wanted.then(|| TopicPlan {
+    scenario.workload.transactions.then(|| TopicPlan {
         name: "transfers".to_owned(),
         partitions: PARTITIONS,
         ..scenario.topics[0].clone()

@@ -1,0 +1,94 @@
+//! The optional workloads of a seed, and the broker settings that they need.
+
+use serde::Serialize;
+
+use crate::random::Random;
+
+/// `transaction.timeout.ms` of producers that keep their transactions open for long.
+pub const LONG_TRANSACTION_MS: i32 = 30_000;
+
+/// The optional clients of a simulation. Each runs in some seeds only, which keeps seeds cheap.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Workload {
+    /// Transactional producers write to several partitions and commit offsets.
+    pub transactions: bool,
+    /// Further transactional producers keep their epoch across transactions (EndTxn before v5).
+    pub epoch_keepers: bool,
+    /// Further transactional producers keep their transactions open for many seconds.
+    pub long_transactions: bool,
+    /// Producers write keys and tombstones to a topic that is compacted all the time.
+    pub compaction: bool,
+    /// The leaders of transactional and compacted partitions change about once a second.
+    pub leader_rotation: bool,
+    /// Replication throttles are set, changed and removed.
+    pub throttles: bool,
+    /// Topics and partitions are created, configs changed and preferred leaders elected.
+    pub administration: bool,
+    /// Members of a consumer group commit, leave and disconnect without waiting for responses.
+    pub hang_ups: bool,
+    /// Size of the large records that one more producer per partition writes; 0 for none.
+    pub burst_bytes: usize,
+    /// `log.cleaner.backoff.ms` if the seed has `compaction`.
+    cleaner_backoff_ms: u64,
+}
+
+impl Workload {
+    /// The workloads of a seed. `is_durable`: no fault loses acknowledged records, which the checks
+    /// of transactions and compaction rely on.
+    #[must_use]
+    pub fn new(seed: u64, brokers: i32, is_durable: bool) -> Self {
+        let choice = |name| Random::named(seed, name);
+        let may = |name, probability| choice(name).chance(probability);
+        let transactions = is_durable && may("transactions", 0.5);
+        let epoch_keepers = transactions && may("epoch keepers", 0.4);
+        let long_transactions = transactions && may("long transactions", 0.4);
+        let compaction = is_durable && may("compacted topic", 0.2);
+        let is_rotation_useful = epoch_keepers || long_transactions || compaction;
+        Self {
+            transactions,
+            epoch_keepers,
+            long_transactions,
+            compaction,
+            leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.7),
+            throttles: brokers > 1 && may("throttles", 0.25),
+            administration: may("administration", 0.4),
+            hang_ups: may("hang-ups", 0.15),
+            burst_bytes: choice("bursts").pick(&[0, 0, 0, 0, 0, 0, 4_000, 16_000]),
+            cleaner_backoff_ms: choice("cleaner backoff").within(100..500),
+        }
+    }
+
+    /// Settings of all nodes. They take precedence over the scenario's other settings.
+    #[must_use]
+    pub fn settings(&self) -> Vec<(String, String)> {
+        let mut settings = Vec::new();
+        if self.long_transactions {
+            settings.push(("transaction.max.timeout.ms", LONG_TRANSACTION_MS.to_string()));
+        }
+        if self.compaction {
+            settings.push(("log.cleaner.backoff.ms", self.cleaner_backoff_ms.to_string()));
+        }
+        settings.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn every_workload_runs_in_some_seeds_and_not_in_others() {
+        let mut seen = BTreeMap::<String, [usize; 2]>::new();
+        for seed in 0..500 {
+            let workload = serde_json::to_value(Workload::new(seed, 3, true)).unwrap();
+            for (name, value) in workload.as_object().unwrap() {
+                let runs = *value != false && *value != 0;
+                seen.entry(name.clone()).or_default()[usize::from(runs)] += 1;
+            }
+        }
+        seen.remove("cleaner_backoff_ms");
+        assert!(seen.values().flatten().all(|count| *count > 25), "{seen:?}");
+    }
+}
