@@ -160,6 +160,16 @@ pub enum Fault {
         /// What is known to be committed.
         high_watermark: i64,
     },
+    /// Installing the leader's snapshot would drop records that are committed.
+    #[error(
+        "the leader's snapshot ends at {end_offset}, below the high watermark {high_watermark}"
+    )]
+    SnapshotBelowHighWatermark {
+        /// The end of the snapshot.
+        end_offset: i64,
+        /// What is known to be committed.
+        high_watermark: i64,
+    },
     /// Two nodes claim to lead in one epoch.
     #[error("nodes {known} and {claimed} both claim to lead in epoch {epoch}")]
     TwoLeaders {

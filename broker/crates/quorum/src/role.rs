@@ -61,6 +61,8 @@ pub(crate) struct Prospective {
     pub(crate) leader_id: Option<NodeId>,
     /// When the leader was last heard of, to go on from if the pre-vote is lost.
     pub(crate) heard_at_ms: u64,
+    /// The transfer from that leader, to resume if the pre-vote is lost.
+    pub(crate) snapshot: Option<SnapshotFetch>,
     pub(crate) voted: Option<ReplicaKey>,
     pub(crate) votes: Votes,
     pub(crate) election_at_ms: u64,

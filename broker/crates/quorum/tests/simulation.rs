@@ -27,6 +27,15 @@ fn five_nodes_survive_faults() {
 }
 
 #[test]
+fn late_responses_and_broken_connections_lose_nothing() {
+    for seed in 0..SEEDS {
+        let mut cluster = Cluster::with_voters(4, 3, seed, Faults::with_late_responses());
+        cluster.run_ms(40_000);
+        settle(&mut cluster, seed);
+    }
+}
+
+#[test]
 fn static_voters_move_into_the_log_under_faults() {
     let mut early = 0;
     for seed in 0..SEEDS {

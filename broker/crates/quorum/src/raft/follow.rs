@@ -1,5 +1,7 @@
 //! Fetch, the follower's side: append, truncate, commit (KIP-595).
 
+use barnabas_bugs::{Bug, is_seeded};
+
 use super::Raft;
 use crate::connection::Peer;
 use crate::role::{Role, SnapshotFetch};
@@ -32,9 +34,24 @@ impl Raft {
                 self.note_leader_high_watermark(response.high_watermark);
             }
             FetchBody::Diverging(end) => self.truncate_to(log, end),
-            FetchBody::Snapshot(id) => {
-                role.snapshot = Some(SnapshotFetch { id, position: 0 });
-            }
+            FetchBody::Snapshot(id) => self.begin_snapshot(id),
+        }
+    }
+
+    /// Starts a snapshot transfer, unless that snapshot is being fetched already.
+    fn begin_snapshot(&mut self, id: LogPosition) {
+        let is_checked = !is_seeded(Bug::FetchMetadataTwice);
+        if let Some(high_watermark) = self.high_watermark
+            && id.offset < high_watermark
+            && is_checked
+        {
+            let end_offset = id.offset;
+            return self.fail(Fault::SnapshotBelowHighWatermark { end_offset, high_watermark });
+        }
+        if let Role::Follower(role) = &mut self.role
+            && !(is_checked && role.snapshot.is_some_and(|fetch| fetch.id == id))
+        {
+            role.snapshot = Some(SnapshotFetch { id, position: 0 });
         }
     }
 
@@ -88,41 +105,51 @@ impl Raft {
         }
     }
 
-    /// Sends the next Fetch or FetchSnapshot, to the leader or, while it does not answer, to
-    /// somebody who may know a newer one.
+    /// Sends the next Fetch or FetchSnapshot, to the leader or, while it does not respond, to a node
+    /// that may know a newer one.
+    ///
+    /// Only one is in flight across all peers, because a bootstrap server may be the leader. Of two
+    /// responses, the later one would describe a log that the earlier one has changed.
     pub(super) fn poll_fetch(&mut self, now_ms: u64, log: &impl LogView) {
-        if self.log_is_behind_flush(log) {
+        let fetches_twice = is_seeded(Bug::FetchMetadataTwice);
+        if self.log_is_behind_flush(log) || (self.connections.is_fetching() && !fetches_twice) {
             return;
         }
         match &self.role {
-            Role::Follower(role) => {
-                if role.log_busy {
-                    return;
-                }
+            Role::Follower(role) if !role.log_busy => {
                 let leader = Peer::Node(role.leader);
-                let endpoint = role.endpoint.clone();
+                // Another peer may be down, and waiting for it would use up a voter's fetch
+                // timeout. So a voter retries the leader once first.
+                let retries = self.is_voter() && self.connections.failures(leader) == 1;
                 if self.connections.is_ready(leader, now_ms) {
-                    let due = role.membership_at_ms <= now_ms && role.snapshot.is_none();
-                    let membership = due.then(|| self.membership_request(now_ms)).flatten();
-                    let request = match (membership, role.snapshot) {
-                        (Some(request), _) => request,
-                        (None, Some(fetch)) => self.snapshot_request(fetch),
-                        (None, None) => self.fetch_request(log),
-                    };
-                    let next_ms = now_ms + self.config.timeouts.fetch_ms;
-                    if let Role::Follower(role) = &mut self.role
-                        && due
-                    {
-                        role.membership_at_ms = next_ms;
-                    }
-                    self.send(now_ms, leader, endpoint, request);
-                } else if self.connections.is_backing_off(leader, now_ms) {
+                    self.ask_leader(now_ms, log);
+                } else if self.connections.is_backing_off(leader, now_ms)
+                    && (!retries || fetches_twice)
+                {
                     self.ask_around(now_ms, log, Some(role.leader));
                 }
             }
             Role::Unattached(_) => self.ask_around(now_ms, log, None),
             _ => {}
         }
+    }
+
+    fn ask_leader(&mut self, now_ms: u64, log: &impl LogView) {
+        let Role::Follower(role) = &mut self.role else { return };
+        let (leader, endpoint) = (Peer::Node(role.leader), role.endpoint.clone());
+        let snapshot = role.snapshot;
+        if role.membership_at_ms <= now_ms && snapshot.is_none() {
+            role.membership_at_ms = now_ms + self.config.timeouts.fetch_ms;
+            if let Some(request) = self.membership_request(now_ms) {
+                return self.send(now_ms, leader, endpoint, request);
+            }
+        }
+        let request = match snapshot {
+            Some(fetch) => self.snapshot_request(fetch),
+            None => self.fetch_request(log),
+        };
+        let id = self.connections.sent(leader, now_ms, Some(log.end()));
+        self.out.push(Action::Send { id, to: leader, endpoint, request });
     }
 
     /// A voter's next Fetch acknowledges its whole log, which must be durable by then.
@@ -139,7 +166,7 @@ impl Raft {
             fetch_offset: end.offset,
             last_fetched_epoch: end.epoch,
             max_wait_ms: i32::try_from(self.config.timeouts.fetch_max_wait_ms).unwrap_or(i32::MAX),
-            max_bytes: i32::try_from(self.config.limits.fetch_max_bytes).unwrap_or(i32::MAX),
+            max_bytes: self.connections.fetch_bytes(self.config.limits.fetch_max_bytes),
             high_watermark: Some(self.high_watermark.unwrap_or(-1)),
         })
     }
@@ -151,8 +178,7 @@ impl Raft {
             epoch: self.epoch,
             snapshot: fetch.id,
             position: fetch.position.cast_signed(),
-            max_bytes: i32::try_from(self.config.limits.snapshot_chunk_max_bytes)
-                .unwrap_or(i32::MAX),
+            max_bytes: self.connections.fetch_bytes(self.config.limits.snapshot_chunk_max_bytes),
         })
     }
 
@@ -171,8 +197,17 @@ impl Raft {
         let pick = self.random.below(ready.len() as u64) as usize;
         if let Some((peer, endpoint)) = ready.into_iter().nth(pick) {
             let request = self.fetch_request(log);
-            self.send(now_ms, peer, endpoint, request);
+            let id = self.connections.sent(peer, now_ms, Some(log.end()));
+            self.out.push(Action::Send { id, to: peer, endpoint, request });
         }
+    }
+
+    /// Whether this node is no voter and knows no leader, voter or bootstrap server to fetch from.
+    #[must_use]
+    pub fn has_nobody_to_ask(&self) -> bool {
+        matches!(self.role, Role::Unattached(_))
+            && !self.is_voter()
+            && self.others_to_ask(None).is_empty()
     }
 
     fn others_to_ask(&self, besides: Option<NodeId>) -> Vec<(Peer, Endpoint)> {

@@ -1,5 +1,6 @@
 //! Answers of peers: what they say about the epoch, then what they say.
 
+use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_wire::ErrorCode;
 
 use super::Raft;
@@ -32,7 +33,13 @@ impl Raft {
         id: RequestId,
         response: Response,
     ) {
-        let Some(peer) = self.connections.finish(id) else { return };
+        let fetch_from = self.connections.fetch_from(id);
+        let Some(peer) = self.connections.responded(id) else { return };
+        let is_for_this_log =
+            fetch_from.is_none_or(|end| end == log.end()) || is_seeded(Bug::FetchMetadataTwice);
+        if !invariant!(is_for_this_log, "the log changed while a Fetch was in flight") {
+            return;
+        }
         if let Response::AddVoter(response) | Response::RemoveVoter(response) = &response {
             // Tried again when it is time; the answer does not name the leader.
             if response.error != ErrorCode::NONE {
@@ -86,9 +93,11 @@ impl Raft {
     /// The leader's process stands still. Its Fetches have to be overdue, too: a live leader
     /// answers each within its wait, and what answers them is not silent. So voters that were last
     /// heard at the same time stand one after the other, whenever each of them noticed; and a
-    /// leader that only waits for its disk still has the fetch timeout.
+    /// leader that only waits for its disk still has the fetch timeout. The limits grow with that
+    /// timeout, which is raised for slow links.
     pub(super) fn on_silent(&mut self, now_ms: u64, node: NodeId) {
-        let wait_ms = self.config.timeouts.fetch_max_wait_ms;
+        let timeouts = &self.config.timeouts;
+        let wait_ms = timeouts.fetch_max_wait_ms.max(timeouts.fetch_ms / 4);
         if let Role::Follower(role) = &self.role
             && now_ms > role.heard_at_ms + wait_ms
         {
@@ -149,6 +158,7 @@ impl Raft {
             ErrorCode::NONE | ErrorCode::SNAPSHOT_NOT_FOUND | ErrorCode::INVALID_VOTER_KEY => {
                 Verdict::Process
             }
+            ErrorCode::POSITION_OUT_OF_RANGE => Verdict::Process,
             _ if moved => Verdict::Done,
             _ => Verdict::BackOff,
         }
@@ -176,20 +186,19 @@ impl Raft {
                     role.unacknowledged.remove(&voter);
                 }
             }
-            Response::Fetch(response) if answered_by_leader => {
+            Response::Fetch(response)
+                if answered_by_leader && response.error == ErrorCode::NONE =>
+            {
                 self.on_fetch_response(now_ms, log, response);
             }
             Response::FetchSnapshot(response) if answered_by_leader => {
-                if response.error == ErrorCode::SNAPSHOT_NOT_FOUND {
-                    self.forget_snapshot();
-                } else {
-                    self.on_fetch_snapshot_response(now_ms, response);
-                }
+                self.on_fetch_snapshot_response(now_ms, peer, response);
             }
             Response::UpdateVoter(_) if answered_by_leader => {
                 let fetch_ms = self.config.timeouts.fetch_ms;
                 if let Role::Follower(role) = &mut self.role {
                     role.fetch_timeout_at_ms = now_ms + fetch_ms;
+                    role.heard_at_ms = now_ms;
                     role.reported = true;
                 }
             }

@@ -4,6 +4,7 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::Raft;
+use crate::connection::Peer;
 use crate::role::{Role, SnapshotFetch};
 use crate::{
     Action, ControlRecord, FetchSnapshotRequest, FetchSnapshotResponse, LogPosition, LogView,
@@ -67,15 +68,22 @@ impl Raft {
     pub(super) fn on_fetch_snapshot_response(
         &mut self,
         now_ms: u64,
+        peer: Peer,
         response: FetchSnapshotResponse,
     ) {
         let fetch_ms = self.fetch_timeout_ms();
         let Role::Follower(role) = &mut self.role else { return };
         role.fetch_timeout_at_ms = now_ms + fetch_ms;
+        role.heard_at_ms = now_ms;
+        role.has_fetched = true;
         let Some(fetch) = &mut role.snapshot else { return };
-        if response.snapshot != fetch.id || response.position != fetch.position {
+        let is_next_chunk = response.error == ErrorCode::NONE
+            && (response.snapshot, response.position) == (fetch.id, fetch.position)
+            && !response.bytes.is_empty();
+        if !is_next_chunk {
+            // The leader cannot serve this snapshot. Its next Fetch response names its newest one.
             role.snapshot = None;
-            return;
+            return self.connections.back_off(peer, now_ms, &self.config.timeouts);
         }
         let SnapshotFetch { id, position } = *fetch;
         fetch.position += response.bytes.len() as u64;
@@ -88,10 +96,13 @@ impl Raft {
         }
     }
 
-    /// The leader does not have that snapshot any longer: its next answer names another.
-    pub(super) fn forget_snapshot(&mut self) {
-        if let Role::Follower(role) = &mut self.role {
-            role.snapshot = None;
+    /// Whether a snapshot transfer is under way. If not, a partly written snapshot can be deleted.
+    #[must_use]
+    pub fn is_fetching_snapshot(&self) -> bool {
+        match &self.role {
+            Role::Follower(role) => role.snapshot.is_some(),
+            Role::Prospective(role) => role.snapshot.is_some(),
+            _ => false,
         }
     }
 

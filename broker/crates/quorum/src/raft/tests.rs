@@ -1,5 +1,6 @@
 //! The rule tables of elections and replication, one receiver at a time.
 
+mod fetching;
 mod membership;
 mod upgrade;
 
@@ -160,7 +161,7 @@ impl Fixture {
 
     /// The request id of the Fetch that the follower has in flight.
     fn in_flight(&mut self) -> RequestId {
-        self.raft.connections.sent(Peer::Node(NodeId(2)), self.now)
+        self.raft.connections.sent(Peer::Node(NodeId(2)), self.now, Some(self.log.end()))
     }
 
     fn fetched(&mut self, high_watermark: i64, body: FetchBody) -> Vec<Action> {

@@ -113,9 +113,11 @@ impl Raft {
     }
 
     pub(super) fn become_prospective(&mut self, now_ms: u64) {
-        let (leader, heard_at_ms) = match &self.role {
-            Role::Follower(role) => (Some((role.leader, role.endpoint.clone())), role.heard_at_ms),
-            _ => (None, now_ms),
+        let (leader, heard_at_ms, snapshot) = match &self.role {
+            Role::Follower(role) => {
+                (Some((role.leader, role.endpoint.clone())), role.heard_at_ms, role.snapshot)
+            }
+            _ => (None, now_ms, None),
         };
         // A sole voter comes here from Resigned: that it led stays stored, so that a crash before
         // its candidacy is durable cannot make it lead the old epoch again.
@@ -124,7 +126,8 @@ impl Raft {
         let votes = Votes::new(self.history.voters(), &self.key());
         let won = votes.is_won();
         let voted = self.voted();
-        let role = Prospective { leader, leader_id, heard_at_ms, voted, votes, election_at_ms };
+        let role =
+            Prospective { leader, leader_id, heard_at_ms, snapshot, voted, votes, election_at_ms };
         self.enter(self.epoch, Role::Prospective(role));
         if won {
             self.become_candidate(now_ms);

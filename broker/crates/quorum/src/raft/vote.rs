@@ -121,12 +121,13 @@ impl Raft {
     /// A lost or timed-out pre-vote: back to the leader that is still known, if any.
     pub(super) fn give_up_pre_vote(&mut self, now_ms: u64) {
         let Role::Prospective(role) = &self.role else { return };
-        let heard_at_ms = role.heard_at_ms;
+        let (heard_at_ms, snapshot) = (role.heard_at_ms, role.snapshot);
         match role.leader.clone() {
             Some((leader, endpoint)) => {
                 self.become_follower(now_ms, self.epoch, leader, endpoint);
                 if let Role::Follower(role) = &mut self.role {
                     role.heard_at_ms = heard_at_ms;
+                    role.snapshot = snapshot;
                 }
             }
             None => {

@@ -20,15 +20,23 @@ pub(crate) struct Faults {
     events: u64,
     /// Out of 1000 milliseconds, how many see somebody ask for kraft.version 1.
     upgrades: u64,
+    /// Out of 1000 responses, how many are delayed while later messages pass.
+    late: u64,
+    /// Out of 1000 requests, how many fail at once, as on a broken connection.
+    broken: u64,
 }
 
 impl Faults {
     pub(crate) fn none() -> Self {
-        Self { lost: 0, events: 0, upgrades: 0 }
+        Self { lost: 0, events: 0, upgrades: 0, late: 0, broken: 0 }
     }
 
     pub(crate) fn some() -> Self {
-        Self { lost: 20, events: 2, upgrades: 0 }
+        Self { lost: 20, events: 2, upgrades: 0, late: 10, broken: 20 }
+    }
+
+    pub(crate) fn with_late_responses() -> Self {
+        Self { lost: 0, late: 50, broken: 300, ..Self::some() }
     }
 
     pub(crate) fn with_upgrades() -> Self {
@@ -48,6 +56,7 @@ struct Node {
 enum Message {
     Request { from: usize, id: RequestId, to: usize, request: Request },
     Response { to: usize, id: RequestId, incarnation: u64, response: Response },
+    Broken { to: usize, id: RequestId, incarnation: u64 },
 }
 
 pub(crate) struct Cluster {
@@ -317,7 +326,7 @@ impl Cluster {
             cluster_id: "cluster".into(),
             listener: "CONTROLLER".into(),
             endpoints: vec![endpoint(n)],
-            bootstrap: Vec::new(),
+            bootstrap: (0..self.static_voters).map(endpoint).collect(),
             is_controller: true,
             auto_join: false,
             timeouts: Timeouts::default(),
@@ -369,10 +378,7 @@ impl Cluster {
 
     fn execute_one(&mut self, n: usize, action: Action, events: &mut Vec<Event>) {
         match action {
-            Action::Send { id, to, request, .. } => {
-                let Peer::Node(NodeId(to)) = to else { panic!("no bootstrap servers here") };
-                self.post(n, to as usize, |from, to| Message::Request { from, id, to, request });
-            }
+            Action::Send { id, to, request, .. } => self.send(n, id, to, request),
             Action::Respond { token, response } => self.answer(token, response),
             Action::RespondFetch { token, read } => {
                 let entries = &self.nodes[n].disk.entries;
@@ -438,6 +444,7 @@ impl Cluster {
                 self.append(n, entries, events);
             }
             Action::Truncate { end_offset } => {
+                self.check_kept(n, end_offset);
                 self.nodes[n].disk.truncate(end_offset);
                 events.push(Event::LogChanged { control: Vec::new() });
             }
@@ -456,6 +463,7 @@ impl Cluster {
                 partial.extend_from_slice(&bytes);
             }
             Action::InstallSnapshot { id } => {
+                self.check_kept(n, id.offset);
                 let control = self.nodes[n].disk.install(id);
                 events.push(Event::SnapshotInstalled { control });
             }
@@ -473,6 +481,13 @@ impl Cluster {
         events.push(Event::LogChanged { control });
     }
 
+    /// A node that cuts its log back to `end_offset` drops no committed record.
+    fn check_kept(&self, n: usize, end_offset: i64) {
+        let own = self.nodes[n].disk.entries.iter();
+        let held = own.zip(&self.committed).take_while(|(own, committed)| own == committed).count();
+        assert!(held as i64 <= end_offset, "node {n} drops committed records {end_offset}..{held}");
+    }
+
     /// What any node believes to be committed is a prefix of, or extends, what is committed.
     fn check_committed(&mut self, n: usize, offset: i64) {
         let node = &mut self.nodes[n];
@@ -483,6 +498,19 @@ impl Cluster {
         let shared = own.len().min(self.committed.len());
         assert_eq!(own[..shared], self.committed[..shared], "committed records differ");
         self.committed.extend_from_slice(&own[shared..]);
+    }
+
+    fn send(&mut self, n: usize, id: RequestId, to: Peer, request: Request) {
+        let to = match to {
+            Peer::Node(NodeId(node)) => node as usize,
+            Peer::Bootstrap(node) => node,
+        };
+        let incarnation = self.nodes[n].incarnation;
+        if self.below(1000) < self.faults.broken {
+            self.post(to, n, |_, to| Message::Broken { to, id, incarnation });
+        } else {
+            self.post(n, to, |from, to| Message::Request { from, id, to, request });
+        }
     }
 
     fn answer(&mut self, token: Token, response: Response) {
@@ -497,9 +525,14 @@ impl Cluster {
         if cut || lost {
             return;
         }
-        let delay = 1 + self.below(5);
+        let message = make(from, to);
+        let mut delay = 1 + self.below(5);
+        if matches!(message, Message::Response { .. }) && self.below(1000) < self.faults.late {
+            // Some arrive before the request times out, some after.
+            delay += self.below(3_000);
+        }
         self.sent += 1;
-        self.messages.insert((self.now + delay, self.sent), make(from, to));
+        self.messages.insert((self.now + delay, self.sent), message);
     }
 
     fn deliver(&mut self, message: Message) {
@@ -514,6 +547,11 @@ impl Cluster {
             Message::Response { to, id, incarnation, response } => {
                 if self.nodes[to].incarnation == incarnation {
                     self.step(to, Event::Response { id, response });
+                }
+            }
+            Message::Broken { to, id, incarnation } => {
+                if self.nodes[to].incarnation == incarnation {
+                    self.step(to, Event::Unreachable { id });
                 }
             }
         }
