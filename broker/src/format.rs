@@ -8,7 +8,7 @@ use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_runtime::machine;
 use barnabas_server::config::{BrokerConfig, Settings, Unknown};
-use barnabas_server::metadata_log::{METADATA_DIR, write_bootstrap, write_voters};
+use barnabas_server::metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
 use barnabas_storage::directory::{MetaProperties, MetaPropertiesError};
 use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;
@@ -202,6 +202,11 @@ fn format(
     users: &[MetadataRecord],
 ) -> Result<MetaProperties, StartError> {
     disk.create_dir(dir)?;
+    // It describes the metadata log of an earlier format.
+    match disk.remove_file(&dir.join(WATERMARK_FILE)) {
+        Err(error) if !error.is_not_found() => return Err(error.into()),
+        _ => {}
+    }
     let mut records = bootstrap_records(MetadataVersion::LATEST_PRODUCTION);
     records.extend_from_slice(users);
     write_bootstrap(disk, dir, records)?;

@@ -115,6 +115,10 @@ fn quorum(
         host: host.clone(),
         port: *port,
     });
+    let fetch_ms: u64 = settings.number("controller.quorum.fetch.timeout.ms")?;
+    let request_ms: u64 = settings.number("controller.quorum.request.timeout.ms")?;
+    // The leader must respond to an idle Fetch before either timeout.
+    let fetch_max_wait_ms = Timeouts::default().fetch_max_wait_ms.min(fetch_ms.min(request_ms) / 2);
     Ok(QuorumConfig {
         node: NodeId(config.node_id),
         directory,
@@ -126,10 +130,11 @@ fn quorum(
         auto_join: config.quorum.auto_join,
         timeouts: Timeouts {
             election_ms: settings.number("controller.quorum.election.timeout.ms")?,
-            fetch_ms: settings.number("controller.quorum.fetch.timeout.ms")?,
+            fetch_ms,
             election_backoff_max_ms: settings
                 .number("controller.quorum.election.backoff.max.ms")?,
-            request_ms: settings.number("controller.quorum.request.timeout.ms")?,
+            request_ms,
+            fetch_max_wait_ms,
             retry_backoff_ms: settings.number("controller.quorum.retry.backoff.ms")?,
             shutdown_ms: QUORUM_SHUTDOWN_MS,
             ..Timeouts::default()

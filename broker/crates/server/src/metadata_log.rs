@@ -10,6 +10,7 @@ mod command;
 mod driver;
 mod error;
 mod failure_detector;
+mod integrity;
 mod link;
 mod log;
 mod options;
@@ -19,6 +20,7 @@ pub mod state;
 mod thread;
 mod traffic;
 mod transport;
+mod watermark;
 
 #[cfg(test)]
 mod tests;
@@ -27,9 +29,10 @@ pub use bootstrap::{read_bootstrap, write_bootstrap, write_voters};
 #[cfg(test)]
 pub(crate) use command::Command;
 pub use command::ControllerAnswer;
-pub use error::MetadataError;
+pub use error::{Loss, MetadataError};
 pub use link::{MetadataLink, NotController};
 pub use log::METADATA_DIR;
 pub use options::MetadataOptions;
 pub(crate) use rpc::only;
 pub use thread::{MetadataThread, start};
+pub use watermark::WATERMARK_FILE;

@@ -14,13 +14,19 @@ use super::snapshot::{self, Contents};
 
 const FILE: &str = "bootstrap.checkpoint";
 
-/// Reads the file of a log directory; empty when there is none.
+/// Reads the bootstrap records of a log directory; empty when there are none. Apache Kafka 4.4
+/// formats them into the bootstrap snapshot (KAFKA-19648), earlier releases into the file.
 ///
 /// # Errors
 /// If the disk fails or the file is damaged.
 pub fn read_bootstrap(disk: &dyn Disk, dir: &Path) -> Result<Vec<MetadataRecord>, MetadataError> {
-    let read = snapshot::read(disk, &dir.join(FILE))?;
-    Ok(read.map(|snapshot| snapshot.records).unwrap_or_default())
+    let in_snapshot = dir.join(METADATA_DIR).join(snapshot::file_name(LogPosition::BOOTSTRAP));
+    for path in [in_snapshot, dir.join(FILE)] {
+        if let Some(found) = snapshot::read(disk, &path)?.filter(|it| !it.records.is_empty()) {
+            return Ok(found.records);
+        }
+    }
+    Ok(Vec::new())
 }
 
 /// Writes the file, as formatting does to every log directory; durable on return.

@@ -8,12 +8,14 @@ use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{Changes, Image, Loader, Published};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_quorum::{
-    Action, Epoch, Event, FetchBody, FetchRead, FetchResponse, FetchSnapshotResponse, Initial,
-    LogPosition, LogView, Raft, Request, Response, SnapshotRead, SnapshotSchedule, SyncSchedule,
-    Token, VoterHistory,
+    Action, ControlRecord, Election, Epoch, Event, FetchBody, FetchRead, FetchResponse,
+    FetchSnapshotResponse, Initial, LogPosition, LogView, Raft, Request, Response, SnapshotRead,
+    SnapshotSchedule, SyncSchedule, Token, VoterHistory, VoterSet,
 };
+use barnabas_records::Batches;
 use barnabas_runtime::Clock;
-use barnabas_storage::disk::{OpenMode, read_file};
+use barnabas_storage::AppendError;
+use barnabas_storage::disk::OpenMode;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
@@ -22,7 +24,7 @@ use super::batch::{Content, Decoded, control_batch, metadata_batch};
 use super::log::{METADATA_DIR, MetadataLog};
 use super::snapshot::{self, Contents, Snapshot};
 use super::transport::Outgoing;
-use super::{MetadataError, MetadataOptions, state};
+use super::{Loss, MetadataError, MetadataOptions, integrity, state};
 
 /// Requests of peers that may wait for an answer.
 const WAITING_MAX: usize = 4_096;
@@ -76,14 +78,11 @@ impl Driver {
         transport: Option<mpsc::Sender<Outgoing>>,
     ) -> Result<Self, MetadataError> {
         let log = MetadataLog::open(options)?;
-        let election = state::load(log.disk.as_ref(), &log.dir)?;
         let mut voters = initial_voters(options, &log)?;
         let mut loader = Loader::default();
         let mut applied = log.start_offset();
         let mut happenings = Vec::new();
-        if let Some(id) = log.latest_snapshot()
-            && let Some(snapshot) = log.read_snapshot(id)?
-        {
+        if let Some((id, snapshot)) = newest_snapshot(options, &log)? {
             for record in &snapshot.control {
                 voters.apply(id.offset - 1, record);
             }
@@ -99,6 +98,7 @@ impl Driver {
             }
             Ok(())
         })?;
+        let election = stored_election(options, &log, voters.voters())?;
         let clock = Arc::clone(&options.clock);
         let initial =
             Initial { election, voters, high_watermark: log.latest_snapshot().map(|id| id.offset) };
@@ -210,7 +210,7 @@ impl Driver {
         let end_offset = if is_seeded(Bug::SkipMetadataSync) {
             self.log.end().offset
         } else {
-            self.log.flush()?
+            self.log.flush(self.raft.high_watermark())?
         };
         self.step(Event::Flushed { end_offset })
     }
@@ -219,6 +219,9 @@ impl Driver {
         while let Some(event) = events.pop_front() {
             let actions = self.raft.step(self.now_ms(), &self.log, event);
             self.execute(actions, &mut events)?;
+        }
+        if !self.raft.is_fetching_snapshot() {
+            self.log.abandon_incoming();
         }
         Ok(())
     }
@@ -284,8 +287,10 @@ impl Driver {
             }
             Action::AppendFetched { epoch, records } => {
                 if let Err(error) = self.append(&records, epoch, events) {
-                    // A bad batch is fetched again.
-                    tracing::warn!(%error, "dropped fetched metadata");
+                    if !is_invalid_batch(&error) && !is_seeded(Bug::IgnoreMetadataWriteErrors) {
+                        return Err(error);
+                    }
+                    tracing::warn!(%error, "dropped invalid metadata batches; fetching them again");
                     events.push_front(Event::LogChanged { control: Vec::new() });
                 }
             }
@@ -296,8 +301,8 @@ impl Driver {
             Action::WriteSnapshot { id, position, bytes } => {
                 self.log.write_incoming(id, position, &bytes)?;
             }
-            Action::InstallSnapshot { .. } => {
-                let control = self.install(now_ms)?;
+            Action::InstallSnapshot { id } => {
+                let control = self.install(id, now_ms)?;
                 events.push_front(Event::SnapshotInstalled { control });
             }
             _ => {}
@@ -318,11 +323,10 @@ impl Driver {
 
     fn install(
         &mut self,
+        id: LogPosition,
         now_ms: i64,
-    ) -> Result<Vec<barnabas_quorum::ControlRecord>, MetadataError> {
-        let Some((id, snapshot)) = self.log.install_incoming(now_ms)? else {
-            return Ok(Vec::new());
-        };
+    ) -> Result<Vec<ControlRecord>, MetadataError> {
+        let snapshot = self.log.install_incoming(id, now_ms)?;
         let before = Arc::clone(self.image());
         self.loader = Loader::default();
         let mut published = load_snapshot(&mut self.loader, id, &snapshot)?;
@@ -370,6 +374,10 @@ impl Driver {
     fn answer_fetch(&mut self, token: Token, read: &FetchRead) -> Result<(), MetadataError> {
         let end = self.log.end().offset;
         let records = self.log.read(read.offset, end, read.max_bytes as usize)?;
+        // Followers would reject a damaged batch for as long as this node leads.
+        Batches::new(records.clone()).try_for_each(|batch| batch?.verify()).map_err(|source| {
+            MetadataError::Batch { place: self.log.dir.display().to_string(), source }
+        })?;
         let response = FetchResponse {
             error: ErrorCode::NONE,
             leadership: read.leadership.clone(),
@@ -385,22 +393,17 @@ impl Driver {
         let path = self.log.dir.join(snapshot::file_name(read.id));
         let file = self.log.disk.open(&path, OpenMode::Read)?;
         let left = read.size.saturating_sub(read.position).min(u64::from(read.max_bytes));
-        let mut buffer = vec![0; usize::try_from(left).unwrap_or(0)];
-        let mut done = 0;
-        while done < buffer.len() {
-            match file.read_at(&mut buffer[done..], read.position + done as u64)? {
-                0 => break,
-                count => done += count,
-            }
+        let bytes = integrity::read(file.as_ref(), read.position, left as usize)?;
+        if (bytes.len() as u64) < left {
+            return Err(MetadataError::TornSnapshot(path.display().to_string()));
         }
-        buffer.truncate(done);
         let response = FetchSnapshotResponse {
             error: ErrorCode::NONE,
             leadership: read.leadership.clone(),
             snapshot: read.id,
             size: read.size,
             position: read.position,
-            bytes: buffer.into(),
+            bytes,
         };
         self.answer(token, Response::FetchSnapshot(response));
         Ok(())
@@ -419,8 +422,8 @@ impl Driver {
         let kraft_version = history.kraft_version_at(id.offset);
         let control = if kraft_version > 0 {
             vec![
-                barnabas_quorum::ControlRecord::KraftVersion(kraft_version),
-                barnabas_quorum::ControlRecord::Voters(history.voters_at(id.offset).clone()),
+                ControlRecord::KraftVersion(kraft_version),
+                ControlRecord::Voters(history.voters_at(id.offset).clone()),
             ]
         } else {
             Vec::new()
@@ -441,27 +444,62 @@ fn now_ms(clock: &dyn Clock) -> u64 {
     u64::try_from(clock.monotonic_ms()).unwrap_or(0)
 }
 
-/// Static voters, or those that formatting wrote to the bootstrap snapshot.
+/// The voters that formatting wrote to the bootstrap snapshot, or else the static ones. Apache Kafka
+/// 4.4 writes that snapshot for static quorums too, without voters.
 fn initial_voters(
     options: &MetadataOptions,
     log: &MetadataLog,
 ) -> Result<VoterHistory, MetadataError> {
-    let path = log.dir.join(snapshot::file_name(LogPosition::BOOTSTRAP));
-    let exists = read_file(log.disk.as_ref(), &path, u64::MAX)?.is_some();
-    let mut history = VoterHistory::new(options.static_voters.clone(), 0);
-    if let (true, Some(snapshot)) = (exists, log.read_snapshot(LogPosition::BOOTSTRAP)?) {
-        let mut version = 0;
-        let mut voters = barnabas_quorum::VoterSet::default();
-        for record in snapshot.control {
-            match record {
-                barnabas_quorum::ControlRecord::KraftVersion(found) => version = found,
-                barnabas_quorum::ControlRecord::Voters(found) => voters = found,
-                _ => {}
-            }
+    let (mut voters, mut version) = (options.static_voters.clone(), 0);
+    for record in log.read_snapshot(LogPosition::BOOTSTRAP)?.unwrap_or_default().control {
+        match record {
+            ControlRecord::KraftVersion(found) => version = found,
+            ControlRecord::Voters(found) if !found.is_empty() => voters = found,
+            _ => {}
         }
-        history = VoterHistory::new(voters, version);
     }
-    Ok(history)
+    Ok(VoterHistory::new(voters, version))
+}
+
+fn newest_snapshot(
+    options: &MetadataOptions,
+    log: &MetadataLog,
+) -> Result<Option<(LogPosition, Snapshot)>, MetadataError> {
+    let Some(id) = log.latest_snapshot() else { return Ok(None) };
+    let snapshot = log.read_snapshot(id).map_err(|error| match error {
+        MetadataError::Batch { .. } | MetadataError::TornSnapshot(_) => MetadataError::Lost {
+            loss: Loss::Snapshot(Box::new(error)),
+            is_controller: options.quorum.is_controller,
+        },
+        other => other,
+    })?;
+    Ok(snapshot.map(|snapshot| (id, snapshot)))
+}
+
+/// Reads `quorum-state`. It is written before the first record, so a log without it has lost it.
+/// That matters only to a voter whose vote others count.
+fn stored_election(
+    options: &MetadataOptions,
+    log: &MetadataLog,
+    voters: &VoterSet,
+) -> Result<Election, MetadataError> {
+    let is_controller = options.quorum.is_controller;
+    let shares_votes = is_controller && voters.len() > 1 && voters.contains(&options.quorum.key());
+    match state::find(log.disk.as_ref(), &log.dir)? {
+        None if shares_votes && log.end().offset > 0 => {
+            let loss = Loss::QuorumState(state::path(&log.dir));
+            Err(MetadataError::Lost { loss, is_controller })
+        }
+        found => Ok(found.unwrap_or_default()),
+    }
+}
+
+/// Whether an append failed because of the batches, and not because of this node's log or disk.
+fn is_invalid_batch(error: &MetadataError) -> bool {
+    matches!(
+        error,
+        MetadataError::Append(AppendError::Batch(_) | AppendError::OffsetOutOfOrder { .. })
+    )
 }
 
 /// Replays a snapshot so that its last record has the last offset that the snapshot covers.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use barnabas_client::{PeerAddress, PeerError, Probe};
-use barnabas_quorum::{Event, LeaderProbe, Leadership, NodeId};
+use barnabas_quorum::{Event, LeaderProbe, Leadership, NodeId, Timeouts};
 use barnabas_runtime::machine;
 use barnabas_runtime::network::Dialer;
 use tokio::sync::{mpsc, watch};
@@ -16,16 +16,20 @@ use super::command::Command;
 pub(super) fn start(
     dialer: &Arc<dyn Dialer>,
     me: NodeId,
+    timeouts: Timeouts,
     leadership: watch::Receiver<Leadership>,
     commands: mpsc::WeakSender<Command>,
 ) {
     let dialer = Arc::clone(dialer);
-    machine::spawn(async move { keep(dialer.as_ref(), me, leadership, &commands).await });
+    machine::spawn(
+        async move { keep(dialer.as_ref(), me, &timeouts, leadership, &commands).await },
+    );
 }
 
 async fn keep(
     dialer: &dyn Dialer,
     me: NodeId,
+    timeouts: &Timeouts,
     mut leadership: watch::Receiver<Leadership>,
     commands: &mpsc::WeakSender<Command>,
 ) {
@@ -39,7 +43,7 @@ async fn keep(
         };
         let watch = async {
             match &leader {
-                Some(leader) => watch(dialer, leader, commands).await,
+                Some(leader) => watch(dialer, leader, timeouts, commands).await,
                 None => std::future::pending().await,
             }
         };
@@ -52,8 +56,13 @@ async fn keep(
 }
 
 /// Returns when the channel of `commands` is closed.
-async fn watch(dialer: &dyn Dialer, leader: &PeerAddress, commands: &mpsc::WeakSender<Command>) {
-    let mut next = LeaderProbe::first();
+async fn watch(
+    dialer: &dyn Dialer,
+    leader: &PeerAddress,
+    timeouts: &Timeouts,
+    commands: &mpsc::WeakSender<Command>,
+) {
+    let mut next = LeaderProbe::first(timeouts);
     loop {
         if !next.after.is_zero() {
             sleep(next.after).await;
@@ -63,7 +72,7 @@ async fn watch(dialer: &dyn Dialer, leader: &PeerAddress, commands: &mpsc::WeakS
             Err(error) => error,
         };
         let was_silent = matches!(error, PeerError::Timeout(_));
-        next = LeaderProbe::again(was_silent);
+        next = LeaderProbe::again(timeouts, was_silent);
         if !was_silent {
             continue;
         }
@@ -122,9 +131,9 @@ mod tests {
         let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: Some(accepted) });
         let (commands, mut receiver) = mpsc::channel(8);
         let (lead, leadership) = watch::channel(led_by(2));
-        let silence = LeaderProbe::first().limit;
+        let silence = LeaderProbe::first(&Timeouts::default()).limit;
         let begun = Instant::now();
-        start(&dialer, NodeId(1), leadership, commands.downgrade());
+        start(&dialer, NodeId(1), Timeouts::default(), leadership, commands.downgrade());
         assert_eq!(silent(receiver.recv().await), 2);
         assert!(begun.elapsed() >= silence && begun.elapsed() < silence * 2);
         let again = Instant::now();
@@ -142,8 +151,8 @@ mod tests {
         let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: None });
         let (commands, mut receiver) = mpsc::channel(8);
         let (_lead, leadership) = watch::channel(led_by(2));
-        start(&dialer, NodeId(1), leadership, commands.downgrade());
-        let long = LeaderProbe::first().limit * 10;
+        start(&dialer, NodeId(1), Timeouts::default(), leadership, commands.downgrade());
+        let long = LeaderProbe::first(&Timeouts::default()).limit * 10;
         assert!(timeout(long, receiver.recv()).await.is_err());
     }
 }

@@ -8,13 +8,15 @@ use barnabas_metadata::METADATA_TOPIC;
 use barnabas_quorum::{ControlRecord, Epoch, LogPosition, LogView};
 use barnabas_records::Batches;
 use barnabas_storage::directory::TopicPartition;
-use barnabas_storage::{Disk, Log, LogConfig, OpenOptions, ReadRequest};
+use barnabas_storage::{AppendError, Disk, Log, LogConfig, OpenOptions, ReadRequest};
 use barnabas_wire::Uuid;
 use bytes::Bytes;
 
 use super::batch::{Content, Decoded, decode};
+use super::integrity::Segments;
 use super::snapshot::{self, Incoming};
-use super::{MetadataError, MetadataOptions};
+use super::watermark::{Watermark, WatermarkFile};
+use super::{MetadataError, MetadataOptions, state};
 
 /// Directory of the metadata log in `metadata.log.dir`.
 pub const METADATA_DIR: &str = "__cluster_metadata-0";
@@ -31,10 +33,12 @@ pub(super) struct MetadataLog {
     /// Oldest first, the bootstrap snapshot left out.
     snapshots: Vec<(LogPosition, u64)>,
     incoming: Option<Incoming>,
+    watermark: WatermarkFile,
 }
 
 impl MetadataLog {
-    /// Opens the log and makes sure that all of it is durable.
+    /// Opens the log and makes sure that all of it is durable. Cuts off a torn tail, and fails if
+    /// anything that was synced is damaged or missing.
     pub(super) fn open(options: &MetadataOptions) -> Result<Self, MetadataError> {
         let disk = Arc::clone(&options.disk);
         let dir = options.dir.join(METADATA_DIR);
@@ -45,27 +49,13 @@ impl MetadataLog {
                 snapshots.push((id, size_of(disk.as_ref(), &dir, id)?));
             }
         }
-        let log = Log::open(
-            &disk,
-            OpenOptions {
-                topic_id: Some(Uuid::METADATA_TOPIC),
-                config: LogConfig {
-                    segment_bytes: options.segment_bytes,
-                    segment_ms: options.segment_ms,
-                    retention_ms: -1,
-                    retention_bytes: -1,
-                    delete: false,
-                    ..LogConfig::default()
-                },
-                clean_shutdown: false,
-                ..OpenOptions::new(
-                    dir.clone(),
-                    TopicPartition::new(METADATA_TOPIC, 0),
-                    options.clock.wall_ms(),
-                )
-            },
-        )?;
-        let metadata = Self { disk, dir, log, snapshots, incoming: None };
+        let known = check(options, &dir, snapshots.last().map(|(id, _)| *id))?;
+        let log = Log::open(&disk, open_options(options, &dir))?;
+        let directory = options.quorum.directory;
+        // Recovery may have cut off records that a later epoch was free to truncate.
+        let known = Watermark { committed: known.committed, ..Watermark::default() };
+        let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, known)?;
+        let mut metadata = Self { disk, dir, log, snapshots, incoming: None, watermark };
         let end = metadata.end();
         if let Some(newest) = metadata.latest_snapshot()
             && (end.offset < newest.offset || end.epoch < newest.epoch)
@@ -75,7 +65,8 @@ impl MetadataLog {
             let now_ms = options.clock.wall_ms();
             metadata.log.truncate_fully_and_start_at(newest.offset, now_ms)?;
         }
-        metadata.log.flush_all()?;
+        metadata.flush(None)?;
+        metadata.remove_obsolete_snapshots()?;
         Ok(metadata)
     }
 
@@ -99,6 +90,9 @@ impl MetadataLog {
         now_ms: i64,
     ) -> Result<Vec<(i64, ControlRecord)>, MetadataError> {
         let before = self.log.end_offset();
+        if !is_seeded(Bug::FetchMetadataTwice) {
+            check_contiguous(records, before)?;
+        }
         self.log.append_as_follower(records, epoch.0, now_ms)?;
         let after = self.log.end_offset();
         let mut control = Vec::new();
@@ -114,14 +108,18 @@ impl MetadataLog {
         Ok(control)
     }
 
-    pub(super) fn flush(&self) -> Result<i64, MetadataError> {
-        let end = self.log.end_offset();
-        self.log.flush(end)?;
-        Ok(end)
+    /// Syncs the log and returns its end offset.
+    pub(super) fn flush(&mut self, high_watermark: Option<i64>) -> Result<i64, MetadataError> {
+        let end = self.end();
+        self.log.flush(end.offset)?;
+        self.watermark.advance(end, high_watermark)?;
+        Ok(end.offset)
     }
 
-    pub(super) fn close(&self) -> Result<(), MetadataError> {
+    pub(super) fn close(&mut self, high_watermark: Option<i64>) -> Result<(), MetadataError> {
+        self.flush(high_watermark)?;
         self.log.close()?;
+        self.watermark.close(self.log.size())?;
         Ok(())
     }
 
@@ -156,7 +154,7 @@ impl MetadataLog {
                 }
             }
             if offset == before {
-                break;
+                return Err(MetadataError::Gap { offset, end: to });
             }
         }
         Ok(())
@@ -183,29 +181,44 @@ impl MetadataLog {
         bytes: &Bytes,
     ) -> Result<(), MetadataError> {
         if position == 0 {
-            self.incoming = Some(Incoming::create(self.disk.as_ref(), &self.dir, id)?);
+            // First, because the abandoned file may have the same name.
+            self.abandon_incoming();
+            self.incoming = Some(Incoming::create(&self.disk, &self.dir, id)?);
         }
         match &self.incoming {
             Some(incoming) if incoming.id == id => incoming.write(position, bytes),
-            _ => Ok(()),
+            _ => Err(MetadataError::NoTransfer(snapshot::file_name(id))),
         }
     }
 
-    /// Freezes the fetched snapshot and starts the log anew at its end.
+    /// Deletes the partly fetched snapshot, if there is one.
+    pub(super) fn abandon_incoming(&mut self) {
+        self.incoming = None;
+    }
+
+    /// Freezes the fetched snapshot and restarts the log at its end. A crash at any step leaves a
+    /// state that [`MetadataLog::open`] completes.
     pub(super) fn install_incoming(
         &mut self,
+        id: LogPosition,
         now_ms: i64,
-    ) -> Result<Option<(LogPosition, snapshot::Snapshot)>, MetadataError> {
-        let Some(incoming) = self.incoming.take() else { return Ok(None) };
-        let id = incoming.id;
-        incoming.finish(self.disk.as_ref(), &self.dir)?;
+    ) -> Result<snapshot::Snapshot, MetadataError> {
+        let incoming = self.incoming.take().filter(|incoming| incoming.id == id);
+        let incoming =
+            incoming.ok_or_else(|| MetadataError::NoTransfer(snapshot::file_name(id)))?;
+        let mut snapshot = incoming.finish()?;
         self.log.truncate_fully_and_start_at(id.offset, now_ms)?;
         self.log.flush_all()?;
-        for (old, _) in std::mem::take(&mut self.snapshots) {
-            self.remove_snapshot(old)?;
+        let size = size_of(self.disk.as_ref(), &self.dir, id)?;
+        for (old, _) in std::mem::replace(&mut self.snapshots, vec![(id, size)]) {
+            if old != id || is_seeded(Bug::FetchMetadataTwice) {
+                self.remove_snapshot(old)?;
+            }
         }
-        self.snapshots = vec![(id, size_of(self.disk.as_ref(), &self.dir, id)?)];
-        Ok(self.read_snapshot(id)?.map(|snapshot| (id, snapshot)))
+        if is_seeded(Bug::LoseRecordOfSnapshot) {
+            snapshot.records.pop();
+        }
+        Ok(snapshot)
     }
 
     /// Takes note of a snapshot that was written.
@@ -214,6 +227,18 @@ impl MetadataLog {
         self.snapshots.retain(|(known, _)| *known != id);
         self.snapshots.push((id, size));
         self.snapshots.sort_unstable_by_key(|(id, _)| (id.offset, id.epoch));
+        // A fetched snapshot may have been installed while this one was written.
+        self.remove_obsolete_snapshots()
+    }
+
+    /// Deletes the snapshots that the log no longer continues. The newest one always stays.
+    fn remove_obsolete_snapshots(&mut self) -> Result<(), MetadataError> {
+        while let [(oldest, _), _, ..] = self.snapshots[..]
+            && oldest.offset < self.log.start_offset()
+        {
+            self.snapshots.remove(0);
+            self.remove_snapshot(oldest)?;
+        }
         Ok(())
     }
 
@@ -228,11 +253,7 @@ impl MetadataLog {
         while let [(oldest, _), (next, _), ..] = self.snapshots[..] {
             let bytes = self.size() + self.snapshots.iter().map(|(_, size)| size).sum::<u64>();
             let large = u64::try_from(retention_bytes).is_ok_and(|limit| bytes > limit);
-            let old = retention_ms >= 0 && {
-                let written = self.read_snapshot(oldest)?.map(|snapshot| snapshot.timestamp_ms);
-                written.is_some_and(|time| now_ms - time > retention_ms)
-            };
-            if !large && !old {
+            if !large && (retention_ms < 0 || !self.is_expired(oldest, now_ms - retention_ms)) {
                 break;
             }
             self.snapshots.remove(0);
@@ -245,10 +266,73 @@ impl MetadataLog {
         Ok(())
     }
 
-    fn remove_snapshot(&self, id: LogPosition) -> Result<(), MetadataError> {
-        self.disk.remove_file(&self.dir.join(snapshot::file_name(id)))?;
-        Ok(())
+    /// Whether a superseded snapshot is older than `limit_ms`, or unreadable and so of no use.
+    fn is_expired(&self, id: LogPosition, limit_ms: i64) -> bool {
+        let path = self.dir.join(snapshot::file_name(id));
+        match snapshot::read_timestamp_ms(self.disk.as_ref(), &path) {
+            Ok(timestamp_ms) => timestamp_ms < limit_ms,
+            Err(error) => {
+                tracing::warn!(%error, "deleting a superseded snapshot that cannot be read");
+                true
+            }
+        }
     }
+
+    fn remove_snapshot(&self, id: LogPosition) -> Result<(), MetadataError> {
+        match self.disk.remove_file(&self.dir.join(snapshot::file_name(id))) {
+            Err(error) if !error.is_not_found() => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Fails if metadata that this node had synced is damaged or missing. Returns the watermark.
+fn check(
+    options: &MetadataOptions,
+    dir: &Path,
+    snapshot: Option<LogPosition>,
+) -> Result<Watermark, MetadataError> {
+    let (disk, is_controller) = (options.disk.as_ref(), options.quorum.is_controller);
+    let epoch = state::find(disk, dir)?.map(|election| election.epoch);
+    let segments = Segments::scan(disk, dir, epoch)?;
+    // A broker has promised nothing to the quorum, so it may start over with no metadata at all.
+    let starts_over = !is_controller && snapshot.is_none() && segments.is_empty();
+    if starts_over || is_seeded(Bug::ReplayWithoutSnapshot) {
+        return Ok(Watermark::default());
+    }
+    let watermark = Watermark::load(disk, &options.dir, options.quorum.directory)?;
+    let checked = segments.check(dir, snapshot, watermark, epoch);
+    checked.map_err(|loss| MetadataError::Lost { loss, is_controller })?;
+    Ok(watermark.unwrap_or_default())
+}
+
+fn open_options(options: &MetadataOptions, dir: &Path) -> OpenOptions {
+    let partition = TopicPartition::new(METADATA_TOPIC, 0);
+    OpenOptions {
+        topic_id: Some(Uuid::METADATA_TOPIC),
+        config: LogConfig {
+            segment_bytes: options.segment_bytes,
+            segment_ms: options.segment_ms,
+            retention_ms: -1,
+            retention_bytes: -1,
+            delete: false,
+            ..LogConfig::default()
+        },
+        clean_shutdown: false,
+        ..OpenOptions::new(dir.to_path_buf(), partition, options.clock.wall_ms())
+    }
+}
+
+/// The metadata log has no gaps, unlike a compacted one, and no checksum covers a batch's offset.
+fn check_contiguous(records: &Bytes, mut end: i64) -> Result<(), AppendError> {
+    for batch in Batches::new(records.clone()) {
+        let header = batch?.header;
+        if header.base_offset != end {
+            return Err(AppendError::OffsetOutOfOrder { offset: header.base_offset, end });
+        }
+        end = header.next_offset();
+    }
+    Ok(())
 }
 
 fn size_of(disk: &dyn Disk, dir: &Path, id: LogPosition) -> Result<u64, MetadataError> {

@@ -11,14 +11,16 @@ use barnabas_records::Batches;
 use barnabas_storage::disk::{Disk, DiskFile, OpenMode, read_file};
 use bytes::Bytes;
 
-use super::MetadataError;
 use super::batch::{Content, control_batch, decode, metadata_batch};
+use super::{MetadataError, integrity};
 
 const SUFFIX: &str = ".checkpoint";
 const PART_SUFFIX: &str = ".checkpoint.part";
 const DELETED_SUFFIX: &str = ".checkpoint.deleted";
 /// Snapshots are read whole: larger ones are not plausible.
 const BYTES_MAX: u64 = 4 << 30;
+/// More than the first batch, which holds the header and the voters.
+const HEADER_BYTES_MAX: usize = 64 << 10;
 /// Records of a batch in a snapshot; Kafka bounds the bytes by 8 MiB, which no 1,000 records reach
 /// that a batch of the log could hold.
 const RECORDS_PER_BATCH: usize = 1_000;
@@ -83,6 +85,12 @@ pub(super) fn write_to(
 ) -> Result<(), MetadataError> {
     let part = part_path(target);
     let file = disk.open(&part, OpenMode::Truncate)?;
+    write_batches(file.as_ref(), contents)
+        .and_then(|()| finish(disk, file.as_ref(), &part, target))
+        .inspect_err(|_| discard(disk, &part))
+}
+
+fn write_batches(file: &dyn DiskFile, contents: &Contents) -> Result<(), MetadataError> {
     let mut position = 0;
     let mut put = |bytes: &Bytes| {
         let result = file.write_at(&[IoSlice::new(bytes)], position);
@@ -101,7 +109,17 @@ pub(super) fn write_to(
         offset += records.len() as i64;
     }
     put(&control_batch(offset, epoch, contents.timestamp_ms, &[ControlRecord::SnapshotFooter]))?;
-    finish(disk, file.as_ref(), &part, target)
+    Ok(())
+}
+
+/// Deletes an unfinished snapshot: on a nearly full volume it holds space that the log needs.
+fn discard(disk: &dyn Disk, part: &Path) {
+    match disk.remove_file(part) {
+        Err(error) if !error.is_not_found() => {
+            tracing::warn!(%error, "an unfinished snapshot stays until the next start");
+        }
+        _ => {}
+    }
 }
 
 /// Makes a written snapshot durable and gives it its name.
@@ -146,23 +164,38 @@ pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Snapshot>, Met
     if complete { Ok(Some(snapshot)) } else { Err(MetadataError::TornSnapshot(place)) }
 }
 
-/// A snapshot being fetched.
+/// The append time of the last batch that a snapshot covers. Reads only the header.
+pub(super) fn read_timestamp_ms(disk: &dyn Disk, path: &Path) -> Result<i64, MetadataError> {
+    let place = path.display().to_string();
+    let start = integrity::read(disk.open(path, OpenMode::Read)?.as_ref(), 0, HEADER_BYTES_MAX)?;
+    if let Some(Ok(batch)) = Batches::new(start).next()
+        && let Content::Control(records) = decode(&batch, &place)?.content
+        && let Some(ControlRecord::SnapshotHeader(header)) = records.first()
+    {
+        return Ok(header.last_contained_log_timestamp_ms);
+    }
+    Err(MetadataError::TornSnapshot(place))
+}
+
+/// A snapshot being fetched. Its file is deleted on drop unless it was finished.
 #[derive(Debug)]
 pub(super) struct Incoming {
     pub(super) id: LogPosition,
+    disk: Arc<dyn Disk>,
     file: Arc<dyn DiskFile>,
-    part: PathBuf,
+    target: PathBuf,
+    is_finished: bool,
 }
 
 impl Incoming {
     pub(super) fn create(
-        disk: &dyn Disk,
+        disk: &Arc<dyn Disk>,
         dir: &Path,
         id: LogPosition,
     ) -> Result<Self, MetadataError> {
-        let part = part_path(&dir.join(file_name(id)));
-        let file = disk.open(&part, OpenMode::Truncate)?;
-        Ok(Self { id, file, part })
+        let target = dir.join(file_name(id));
+        let file = disk.open(&part_path(&target), OpenMode::Truncate)?;
+        Ok(Self { id, disk: Arc::clone(disk), file, target, is_finished: false })
     }
 
     pub(super) fn write(&self, position: u64, bytes: &Bytes) -> Result<(), MetadataError> {
@@ -170,8 +203,26 @@ impl Incoming {
         Ok(())
     }
 
-    pub(super) fn finish(self, disk: &dyn Disk, dir: &Path) -> Result<(), MetadataError> {
-        finish(disk, self.file.as_ref(), &self.part, &dir.join(file_name(self.id)))
+    /// Reads the snapshot back, and gives it its name only if it is valid.
+    pub(super) fn finish(mut self) -> Result<Snapshot, MetadataError> {
+        let (disk, part) = (self.disk.as_ref(), part_path(&self.target));
+        let snapshot = match read(disk, &part) {
+            Ok(Some(snapshot)) => snapshot,
+            Ok(None) => return Err(MetadataError::NoTransfer(file_name(self.id))),
+            Err(error @ MetadataError::Disk(_)) => return Err(error),
+            Err(error) => return Err(MetadataError::Fetched(Box::new(error))),
+        };
+        finish(disk, self.file.as_ref(), &part, &self.target)?;
+        self.is_finished = true;
+        Ok(snapshot)
+    }
+}
+
+impl Drop for Incoming {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            discard(self.disk.as_ref(), &part_path(&self.target));
+        }
     }
 }
 

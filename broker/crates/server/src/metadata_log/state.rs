@@ -49,9 +49,12 @@ struct Version0Voter {
 /// # Errors
 /// The disk fails, or the file is not one of versions 0 and 1.
 pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Election, MetadataError> {
-    let Some(content) = read_file(disk, &path(dir), BYTES_MAX)? else {
-        return Ok(Election::default());
-    };
+    Ok(find(disk, dir)?.unwrap_or_default())
+}
+
+/// Like [`load`], but `None` when there is no file.
+pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, MetadataError> {
+    let Some(content) = read_file(disk, &path(dir), BYTES_MAX)? else { return Ok(None) };
     let malformed =
         |reason: String| MetadataError::QuorumState { dir: dir.display().to_string(), reason };
     let stored: Version1 =
@@ -67,7 +70,7 @@ pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Election, MetadataError> {
     let voted =
         (stored.voted_id >= 0).then_some(ReplicaKey { id: NodeId(stored.voted_id), directory });
     let leader = (stored.leader_id >= 0).then_some(NodeId(stored.leader_id));
-    Ok(Election { epoch: Epoch(stored.leader_epoch), leader, voted })
+    Ok(Some(Election { epoch: Epoch(stored.leader_epoch), leader, voted }))
 }
 
 /// Writes the file; durable on return. `kraft.version` 0 knows no directories.
@@ -112,6 +115,6 @@ pub fn store(
     Ok(())
 }
 
-fn path(dir: &Path) -> PathBuf {
+pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join(FILE)
 }

@@ -2,6 +2,8 @@
 
 mod crash;
 mod dump;
+mod follower;
+mod recovery;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -263,6 +265,20 @@ fn a_bootstrap_checkpoint_reads_back() {
     assert_eq!(read_bootstrap(&RealDisk, dir.path()).unwrap(), []);
     write_bootstrap(&RealDisk, dir.path(), records.clone()).unwrap();
     assert_eq!(read_bootstrap(&RealDisk, dir.path()).unwrap(), records);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bootstrap_snapshot_without_voters_keeps_the_static_voters_and_supplies_the_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let (disk, path) = real(&dir);
+    let records = bootstrap_records(MetadataVersion::LATEST_PRODUCTION);
+    write_bootstrap(&RealDisk, &path, records.clone()).unwrap();
+    std::fs::create_dir(path.join(METADATA_DIR)).unwrap();
+    let snapshot = path.join(METADATA_DIR).join("00000000000000000000-0000000000.checkpoint");
+    std::fs::rename(path.join("bootstrap.checkpoint"), snapshot).unwrap();
+    assert_eq!(read_bootstrap(&RealDisk, &path).unwrap(), records);
+    let driver = driver::Driver::start(&mut options(disk, &path), None).unwrap();
+    assert!(driver.raft.leading().is_some());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -67,6 +67,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         failure_detector::start(
             dialer,
             options.quorum.node,
+            options.quorum.timeouts,
             leadership.clone(),
             commands.downgrade(),
         );
@@ -151,7 +152,7 @@ impl ThreadState {
             self.publish();
         }
         self.driver.flush()?;
-        self.driver.log.close()?;
+        self.driver.log.close(self.driver.raft.high_watermark())?;
         if let Some(reply) = self.stopping.take() {
             let _ = reply.send(());
         }

@@ -40,13 +40,15 @@ pub(super) fn start(
     if let Some(metrics) = metrics.clone() {
         dialer = Arc::new(CountingDialer { dialer, metrics });
     }
+    let limit = Duration::from_millis(config.timeouts.request_ms);
     let peers = |purpose: &str| {
-        Peers::new(Arc::clone(&dialer), format!("raft-client-{}-{purpose}", config.node))
+        let client_id = format!("raft-client-{}-{purpose}", config.node);
+        Peers::new(Arc::clone(&dialer), client_id).with_setup_limit(limit)
     };
     let carrier = Arc::new(Carrier {
         elections: peers("election"),
         fetches: peers("fetch"),
-        limit: Duration::from_millis(config.timeouts.request_ms),
+        limit,
         listener: config.listener.clone(),
         warned: AtomicBool::new(false),
     });

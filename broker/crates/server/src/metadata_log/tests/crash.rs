@@ -1,6 +1,6 @@
 //! Power cuts at every step: what was acknowledged is there.
 
-use barnabas_quorum::{ControlRecord, Epoch, LogPosition, LogView, SnapshotHeader};
+use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView, SnapshotHeader};
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{CrashKind, OpenMode};
 
@@ -76,14 +76,16 @@ async fn an_acknowledged_topic_survives_a_power_cut_at_any_step() {
 fn a_fetched_snapshot_replaces_a_longer_log_of_an_earlier_epoch() {
     let disk = SimDisk::new(1);
     let options = options(Arc::new(disk.clone()), Path::new("/metadata"));
-    let log = MetadataLog::open(&options).unwrap();
+    let mut log = MetadataLog::open(&options).unwrap();
     let record =
         ControlRecord::SnapshotHeader(SnapshotHeader { last_contained_log_timestamp_ms: 0 });
     for offset in 0..5 {
         let records = batch::control_batch(offset, Epoch(1), 0, std::slice::from_ref(&record));
         log.append(&records, Epoch(1), 0).unwrap();
     }
-    log.flush().unwrap();
+    log.flush(None).unwrap();
+    let election = Election { epoch: Epoch(2), ..Election::default() };
+    state::store(&disk, &log.dir, &election, 1, std::iter::empty()).unwrap();
     let fetched = LogPosition { offset: 3, epoch: Epoch(2) };
     disk.open(&log.dir.join(snapshot::file_name(fetched)), OpenMode::Truncate).unwrap();
     drop(log);

@@ -1,0 +1,189 @@
+//! Checks the metadata log at startup, before recovery changes any file.
+//!
+//! Recovery cuts a log at its first invalid batch. That is right for a torn tail, which was never
+//! synced. Anywhere else it would silently drop acknowledged metadata, so the node does not start.
+
+use std::path::{Path, PathBuf};
+
+use barnabas_quorum::{Epoch, LogPosition};
+use barnabas_records::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
+use barnabas_storage::DiskError;
+use barnabas_storage::disk::{Disk, DiskFile, OpenMode};
+use bytes::Bytes;
+
+use super::error::Loss;
+use super::watermark::Watermark;
+
+/// Bytes of one read.
+const READ_BYTES: usize = 1 << 20;
+/// How far a valid batch is searched for after an invalid one: twice the largest batch.
+const SEARCH_BYTES: usize = 16 << 20;
+/// The unit that a device writes completely or not at all.
+const SECTOR_BYTES: u64 = 512;
+/// A batch starts with this many zeros anyway: the upper half of its offset.
+const LEADING_ZEROS: usize = 4;
+
+/// What the segments of the log contain.
+#[derive(Debug, Default)]
+pub(super) struct Segments {
+    /// The first segment and its base offset.
+    first: Option<(PathBuf, i64)>,
+    /// The end of the valid batches at the start of the log.
+    end: LogPosition,
+    /// The size of all segments.
+    bytes: u64,
+    damage: Option<Damage>,
+}
+
+/// The first place where the log does not continue with a valid batch.
+#[derive(Debug)]
+struct Damage {
+    file: PathBuf,
+    position: u64,
+    reason: String,
+    /// A valid batch follows, and no unwritten sector explains the bytes before it.
+    is_corruption: bool,
+}
+
+impl Segments {
+    /// Reads every segment up to the first damage. No batch may be newer than `epoch`, the epoch in
+    /// `quorum-state`.
+    pub(super) fn scan(
+        disk: &dyn Disk,
+        dir: &Path,
+        epoch: Option<Epoch>,
+    ) -> Result<Self, DiskError> {
+        let mut segments = Self::default();
+        for entry in disk.list(dir)? {
+            let digits = entry.name.strip_suffix(".log").filter(|digits| digits.len() == 20);
+            let Some(base) = digits.and_then(|digits| digits.parse::<i64>().ok()) else { continue };
+            let path = dir.join(&entry.name);
+            segments.bytes += entry.metadata.size;
+            if segments.first.is_none() {
+                segments.first = Some((path.clone(), base));
+                segments.end.offset = base;
+            }
+            if segments.damage.is_some() {
+                continue;
+            }
+            if base == segments.end.offset {
+                segments.scan_file(disk.open(&path, OpenMode::Read)?.as_ref(), epoch)?;
+            } else {
+                let reason = "the previous segment is missing or incomplete".to_owned();
+                let damage = Damage { file: path, position: 0, reason, is_corruption: false };
+                segments.damage = Some(damage);
+            }
+        }
+        Ok(segments)
+    }
+
+    /// Whether there is no trace of any record.
+    pub(super) fn is_empty(&self) -> bool {
+        self.end.offset == 0 && self.bytes == 0
+    }
+
+    /// Checks that the newest snapshot and the log together hold everything that was synced.
+    pub(super) fn check(
+        &self,
+        dir: &Path,
+        snapshot: Option<LogPosition>,
+        watermark: Option<Watermark>,
+        epoch: Option<Epoch>,
+    ) -> Result<(), Loss> {
+        let snapshot_end = snapshot.map_or(0, |id| id.offset);
+        if let Some((file, start)) = self.first.clone().filter(|(_, start)| *start > snapshot_end) {
+            return Err(Loss::NoSnapshot { file, start });
+        }
+        let end = self.end.offset.max(snapshot_end);
+        let required = watermark.map_or(0, |known| known.required_end(epoch, self.bytes));
+        // Without a watermark, Apache Kafka or an older release wrote the log.
+        let is_corrupt = |damage: &Damage| damage.is_corruption && watermark.is_none();
+        match &self.damage {
+            Some(damage) if end < required || is_corrupt(damage) => Err(Loss::Damaged {
+                file: damage.file.clone(),
+                position: damage.position,
+                offset: self.end.offset,
+                reason: damage.reason.clone(),
+            }),
+            None if end < required => Err(Loss::Missing { dir: dir.to_path_buf(), end, required }),
+            _ => Ok(()),
+        }
+    }
+
+    fn scan_file(&mut self, file: &dyn DiskFile, epoch: Option<Epoch>) -> Result<(), DiskError> {
+        let size = file.size()?;
+        let (mut position, mut ahead) = (0, Bytes::new());
+        while position < size {
+            if ahead.len() < HEADER_LEN {
+                ahead = read(file, position, READ_BYTES)?;
+            }
+            if let Ok(header) = BatchHeader::parse(&ahead)
+                && ahead.len() < header.size()
+                && position + header.size() as u64 <= size
+            {
+                ahead = read(file, position, header.size().max(READ_BYTES))?;
+            }
+            match self.next_batch(&ahead, epoch) {
+                Ok(header) => {
+                    let epoch = Epoch(header.partition_leader_epoch);
+                    self.end = LogPosition { offset: header.next_offset(), epoch };
+                    position += header.size() as u64;
+                    ahead = ahead.slice(header.size()..);
+                }
+                Err(error) => {
+                    let is_corruption =
+                        is_corruption(&read(file, position, SEARCH_BYTES)?, position);
+                    let (file, reason) = (file.path().to_path_buf(), error.to_string());
+                    self.damage = Some(Damage { file, position, reason, is_corruption });
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The checksum covers neither the offset nor the epoch of a batch.
+    fn next_batch(&self, bytes: &Bytes, newest: Option<Epoch>) -> Result<BatchHeader, BatchError> {
+        let batch = RecordBatch::parse(bytes)?;
+        batch.verify()?;
+        let epoch = Epoch(batch.header.partition_leader_epoch);
+        if batch.header.base_offset != self.end.offset {
+            Err(BatchError::MalformedRecord("offset out of order"))
+        } else if epoch < self.end.epoch || newest.is_some_and(|newest| epoch > newest) {
+            Err(BatchError::MalformedRecord("leader epoch out of order"))
+        } else {
+            Ok(batch.header)
+        }
+    }
+}
+
+/// Whether the invalid batch at the start of `bytes`, at `position` of its file, cannot be the work
+/// of a crash. Unsynced writes reach the disk in any order, so a valid batch may follow a torn one.
+/// But the sector that was not written then reads as zeros.
+fn is_corruption(bytes: &Bytes, position: u64) -> bool {
+    let is_valid = |at: &usize| {
+        BatchHeader::parse(&bytes[*at..]).is_ok()
+            && RecordBatch::parse(&bytes.slice(*at..)).is_ok_and(|batch| batch.verify().is_ok())
+    };
+    let Some(next) = (1..bytes.len()).find(is_valid) else { return false };
+    let to_boundary = (SECTOR_BYTES - position % SECTOR_BYTES) as usize;
+    let (first, rest) = bytes[..next].split_at(to_boundary.min(next));
+    let is_unwritten =
+        |sector: &[u8]| sector.len() > LEADING_ZEROS && sector.iter().all(|byte| *byte == 0);
+    !is_unwritten(first) && !rest.chunks(SECTOR_BYTES as usize).any(is_unwritten)
+}
+
+/// Reads up to `bytes` bytes; fewer only at the end of the file.
+pub(super) fn read(file: &dyn DiskFile, position: u64, bytes: usize) -> Result<Bytes, DiskError> {
+    let left = usize::try_from(file.size()?.saturating_sub(position)).unwrap_or(usize::MAX);
+    let mut buffer = vec![0; bytes.min(left)];
+    let mut done = 0;
+    while done < buffer.len() {
+        match file.read_at(&mut buffer[done..], position + done as u64)? {
+            0 => break,
+            count => done += count,
+        }
+    }
+    buffer.truncate(done);
+    Ok(buffer.into())
+}

@@ -1,0 +1,283 @@
+//! Which states of the metadata directory a node starts from, and which it rejects.
+
+use std::io::IoSlice;
+
+use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView};
+use barnabas_storage::SimDisk;
+use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, read_file};
+use bytes::Bytes;
+
+use super::*;
+use crate::metadata_log::driver::Driver;
+use crate::metadata_log::log::MetadataLog;
+use crate::metadata_log::snapshot::Contents;
+
+const ROOT: &str = "/metadata";
+
+pub(super) fn at(offset: i64, epoch: i32) -> LogPosition {
+    LogPosition { offset, epoch: Epoch(epoch) }
+}
+
+/// A batch of one record.
+pub(super) fn one_batch(offset: i64, epoch: i32) -> Bytes {
+    batch::control_batch(offset, Epoch(epoch), 1, &[ControlRecord::KraftVersion(0)])
+}
+
+fn contents(id: LogPosition) -> Contents {
+    let version = MetadataVersion::LATEST_PRODUCTION;
+    let records = bootstrap_records(version);
+    Contents { id, timestamp_ms: 1_000, control: Vec::new(), records, version }
+}
+
+/// A snapshot as a leader sends it.
+pub(super) fn snapshot_bytes(id: LogPosition) -> Bytes {
+    let (disk, path) = (SimDisk::new(0), Path::new("/leader/snapshot"));
+    disk.create_dir(Path::new("/leader")).unwrap();
+    snapshot::write_to(&disk, path, &contents(id)).unwrap();
+    read_file(&disk, path, u64::MAX).unwrap().unwrap().into()
+}
+
+pub(super) fn files(disk: &SimDisk, suffix: &str) -> Vec<PathBuf> {
+    let dir = Path::new(ROOT).join(METADATA_DIR);
+    let names = disk.list(&dir).unwrap().into_iter().map(|entry| entry.name);
+    names.filter(|name| name.ends_with(suffix)).map(|name| dir.join(name)).collect()
+}
+
+/// Segments hold ten batches.
+fn small(disk: &SimDisk) -> MetadataOptions {
+    let segment_bytes = 10 * one_batch(0, 1).len() as u64;
+    MetadataOptions { segment_bytes, ..options(Arc::new(disk.clone()), Path::new(ROOT)) }
+}
+
+fn open(disk: &SimDisk) -> Result<MetadataLog, MetadataError> {
+    MetadataLog::open(&small(disk))
+}
+
+fn enter_epoch(log: &MetadataLog, epoch: i32) -> Result<(), MetadataError> {
+    let election = Election { epoch: Epoch(epoch), ..Election::default() };
+    state::store(log.disk.as_ref(), &log.dir, &election, 1, std::iter::empty())
+}
+
+fn append(log: &MetadataLog, count: i64, epoch: i32) -> Result<(), MetadataError> {
+    let end = log.end().offset;
+    (end..end + count)
+        .try_for_each(|offset| log.append(&one_batch(offset, epoch), Epoch(epoch), 1).map(drop))
+}
+
+fn take_snapshot(log: &mut MetadataLog, id: LogPosition) -> Result<(), MetadataError> {
+    snapshot::write(log.disk.as_ref(), &log.dir, &contents(id))?;
+    log.add_snapshot(id)
+}
+
+fn install(log: &mut MetadataLog, id: LogPosition) -> Result<(), MetadataError> {
+    log.write_incoming(id, 0, &snapshot_bytes(id))?;
+    log.install_incoming(id, 1).map(drop)
+}
+
+/// A log of so many synced batches of epoch 1.
+fn synced(count: i64) -> (SimDisk, MetadataLog) {
+    let disk = SimDisk::new(1);
+    let mut log = open(&disk).unwrap();
+    enter_epoch(&log, 1).unwrap();
+    append(&log, count, 1).unwrap();
+    log.flush(None).unwrap();
+    (disk, log)
+}
+
+fn rejection(disk: &SimDisk) -> String {
+    let error = open(disk).unwrap_err();
+    assert!(matches!(error, MetadataError::Lost { .. }), "{error}");
+    error.to_string()
+}
+
+fn remove_watermark(disk: &SimDisk) {
+    disk.remove_file(&Path::new(ROOT).join(WATERMARK_FILE)).unwrap();
+}
+
+/// Everything that changes the files. `committed` follows what must survive.
+fn workload(disk: &SimDisk, committed: &mut i64) -> Result<(), MetadataError> {
+    let mut log = open(disk)?;
+    enter_epoch(&log, 1)?;
+    append(&log, 12, 1)?;
+    *committed = log.flush(Some(12))?;
+    take_snapshot(&mut log, at(11, 1))?;
+    // As on a broker, which takes snapshots of records that it has not synced.
+    append(&log, 12, 1)?;
+    take_snapshot(&mut log, at(22, 1))?;
+    *committed = 22;
+    log.clean(0, -1, 1)?;
+    append(&log, 8, 1)?;
+    log.flush(Some(24))?;
+    enter_epoch(&log, 2)?;
+    log.truncate(25, 1)?;
+    append(&log, 15, 2)?;
+    log.flush(Some(25))?;
+    *committed = 25;
+    log.close(Some(25))?;
+    let mut log = open(disk)?;
+    enter_epoch(&log, 3)?;
+    install(&mut log, at(30, 3))?;
+    *committed = 30;
+    append(&log, 3, 3)?;
+    *committed = log.flush(Some(33))?;
+    log.close(Some(33))
+}
+
+#[test]
+fn every_state_that_a_crash_leaves_is_recovered() {
+    let whole = SimDisk::new(0);
+    workload(&whole, &mut 0).unwrap();
+    for crash_at in 1..whole.operations() {
+        let (disk, mut committed) = (SimDisk::new(crash_at), 0);
+        disk.crash_at(crash_at);
+        let _ = workload(&disk, &mut committed);
+        for (kind, seed) in [(CrashKind::Kill, 0), (CrashKind::Power, 1), (CrashKind::Power, 2)] {
+            let after = disk.restart(kind, crash_at * 3 + seed);
+            let log =
+                open(&after).unwrap_or_else(|error| panic!("{kind:?} at {crash_at}: {error}"));
+            assert!(log.end().offset >= committed, "{kind:?} at {crash_at}");
+        }
+    }
+}
+
+#[test]
+fn a_log_whose_start_no_snapshot_covers_is_rejected() {
+    let (disk, mut log) = synced(25);
+    take_snapshot(&mut log, at(5, 1)).unwrap();
+    take_snapshot(&mut log, at(22, 1)).unwrap();
+    log.clean(0, -1, 1).unwrap();
+    remove_watermark(&disk);
+    disk.remove_file(&files(&disk, ".checkpoint")[0]).unwrap();
+    let message = rejection(&disk);
+    assert!(message.contains("00000000000000000020.log"), "{message}");
+    assert!(message.contains("docs/metadata-recovery.md"), "{message}");
+}
+
+#[test]
+fn a_flipped_bit_in_synced_records_is_rejected_and_nothing_is_cut() {
+    let size = 3 * one_batch(0, 1).len() as u64;
+    for position in 0..size {
+        let (disk, _) = synced(3);
+        let segment = files(&disk, ".log").remove(0);
+        // The lowest bit could turn the first batch's epoch into an equally plausible one.
+        disk.flip_bit(&segment, position, 1);
+        let message = rejection(&disk);
+        assert!(message.contains("00000000000000000000.log is damaged"), "{message}");
+        assert_eq!(disk.metadata(&segment).unwrap().unwrap().size, size);
+    }
+}
+
+#[test]
+fn damage_in_an_uncommitted_last_batch_is_rejected_after_a_clean_stop() {
+    let (disk, mut log) = synced(3);
+    enter_epoch(&log, 2).unwrap();
+    log.close(Some(1)).unwrap();
+    disk.flip_bit(&files(&disk, ".log")[0], log.size() - 1, 0);
+    assert!(rejection(&disk).contains("offset 2"));
+}
+
+#[test]
+fn without_a_watermark_damage_before_a_valid_batch_is_rejected_unless_a_sector_is_unwritten() {
+    let (disk, _) = synced(10);
+    remove_watermark(&disk);
+    let segment = files(&disk, ".log").remove(0);
+    let second = one_batch(0, 1).len();
+    disk.flip_bit(&segment, second as u64 + 30, 0);
+    assert!(rejection(&disk).contains("offset 1"));
+    let file = disk.open(&segment, OpenMode::Write).unwrap();
+    file.write_at(&[IoSlice::new(&vec![0; 512 - second])], second as u64).unwrap();
+    assert_eq!(open(&disk).unwrap().end().offset, 1);
+}
+
+#[test]
+fn a_watermark_that_another_release_did_not_update_rejects_nothing() {
+    let (disk, mut log) = synced(8);
+    log.close(Some(4)).unwrap();
+    // What a follower of epoch 2 does.
+    enter_epoch(&log, 2).unwrap();
+    let file = disk.open(&files(&disk, ".log")[0], OpenMode::Write).unwrap();
+    file.truncate(4 * one_batch(0, 1).len() as u64 + 20).unwrap();
+    assert_eq!(open(&disk).unwrap().end().offset, 4);
+}
+
+#[test]
+fn a_missing_segment_is_rejected() {
+    for missing in 0..3 {
+        let (disk, _) = synced(25);
+        disk.remove_file(&files(&disk, ".log")[missing]).unwrap();
+        assert!(rejection(&disk).contains(METADATA_DIR));
+    }
+}
+
+#[test]
+fn only_a_broker_starts_over_when_the_whole_log_is_gone() {
+    let (disk, log) = synced(3);
+    disk.remove_dir(&log.dir).unwrap();
+    assert!(rejection(&disk).contains("was synced up to offset 3"));
+    let mut broker = small(&disk);
+    broker.quorum.is_controller = false;
+    assert_eq!(MetadataLog::open(&broker).unwrap().end().offset, 0);
+}
+
+#[test]
+fn only_a_voter_among_several_needs_its_quorum_state() {
+    let (disk, _) = synced(3);
+    disk.remove_file(&files(&disk, "quorum-state")[0]).unwrap();
+    let mut several = small(&disk);
+    let other = Voter { key: ReplicaKey { id: NodeId(2), directory: None }, ..Voter::default() };
+    several.static_voters = several.static_voters.with(other);
+    let message = Driver::start(&mut several, None).unwrap_err().to_string();
+    assert!(message.contains("quorum-state is missing"), "{message}");
+    assert_eq!(Driver::start(&mut small(&disk), None).unwrap().raft.leading(), Some(Epoch(2)));
+}
+
+#[test]
+fn a_snapshot_that_is_installed_twice_stays() {
+    let (disk, mut log) = synced(3);
+    install(&mut log, at(20, 1)).unwrap();
+    install(&mut log, at(20, 1)).unwrap();
+    assert_eq!(open(&disk).unwrap().latest_snapshot(), Some(at(20, 1)));
+}
+
+#[test]
+fn a_damaged_fetched_snapshot_replaces_nothing() {
+    let (disk, mut log) = synced(3);
+    let mut bytes = snapshot_bytes(at(20, 1)).to_vec();
+    bytes[100] ^= 1;
+    log.write_incoming(at(20, 1), 0, &bytes.into()).unwrap();
+    assert!(matches!(log.install_incoming(at(20, 1), 1), Err(MetadataError::Fetched(_))));
+    assert_eq!(files(&disk, ".part").len() + files(&disk, ".checkpoint").len(), 0);
+    assert_eq!(open(&disk).unwrap().end(), at(3, 1));
+}
+
+#[test]
+fn a_snapshot_that_finishes_after_a_newer_one_was_installed_is_deleted() {
+    let (disk, mut log) = synced(8);
+    install(&mut log, at(20, 1)).unwrap();
+    take_snapshot(&mut log, at(8, 1)).unwrap();
+    assert_eq!((log.earliest_snapshot(), files(&disk, ".checkpoint").len()), (Some(at(20, 1)), 1));
+}
+
+#[test]
+fn retention_reads_only_the_header_of_a_snapshot_and_survives_damage() {
+    let (disk, mut log) = synced(9);
+    for offset in [7, 8, 9] {
+        take_snapshot(&mut log, at(offset, 1)).unwrap();
+    }
+    let snapshots = files(&disk, ".checkpoint");
+    disk.flip_bit(&snapshots[0], 30, 0);
+    disk.flip_bit(&snapshots[1], snapshot_bytes(at(8, 1)).len() as u64 - 1, 0);
+    log.clean(-1, 500, 1_500).unwrap();
+    assert_eq!(log.earliest_snapshot(), Some(at(8, 1)), "its header says that it is recent");
+    log.clean(-1, 500, 1_501).unwrap();
+    assert_eq!(log.earliest_snapshot(), Some(at(9, 1)));
+}
+
+#[test]
+fn a_snapshot_that_cannot_be_written_leaves_no_file() {
+    let (disk, mut log) = synced(8);
+    let kind = FaultKind::Full;
+    disk.inject(Fault { operation: "write", path: ".part", after: 1, times: 1, kind });
+    take_snapshot(&mut log, at(8, 1)).unwrap_err();
+    assert_eq!(files(&disk, ".part").len(), 0);
+}
