@@ -7,6 +7,7 @@ mod configs;
 mod container;
 mod dev;
 mod disks;
+mod metadata;
 
 use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};

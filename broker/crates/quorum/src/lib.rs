@@ -33,6 +33,7 @@ mod random;
 mod role;
 mod rpc;
 mod snapshot_schedule;
+mod stall;
 mod sync_schedule;
 mod voter;
 mod voter_history;
@@ -56,6 +57,7 @@ pub use rpc::{
     VoteRequest, VoteResponse, VoterChangeResponse,
 };
 pub use snapshot_schedule::SnapshotSchedule;
+pub use stall::{FetchProgress, Observation, Stall, StallDetector};
 pub use sync_schedule::SyncSchedule;
 pub use voter::{Voter, VoterSet};
 pub use voter_history::VoterHistory;

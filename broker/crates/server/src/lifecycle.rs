@@ -8,6 +8,7 @@ mod failure_detector;
 mod publish;
 mod registration;
 mod unenforced;
+mod watchdog;
 
 pub use registration::Registration;
 
@@ -104,10 +105,11 @@ pub async fn start(
     thread: MetadataThread,
     options: LifecycleOptions,
 ) -> Result<Joining, LifecycleError> {
+    let (applied, watcher) = watch::channel(-1);
+    watchdog::start(&node, &thread, watcher.clone(), &options);
     let LifecycleOptions { registration, controller_listeners, health, .. } = options;
     health.set(BrokerState::Starting);
     let link = MetadataLink::new(&thread);
-    let (applied, watcher) = watch::channel(-1);
     let id = node.identity.node_id;
     let controller =
         ClusterController::new(id, &node.image, &thread, watcher.clone(), &node.controller_dialer);
@@ -217,6 +219,9 @@ impl Lifecycle {
     /// Leaves the cluster: leaders move away, then the controller allows to stop. To be called
     /// while requests are still served.
     pub async fn leave(&mut self) {
+        if self.failure.borrow().is_some() {
+            self.abdicate();
+        }
         let Some(leave) = self.leave.take() else {
             return self.health.set(BrokerState::ShuttingDown);
         };
@@ -227,6 +232,18 @@ impl Lifecycle {
             tracing::warn!("stops without the controller's leave");
         }
         self.health.set(BrokerState::ShuttingDown);
+    }
+
+    /// Without its metadata log, a broker never learns that its leaders have moved. So it stops
+    /// leading now, and its last heartbeat asks to be fenced at once.
+    fn abdicate(&mut self) {
+        self.node.partitions.step_down();
+        self.health.set_stall(Some("the metadata log failed"));
+        let leader = self.node.controller.get().and_then(|link| link.quorum_state().leader);
+        if leader == Some(self.node.identity.node_id) {
+            // It does not learn of the next controller either.
+            self.leave = None;
+        }
     }
 
     /// Leaves the metadata quorum, whose leader resigns first, and closes the metadata log.

@@ -105,8 +105,8 @@ impl Raft {
         }
     }
 
-    /// Sends the next Fetch or FetchSnapshot, to the leader or, while it does not respond, to a node
-    /// that may know a newer one.
+    /// Sends the next Fetch or FetchSnapshot, to the leader or, while it does not respond, to a
+    /// node that may know a newer one.
     ///
     /// Only one is in flight across all peers, because a bootstrap server may be the leader. Of two
     /// responses, the later one would describe a log that the earlier one has changed.

@@ -27,7 +27,7 @@ use crate::metadata_log::{MetadataLink, MetadataThread};
 const ASK: Duration = Duration::from_secs(30);
 /// Pause after an attempt that failed, if no other leader becomes known before.
 const RETRY: Duration = Duration::from_millis(20);
-/// How long the controller that has just answered may take to say how far its log is.
+/// The least time for a connection to the controller, or for a request that it serves at once.
 const SOON: Duration = Duration::from_secs(2);
 /// How long an answer waits until this node has applied what it says. Longer only when a disk is
 /// stuck; the client then sees the effect a little later.
@@ -45,6 +45,8 @@ pub struct ClusterController {
     /// The end of the image that is in effect on this node.
     applied: watch::Receiver<i64>,
     remote: Remote,
+    /// [`SOON`], or `controller.quorum.request.timeout.ms` if that is longer.
+    soon: Duration,
 }
 
 impl ClusterController {
@@ -57,6 +59,7 @@ impl ClusterController {
         applied: watch::Receiver<i64>,
         dialer: &Arc<dyn Dialer>,
     ) -> Self {
+        let soon = SOON.max(Duration::from_millis(thread.timeouts.request_ms));
         Self {
             id: NodeId(id),
             image: Arc::clone(image),
@@ -64,7 +67,8 @@ impl ClusterController {
             leadership: thread.leadership.clone(),
             kraft_version: thread.kraft_version.clone(),
             applied,
-            remote: Remote::new(dialer, id),
+            remote: Remote::new(dialer, id, soon),
+            soon,
         }
     }
 
@@ -145,7 +149,7 @@ impl ClusterController {
 
     /// Waits until this node has applied what the controller has just answered.
     async fn catch_up(&self, to: &PeerAddress, limit: Duration) {
-        if let Some(view) = self.remote.describe_quorum(to, limit.min(SOON)).await {
+        if let Some(view) = self.remote.describe_quorum(to, limit.min(self.soon)).await {
             self.visible(view.high_watermark.unwrap_or(-1)).await;
         }
     }

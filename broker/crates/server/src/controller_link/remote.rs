@@ -36,9 +36,11 @@ pub(super) struct Remote {
 }
 
 impl Remote {
-    pub(super) fn new(dialer: &Arc<dyn Dialer>, node: i32) -> Self {
-        let peers =
-            |purpose: &str| Peers::new(Arc::clone(dialer), format!("broker-{node}-{purpose}"));
+    pub(super) fn new(dialer: &Arc<dyn Dialer>, node: i32, setup: Duration) -> Self {
+        let peers = |purpose: &str| {
+            Peers::new(Arc::clone(dialer), format!("broker-{node}-{purpose}"))
+                .with_setup_limit(setup)
+        };
         Self {
             heartbeats: peers("heartbeat"),
             alterations: peers("alter-partition"),

@@ -1,6 +1,9 @@
 //! The state that is reported to probes.
 
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+
+use barnabas_runtime::Unpoisoned;
 
 /// Where a broker is in its life (Kafka: `BrokerState`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +27,9 @@ pub enum BrokerState {
 pub struct Health {
     state: AtomicU8,
     is_fenced: AtomicBool,
+    heartbeats: AtomicU64,
+    /// Why the metadata does not advance.
+    stall: Mutex<Option<&'static str>>,
 }
 
 impl BrokerState {
@@ -82,15 +88,40 @@ impl Health {
         self.is_fenced.swap(is_fenced, Ordering::AcqRel) != is_fenced
     }
 
+    /// Counts a heartbeat that the controller has accepted.
+    pub fn count_heartbeat(&self) {
+        self.heartbeats.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// The number of heartbeats that the controller has accepted.
+    #[must_use]
+    pub fn heartbeats(&self) -> u64 {
+        self.heartbeats.load(Ordering::Relaxed)
+    }
+
+    /// Sets the reason why the node's metadata does not advance, or clears it.
+    pub fn set_stall(&self, reason: Option<&'static str>) {
+        *self.stall.lock().unpoisoned() = reason;
+    }
+
+    /// Whether the node's metadata does not advance.
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        self.stall.lock().unpoisoned().is_some()
+    }
+
     /// Whether clients are served.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.state() == BrokerState::Running && !self.is_fenced()
+        self.state() == BrokerState::Running && !self.is_fenced() && !self.is_stalled()
     }
 
     /// What the probe says.
     #[must_use]
     pub fn description(&self) -> &'static str {
+        if let Some(reason) = *self.stall.lock().unpoisoned() {
+            return reason;
+        }
         match self.state() {
             BrokerState::Running if self.is_fenced() => {
                 "fenced by the controller: other brokers lead its partitions"

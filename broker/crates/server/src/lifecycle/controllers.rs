@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_runtime::machine;
-use barnabas_wire::Uuid;
 use barnabas_wire::api::controller_registration::{
     ControllerRegistrationRequest, Feature, Listener,
 };
+use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::watch;
 
 use super::registration::features;
@@ -46,8 +46,13 @@ pub(super) async fn keep_registered(
         // Before there is any metadata, the cluster has no features to check against.
         let begun = *applied.borrow_and_update() > 0;
         if begun && !is_known(&node) {
-            if let Err(error) = node.controller.ask(request.clone()).await {
-                tracing::warn!(%error, "this controller could not register");
+            match node.controller.ask(request.clone()).await {
+                Ok(response) if response.error_code == ErrorCode::NONE => {}
+                Ok(response) => {
+                    let (code, reason) = (response.error_code, response.error_message);
+                    tracing::warn!(%code, reason, "controller registration rejected");
+                }
+                Err(error) => tracing::warn!(%error, "this controller could not register"),
             }
             tokio::time::sleep(RETRY).await;
         } else if applied.changed().await.is_err() {

@@ -70,6 +70,11 @@ pub(super) struct Driver {
     pub(super) sync_schedule: SyncSchedule,
     pub(super) snapshot_schedule: SnapshotSchedule,
     happenings: Vec<Happening>,
+    /// See [`barnabas_quorum::FetchProgress::steps`].
+    pub(super) steps: u64,
+    /// The most bytes of a snapshot that were fetched since the log last grew. A transfer that
+    /// starts over again and again is no progress.
+    transferred: u64,
 }
 
 impl Driver {
@@ -120,6 +125,8 @@ impl Driver {
             sync_schedule: SyncSchedule::default(),
             snapshot_schedule: SnapshotSchedule::new(bytes, interval_ms, now_ms),
             happenings,
+            steps: 0,
+            transferred: 0,
         };
         let mut events = VecDeque::new();
         driver.execute(actions, &mut events)?;
@@ -149,7 +156,11 @@ impl Driver {
     }
 
     pub(super) fn step(&mut self, event: Event) -> Result<(), MetadataError> {
-        self.run(VecDeque::from([event]))
+        let is_fetched = matches!(&event, Event::Response { response: Response::Fetch(fetch), .. }
+            if fetch.error == ErrorCode::NONE);
+        self.run(VecDeque::from([event]))?;
+        self.steps += u64::from(is_fetched && self.raft.is_current());
+        Ok(())
     }
 
     /// A request of a peer; the answer may take a while.
@@ -250,6 +261,7 @@ impl Driver {
                     let leader = leader.map(|id| id.0);
                     tracing::debug!(%epoch, ?leader, "leader of the metadata quorum");
                     self.recent.clear();
+                    self.transferred = 0;
                     self.happenings.push(Happening::LeaderChanged);
                 }
                 Action::LeadershipEstablished { epoch } => {
@@ -300,6 +312,9 @@ impl Driver {
             }
             Action::WriteSnapshot { id, position, bytes } => {
                 self.log.write_incoming(id, position, &bytes)?;
+                let end = position + bytes.len() as u64;
+                self.steps += u64::from(end > self.transferred);
+                self.transferred = self.transferred.max(end);
             }
             Action::InstallSnapshot { id } => {
                 let control = self.install(id, now_ms)?;
@@ -316,7 +331,12 @@ impl Driver {
         epoch: Epoch,
         events: &mut VecDeque<Event>,
     ) -> Result<(), MetadataError> {
+        let before = self.log.end().offset;
         let control = self.log.append(records, epoch, self.wall_ms())?;
+        if self.log.end().offset > before {
+            self.steps += 1;
+            self.transferred = 0;
+        }
         events.push_front(Event::LogChanged { control });
         Ok(())
     }
@@ -335,6 +355,7 @@ impl Driver {
             *changes = Changes::between(&before, image);
         }
         self.applied = id.offset;
+        self.transferred = 0;
         self.happenings.push(Happening::Committed { offset: id.offset, published });
         Ok(snapshot.control)
     }
@@ -444,8 +465,8 @@ fn now_ms(clock: &dyn Clock) -> u64 {
     u64::try_from(clock.monotonic_ms()).unwrap_or(0)
 }
 
-/// The voters that formatting wrote to the bootstrap snapshot, or else the static ones. Apache Kafka
-/// 4.4 writes that snapshot for static quorums too, without voters.
+/// The voters that formatting wrote to the bootstrap snapshot, or else the static ones. Apache
+/// Kafka 4.4 writes that snapshot for static quorums too, without voters.
 fn initial_voters(
     options: &MetadataOptions,
     log: &MetadataLog,

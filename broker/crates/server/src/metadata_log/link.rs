@@ -69,7 +69,7 @@ impl MetadataLink {
     /// Stops the thread when everything is durable.
     pub async fn shut_down(&self) {
         let (reply, done) = oneshot::channel();
-        if self.send(Command::Shutdown { reply }).is_ok() {
+        if self.commands.send(Command::Shutdown { reply }).await.is_ok() {
             // An error means that it had stopped already.
             let _ = done.await;
         }

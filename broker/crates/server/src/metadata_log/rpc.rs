@@ -16,6 +16,7 @@ use barnabas_client::{PeerAddress, PeerError, Peers};
 use barnabas_metadata::METADATA_TOPIC as TOPIC;
 use barnabas_quorum::{Endpoint, Epoch, Leadership, NodeId, Request, Response};
 use barnabas_wire::ErrorCode;
+use tokio::sync::watch;
 
 /// What a request came to.
 #[derive(Debug)]
@@ -41,6 +42,8 @@ pub(super) struct Carrier {
     pub(super) listener: String,
     /// It was said that a peer belongs to another cluster.
     pub(super) warned: AtomicBool,
+    /// Why the last request failed; cleared by a successful Fetch.
+    pub(super) last_failure: watch::Sender<Option<String>>,
 }
 
 impl Carrier {
@@ -83,6 +86,18 @@ impl Carrier {
                 answer.map(|answer| Some(update_voter::response(answer, &self.listener)))
             }
         };
+        self.reply(to, answered)
+    }
+
+    fn reply(&self, to: &PeerAddress, answered: Result<Option<Response>, PeerError>) -> Reply {
+        match &answered {
+            Ok(Some(response)) if response.error() != ErrorCode::NONE => {
+                self.last_failure.send_replace(Some(format!("{to}: {}", response.error())));
+            }
+            Ok(Some(Response::Fetch(_))) => drop(self.last_failure.send_replace(None)),
+            Ok(_) => {}
+            Err(error) => drop(self.last_failure.send_replace(Some(format!("{to}: {error}")))),
+        }
         match answered {
             Ok(Some(response)) => {
                 let foreign = response.error() == ErrorCode::INCONSISTENT_CLUSTER_ID;

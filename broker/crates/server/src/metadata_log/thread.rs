@@ -11,7 +11,8 @@ use barnabas_metadata::image::{PublicationQueue, Published};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_metrics::{QuorumState, unclean_elections};
 use barnabas_quorum::{
-    Epoch, Event, KRAFT_VERSION_MAX, Leadership, LogPosition, LogView, NodeId, QuorumView, RoleName,
+    Epoch, Event, FetchProgress, KRAFT_VERSION_MAX, Leadership, LogPosition, LogView, NodeId,
+    QuorumView, RoleName, Timeouts,
 };
 use barnabas_runtime::disk::DiskThreads;
 use barnabas_runtime::machine;
@@ -41,6 +42,14 @@ pub struct MetadataThread {
     pub kraft_version: watch::Receiver<i16>,
     /// Says why the thread stopped, if it did not have to.
     pub failure: watch::Receiver<Option<Arc<MetadataError>>>,
+    /// How far the thread has come.
+    pub(crate) progress: watch::Receiver<FetchProgress>,
+    /// Why the last request to another member of the quorum failed.
+    pub(crate) last_failure: watch::Receiver<Option<String>>,
+    /// How long metadata may stand still before the node counts as stalled.
+    pub(crate) stall_timeout_ms: u64,
+    /// The quorum's timeouts.
+    pub(crate) timeouts: Timeouts,
 }
 
 /// Opens the metadata log and starts its thread. A quorum of one has elected itself on return, and
@@ -55,10 +64,15 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
     let (publish, published) = mpsc::channel(PUBLISHED);
     let (fail, failure) = watch::channel(None);
     let channels = options.metrics.as_ref().map(|metrics| metrics.quorum.channels.clone());
-    let transport = options
-        .dialer
-        .as_ref()
-        .map(|dialer| transport::start(dialer, &options.quorum, channels, commands.downgrade()));
+    let (report_failure, last_failure) = watch::channel(None);
+    let (show_progress, progress) = watch::channel(FetchProgress::default());
+    let timeouts = options.quorum.timeouts;
+    // Long enough for one request to time out and for the next one to succeed.
+    let retried_ms = 2 * timeouts.request_ms.max(timeouts.fetch_ms);
+    let stall_timeout_ms = options.controller.session_timeout_ms.max(retried_ms);
+    let transport = options.dialer.as_ref().map(|dialer| {
+        transport::start(dialer, &options.quorum, channels, commands.downgrade(), report_failure)
+    });
     let mut driver = Driver::start(&mut options, transport)?;
     driver.sync_schedule.awaited();
     let (leader, leadership) = watch::channel(driver.raft.leadership());
@@ -67,7 +81,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         failure_detector::start(
             dialer,
             options.quorum.node,
-            options.quorum.timeouts,
+            timeouts,
             leadership.clone(),
             commands.downgrade(),
         );
@@ -83,6 +97,8 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         images: PublicationQueue::default(),
         leader,
         kraft_version: show_version,
+        progress: show_progress,
+        published: 0,
         snapshots: DiskThreads::start("metadata-snapshot", 1).map_err(MetadataError::Thread)?,
         snapshotting: None,
         raft_due_ms: None,
@@ -98,7 +114,17 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         }
     };
     machine::spawn_thread("metadata", body).map_err(MetadataError::Thread)?;
-    Ok(MetadataThread { commands, published, leadership, kraft_version, failure })
+    Ok(MetadataThread {
+        commands,
+        published,
+        leadership,
+        kraft_version,
+        failure,
+        progress,
+        last_failure,
+        stall_timeout_ms,
+        timeouts,
+    })
 }
 
 #[derive(Debug)]
@@ -114,6 +140,9 @@ struct ThreadState {
     images: PublicationQueue,
     leader: watch::Sender<Leadership>,
     kraft_version: watch::Sender<i16>,
+    progress: watch::Sender<FetchProgress>,
+    /// The end offset of the last image that the broker was given.
+    published: i64,
     /// Writes snapshots, one at a time.
     snapshots: DiskThreads,
     /// Hears of the snapshot that is being written.
@@ -130,6 +159,7 @@ impl ThreadState {
         self.settle()?;
         self.publish();
         while !self.stopped {
+            self.show_progress();
             let wait = self.wait();
             tokio::select! {
                 biased;
@@ -175,7 +205,10 @@ impl ThreadState {
         while let Some(published) = self.images.pop() {
             let image = Arc::clone(&published.image);
             match self.publish.try_send(published) {
-                Ok(()) => self.images.shown(image),
+                Ok(()) => {
+                    self.published = image.provenance.end_offset();
+                    self.images.shown(image);
+                }
                 Err(TrySendError::Full(published)) => return self.images.put_back(published),
                 Err(TrySendError::Closed(_)) => return self.images.clear(),
             }
@@ -335,6 +368,19 @@ impl ThreadState {
             let state = quorum_state(self.options.quorum.node, &self.driver);
             metrics.quorum.observe(self.driver.now_ms(), state);
         }
+    }
+
+    fn show_progress(&mut self) {
+        let raft = &self.driver.raft;
+        let is_current = raft.is_current();
+        // An established leader has everything, also while it appends nothing.
+        self.driver.steps += u64::from(is_current && raft.leading().is_some());
+        self.progress.send_replace(FetchProgress {
+            steps: self.driver.steps,
+            is_current,
+            has_nobody_to_ask: raft.has_nobody_to_ask(),
+            published: self.published,
+        });
     }
 
     fn lose(&mut self) {

@@ -9,7 +9,7 @@ use barnabas_metrics::ChannelMetrics;
 use barnabas_quorum::{Config, Endpoint, Event, Peer, Request, RequestId};
 use barnabas_runtime::machine;
 use barnabas_runtime::network::Dialer;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::command::Command;
 use super::rpc::{Carrier, Reply};
@@ -34,6 +34,7 @@ pub(super) fn start(
     config: &Config,
     metrics: Option<ChannelMetrics>,
     commands: mpsc::WeakSender<Command>,
+    last_failure: watch::Sender<Option<String>>,
 ) -> mpsc::Sender<Outgoing> {
     let (sender, mut requests) = mpsc::channel::<Outgoing>(QUEUE);
     let mut dialer = Arc::clone(dialer);
@@ -51,6 +52,7 @@ pub(super) fn start(
         limit,
         listener: config.listener.clone(),
         warned: AtomicBool::new(false),
+        last_failure,
     });
     machine::spawn(async move {
         while let Some(outgoing) = requests.recv().await {

@@ -52,7 +52,7 @@ async fn answer(controller: &mut DuplexStream, response: &impl Message) {
 async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> Delivery {
     let (near, mut controller) = tokio::io::duplex(1 << 16);
     let dialer: Arc<dyn Dialer> = Arc::new(Prepared(Mutex::new(Some(near))));
-    let remote = Remote::new(&dialer, 1);
+    let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let serve = async {
         let api = ApiVersion { api_key: served as i16, min_version: 0, max_version: 0 };
@@ -90,7 +90,7 @@ async fn what_a_controller_says_of_an_envelope_decides_whether_it_is_sent_again(
 #[tokio::test(start_paused = true)]
 async fn a_token_request_gets_not_controller_while_the_controller_changes() {
     let dialer: Arc<dyn Dialer> = Arc::new(Prepared(Mutex::new(None)));
-    let remote = Remote::new(&dialer, 1);
+    let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let user = || Principal::user("ann");
     let requests = [

@@ -1,0 +1,258 @@
+//! Detects that a node's metadata has stopped advancing.
+//!
+//! Heartbeats show only that a broker's process runs. A broker with stale metadata would still be
+//! elected leader of partitions that it does not know, and would honor revoked ACLs.
+
+/// Observations in one stall timeout.
+const TICKS: u64 = 8;
+
+/// Why a node's metadata does not advance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stall {
+    /// The node knows no voter and no bootstrap server.
+    NobodyToAsk,
+    /// The metadata thread does not respond.
+    Blocked,
+    /// The controller responds to heartbeats, but no metadata arrives.
+    Fetch,
+    /// Metadata arrives, but the broker does not apply it.
+    Apply,
+}
+
+impl Stall {
+    /// The cause and the next step, for logs and the readiness probe.
+    #[must_use]
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::NobodyToAsk => {
+                "no controller to fetch metadata from: this node is not a voter and knows no \
+                 other; set controller.quorum.bootstrap.servers or controller.quorum.voters"
+            }
+            Self::Blocked => {
+                "metadata is stalled: the metadata thread is blocked; check the volume of \
+                 metadata.log.dir"
+            }
+            Self::Fetch => {
+                "metadata is stalled: the controller responds to heartbeats, but fetches make no \
+                 progress; check the network and the controller's log, or raise \
+                 controller.quorum.request.timeout.ms"
+            }
+            Self::Apply => {
+                "metadata is stalled: it is fetched but not applied; check the volumes of log.dirs"
+            }
+        }
+    }
+}
+
+/// How far the metadata thread has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FetchProgress {
+    /// Grows whenever the node stores something new, or learns that there is nothing new.
+    pub steps: u64,
+    /// See [`crate::Raft::is_current`].
+    pub is_current: bool,
+    /// See [`crate::Raft::has_nobody_to_ask`].
+    pub has_nobody_to_ask: bool,
+    /// The end offset of the newest image that was handed to the broker.
+    pub published: i64,
+}
+
+/// The state of a node at one tick.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Observation {
+    /// What the metadata thread reported last.
+    pub fetch: FetchProgress,
+    /// Whether the metadata thread responded during this tick.
+    pub is_responsive: bool,
+    /// The number of heartbeats that the controller has accepted.
+    pub heartbeats: u64,
+    /// The end offset of the image that the broker has applied.
+    pub applied: i64,
+    /// The number of open replicas. It changes while a large image is applied.
+    pub replicas: usize,
+}
+
+/// Judges one [`Observation`] per tick. It counts ticks and not time, so that a process that was
+/// suspended does not find itself stalled.
+#[derive(Debug)]
+pub struct StallDetector {
+    tick_ms: u64,
+    /// The controller counts as reachable for so many ticks after a heartbeat.
+    heartbeat_ticks: u64,
+    last: Observation,
+    since_heartbeat: u64,
+    since_step: u64,
+    /// Ticks since the last step in which the controller was reachable.
+    unfetched: u64,
+    unapplied: u64,
+    blocked: u64,
+    stall: Option<Stall>,
+    /// The offset that a stalled node must apply to have caught up.
+    target: Option<i64>,
+}
+
+impl StallDetector {
+    /// A detector that reports a stall after `timeout_ms` without progress, or after four heartbeat
+    /// intervals if that is longer.
+    #[must_use]
+    pub fn new(timeout_ms: u64, heartbeat_interval_ms: u64) -> Self {
+        let tick_ms =
+            timeout_ms.max(heartbeat_interval_ms.saturating_mul(4)).div_ceil(TICKS).max(1);
+        Self {
+            tick_ms,
+            heartbeat_ticks: heartbeat_interval_ms.div_ceil(tick_ms),
+            last: Observation::default(),
+            since_heartbeat: u64::MAX,
+            since_step: 0,
+            unfetched: 0,
+            unapplied: 0,
+            blocked: 0,
+            stall: None,
+            target: None,
+        }
+    }
+
+    /// The time between two observations.
+    #[must_use]
+    pub fn tick_ms(&self) -> u64 {
+        self.tick_ms
+    }
+
+    /// Whether nothing has come from the quorum for the timeout. That alone is no stall: during a
+    /// controller outage nothing is committed, and brokers keep serving.
+    #[must_use]
+    pub fn is_out_of_contact(&self) -> bool {
+        self.since_step >= TICKS
+    }
+
+    /// Returns the stall, if there is one. It lasts until the node has caught up.
+    pub fn observe(&mut self, now: Observation) -> Option<Stall> {
+        let last = std::mem::replace(&mut self.last, now);
+        let count = |ticks: u64, goes_on: bool| if goes_on { ticks.saturating_add(1) } else { 0 };
+        let has_stepped = now.fetch.steps != last.fetch.steps;
+        self.since_heartbeat = count(self.since_heartbeat, now.heartbeats == last.heartbeats);
+        self.since_step = count(self.since_step, !has_stepped);
+        if has_stepped || self.since_heartbeat <= self.heartbeat_ticks {
+            self.unfetched = count(self.unfetched, !has_stepped);
+        }
+        let is_unchanged = (now.applied, now.replicas) == (last.applied, last.replicas);
+        self.unapplied = count(self.unapplied, is_unchanged && now.applied < last.fetch.published);
+        self.blocked = count(self.blocked, !now.is_responsive);
+        if let Some(cause) = self.cause() {
+            (self.stall, self.target) = (Some(cause), None);
+        } else if self.stall.is_some() {
+            if has_stepped && now.fetch.is_current {
+                self.target.get_or_insert(now.fetch.published);
+            }
+            if self.target.take_if(|target| now.applied >= *target).is_some() {
+                self.stall = None;
+            }
+        }
+        self.stall
+    }
+
+    fn cause(&self) -> Option<Stall> {
+        let causes = [
+            (self.last.fetch.has_nobody_to_ask, Stall::NobodyToAsk),
+            (self.blocked >= TICKS, Stall::Blocked),
+            (self.unapplied >= TICKS, Stall::Apply),
+            (self.unfetched >= TICKS, Stall::Fetch),
+        ];
+        causes.into_iter().find_map(|(holds, cause)| holds.then_some(cause))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Broker {
+        detector: StallDetector,
+        now: Observation,
+    }
+
+    impl Broker {
+        fn healthy() -> Self {
+            let now = Observation { is_responsive: true, ..Observation::default() };
+            let mut broker = Self { detector: StallDetector::new(9_000, 2_000), now };
+            assert_eq!(broker.run(20, follow), None);
+            broker
+        }
+
+        /// The first stall within so many ticks.
+        fn run(&mut self, ticks: u64, change: impl Fn(&mut Observation)) -> Option<Stall> {
+            (0..ticks).find_map(|_| {
+                change(&mut self.now);
+                self.detector.observe(self.now)
+            })
+        }
+    }
+
+    fn heartbeat(now: &mut Observation) {
+        now.heartbeats += 1;
+    }
+
+    fn transfer(now: &mut Observation) {
+        heartbeat(now);
+        now.fetch.steps += 1;
+        now.fetch.is_current = false;
+    }
+
+    fn fetch(now: &mut Observation) {
+        transfer(now);
+        now.fetch.is_current = true;
+        now.fetch.published += 1;
+    }
+
+    fn follow(now: &mut Observation) {
+        fetch(now);
+        now.applied = now.fetch.published;
+    }
+
+    #[test]
+    fn heartbeats_without_metadata_are_a_stall_until_the_broker_has_caught_up() {
+        let mut broker = Broker::healthy();
+        assert_eq!(broker.run(TICKS - 1, heartbeat), None);
+        assert_eq!(broker.run(1, heartbeat), Some(Stall::Fetch));
+        assert_eq!(broker.run(1, transfer), Some(Stall::Fetch));
+        assert_eq!(broker.run(1, fetch), Some(Stall::Fetch));
+        assert_eq!(broker.run(20, follow), None);
+    }
+
+    #[test]
+    fn a_controller_outage_is_no_stall() {
+        let mut broker = Broker::healthy();
+        assert_eq!(broker.run(100, |_| {}), None);
+        assert!(broker.detector.is_out_of_contact());
+        assert_eq!(broker.run(2, heartbeat), None, "a heartbeat may succeed before a Fetch");
+        assert_eq!(broker.run(1, follow), None);
+        assert!(!broker.detector.is_out_of_contact());
+    }
+
+    #[test]
+    fn a_long_transfer_or_a_large_image_is_no_stall_while_it_makes_progress() {
+        let mut broker = Broker::healthy();
+        assert_eq!(broker.run(100, transfer), None);
+        let open = |now: &mut Observation| {
+            fetch(now);
+            now.replicas += 1;
+        };
+        assert_eq!(broker.run(100, open), None);
+        assert_eq!(broker.run(TICKS, fetch), Some(Stall::Apply));
+        assert_eq!(broker.run(1, follow), None);
+    }
+
+    #[test]
+    fn a_blocked_thread_is_a_stall_even_without_heartbeats() {
+        assert_eq!(
+            Broker::healthy().run(TICKS, |now| now.is_responsive = false),
+            Some(Stall::Blocked)
+        );
+    }
+
+    #[test]
+    fn a_node_with_nobody_to_ask_is_stalled_at_once() {
+        let stall = Broker::healthy().run(1, |now| now.fetch.has_nobody_to_ask = true);
+        assert_eq!(stall, Some(Stall::NobodyToAsk));
+    }
+}

@@ -1,0 +1,256 @@
+//! A node whose metadata log is damaged, cannot be written, or does not advance.
+
+use std::fs;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
+use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponse};
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use crate::configs::Client;
+use crate::dev::Dev;
+use crate::{CLUSTER, broker, output, properties, refusal};
+
+const LOG: &str = "__cluster_metadata-0";
+const FIRST_SEGMENT: &str = "00000000000000000000.log";
+
+fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_so() {
+        assert!(start.elapsed() < Duration::from_secs(60), "timed out: {what}");
+        thread::sleep(Duration::from_millis(20));
+    }
+}
+
+fn create(node: &Dev, name: &str) {
+    let topic = CreatableTopic {
+        name: name.to_owned(),
+        num_partitions: 1,
+        replication_factor: 1,
+        ..CreatableTopic::default()
+    };
+    let request =
+        CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, validate_only: false };
+    assert_eq!(Client::new(node).call(&request).topics[0].error_code, ErrorCode::NONE);
+}
+
+fn metadata(node: &Dev) -> MetadataResponse {
+    Client::new(node).call(&MetadataRequest { topics: None, ..MetadataRequest::default() })
+}
+
+fn start_failure(data: &Path) -> String {
+    refusal(&["dev", "--port", "0", "--dir", &data.display().to_string()])
+}
+
+fn free_address() -> SocketAddr {
+    TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("binds")
+}
+
+/// The data directory of a node of [`CLUSTER`].
+fn formatted(dir: &TempDir, node: u8) -> PathBuf {
+    let data = dir.path().join(node.to_string());
+    fs::create_dir(&data).expect("writable");
+    let meta = format!(
+        "version=1\ncluster.id={CLUSTER}\nnode.id={node}\ndirectory.id={node}8aAPcfLQt2bqs1JT_rMgQ\n"
+    );
+    fs::write(data.join("meta.properties"), meta).expect("writable");
+    data
+}
+
+/// Node 1, the only controller, which others reach at `advertised`. No session expires.
+fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> Dev {
+    let overrides = [
+        &format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{listener}"),
+        &format!("advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{advertised}"),
+        &format!("controller.quorum.voters=1@{advertised}"),
+        "broker.session.timeout.ms=600000",
+        "barnabas.broker.silence.timeout.ms=60000",
+    ];
+    Dev::start_with(&formatted(dir, 1), &overrides)
+}
+
+/// Node 2, a broker only. Its log is in `child.stderr`.
+fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> Dev {
+    let overrides = [
+        "process.roles=broker",
+        "node.id=2",
+        "listeners=PLAINTEXT://127.0.0.1:0",
+        &format!("controller.quorum.voters=1@{controller}"),
+        "broker.heartbeat.interval.ms=200",
+        "broker.session.timeout.ms=2000",
+        "controller.quorum.request.timeout.ms=1000",
+        "controller.quorum.fetch.timeout.ms=1000",
+    ];
+    Dev::start_as(command, &formatted(dir, 2), &overrides, Stdio::piped())
+}
+
+fn log_of(node: &mut Dev) -> String {
+    io::read_to_string(node.child.stderr.take().expect("piped")).expect("text")
+}
+
+#[test]
+fn a_node_without_the_snapshot_that_its_log_continues_does_not_start() {
+    let dir = TempDir::new().expect("a directory");
+    let data = dir.path().join("data");
+    let short = [
+        "metadata.log.segment.ms=1",
+        "metadata.log.max.record.bytes.between.snapshots=1",
+        "metadata.max.retention.bytes=1",
+    ];
+    let mut node = Dev::start_with(&data, &short);
+    create(&node, "kept");
+    eventually("retention", || !data.join(LOG).join(FIRST_SEGMENT).exists());
+    assert_eq!(node.terminate(), Some(0));
+    for entry in fs::read_dir(data.join(LOG)).expect("exists") {
+        let path = entry.expect("readable").path();
+        if path.extension().is_some_and(|extension| extension == "checkpoint") {
+            fs::remove_file(path).expect("removable");
+        }
+    }
+    let message = start_failure(&data);
+    assert!(message.contains("snapshot") && message.contains(LOG), "{message}");
+    assert!(message.contains("docs/metadata-recovery.md"), "{message}");
+    assert!(data.join("kept-0").exists());
+}
+
+#[test]
+fn damage_in_the_metadata_log_stops_the_start_and_a_torn_tail_does_not() {
+    for signal in [Signal::TERM, Signal::KILL] {
+        let dir = TempDir::new().expect("a directory");
+        let data = dir.path().join("data");
+        let mut node = Dev::start(&data);
+        create(&node, "first");
+        create(&node, "second");
+        node.end(signal);
+        let segment = data.join(LOG).join(FIRST_SEGMENT);
+        let mut bytes = fs::read(&segment).expect("exists");
+        let name = bytes.windows(5).position(|window| window == b"first").expect("a record");
+        bytes[name] ^= 1;
+        fs::write(&segment, &bytes).expect("writable");
+        let message = start_failure(&data);
+        assert!(message.contains(&format!("{} is damaged", segment.display())), "{message}");
+        assert_eq!(fs::read(&segment).expect("exists"), bytes);
+
+        bytes[name] ^= 1;
+        bytes.extend_from_within(..40);
+        fs::write(&segment, &bytes).expect("writable");
+        assert_eq!(metadata(&Dev::start(&data)).topics.len(), 2);
+    }
+}
+
+#[test]
+fn a_static_voter_starts_from_bootstrap_records_in_the_bootstrap_snapshot() {
+    let dir = TempDir::new().expect("a directory");
+    let config = properties(dir.path(), "");
+    let user = "SCRAM-SHA-512=[name=alice,password=hunter2]";
+    let format =
+        output(&["format", "--config", &config, "--cluster-id", CLUSTER, "--add-scram", user]);
+    assert!(format.status.success(), "{format:?}");
+    // As Apache Kafka 4.4 formats.
+    let data = dir.path().join("data");
+    fs::create_dir(data.join(LOG)).expect("writable");
+    let snapshot = data.join(LOG).join("00000000000000000000-0000000000.checkpoint");
+    fs::rename(data.join("bootstrap.checkpoint"), snapshot).expect("movable");
+    assert_eq!(Dev::start(&data).terminate(), Some(0));
+    let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("exists");
+    assert!(log.windows(5).any(|window| window == b"alice"));
+}
+
+#[test]
+fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
+    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
+    let first = controller(&dir, address, address);
+    let mut limited = Command::new("sh");
+    let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" \"$@\"";
+    limited.args(["-c", script, env!("CARGO_BIN_EXE_barnabas-broker")]);
+    let mut second = second_broker(limited, &dir, address);
+    eventually("two brokers", || metadata(&first).brokers.len() == 2);
+    let mut topics = 0..;
+    eventually("fencing", || {
+        create(&first, &format!("{:0200}", topics.next().expect("endless")));
+        metadata(&first).brokers.len() == 1
+    });
+    let log = log_of(&mut second);
+    assert_eq!(second.child.wait().expect("ends").code(), Some(1));
+    assert!(log.contains("cannot append to the metadata log"), "{log}");
+    assert!(log.contains(FIRST_SEGMENT), "{log}");
+}
+
+#[test]
+fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up() {
+    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
+    let (proxy, is_blocking) = start_proxy(address);
+    let first = controller(&dir, address, proxy);
+    let mut second = second_broker(broker(&[]), &dir, proxy);
+    eventually("two brokers", || metadata(&first).brokers.len() == 2);
+    is_blocking.store(true, Ordering::Relaxed);
+    eventually("fencing", || metadata(&first).brokers.len() == 1);
+    let probe = second.get("/readyz");
+    assert!(probe.starts_with("HTTP/1.1 503") && probe.contains("stalled"), "{probe}");
+    create(&first, "meanwhile");
+    is_blocking.store(false, Ordering::Relaxed);
+    eventually("readiness", || second.get("/readyz").starts_with("HTTP/1.1 200"));
+    assert_eq!(metadata(&second).topics.len(), 1);
+    eventually("unfencing", || metadata(&first).brokers.len() == 2);
+    assert_eq!(second.terminate(), Some(0));
+    let log = log_of(&mut second);
+    assert!(log.contains("fetches make no progress"), "{log}");
+}
+
+#[test]
+fn a_controller_with_nobody_to_ask_says_so() {
+    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
+    let http = free_address();
+    let alone = format!(
+        "process.roles=controller\nlisteners=CONTROLLER://{address}\ncontroller.quorum.voters=\n\
+         controller.quorum.bootstrap.servers={address}\nbarnabas.http.listener={http}\n"
+    );
+    let config = properties(dir.path(), &alone);
+    let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--no-initial-controllers"];
+    let child = broker(&run).spawn().expect("starts");
+    let node = Dev { child, kafka: address, http, page: None };
+    eventually("the HTTP listener", || TcpStream::connect(http).is_ok());
+    eventually("the cause", || node.get("/readyz").contains("no controller to fetch"));
+    assert!(node.get("/readyz").starts_with("HTTP/1.1 503"));
+}
+
+/// Forwards connections to a controller. While the flag is set, it closes those of the metadata
+/// quorum and lets heartbeats pass.
+fn start_proxy(controller: SocketAddr) -> (SocketAddr, Arc<AtomicBool>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("binds");
+    let address = listener.local_addr().expect("bound");
+    let is_blocking = Arc::new(AtomicBool::new(false));
+    let flag = Arc::clone(&is_blocking);
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let flag = Arc::clone(&flag);
+            thread::spawn(move || forward(client, controller, &flag));
+        }
+    });
+    (address, is_blocking)
+}
+
+fn forward(mut client: TcpStream, to: SocketAddr, is_blocking: &AtomicBool) -> io::Result<()> {
+    let mut server = TcpStream::connect(to)?;
+    let (mut responses, mut back) = (server.try_clone()?, client.try_clone()?);
+    thread::spawn(move || io::copy(&mut responses, &mut back));
+    let mut buffer = [0; 4096];
+    loop {
+        let read = client.read(&mut buffer)?;
+        let is_quorum = buffer[..read].windows(11).any(|window| window == b"raft-client");
+        if read == 0 || (is_quorum && is_blocking.load(Ordering::Relaxed)) {
+            server.shutdown(Shutdown::Both)?;
+            return client.shutdown(Shutdown::Both);
+        }
+        server.write_all(&buffer[..read])?;
+    }
+}
