@@ -65,6 +65,8 @@ pub struct Raft {
     rejoin_at_ms: u64,
     /// When the graceful shutdown is given up.
     shutdown_at_ms: Option<u64>,
+    /// The time of the last step. Timers that expired by then have been handled.
+    stepped_at_ms: u64,
     halted: bool,
     out: Vec<Action>,
 }
@@ -97,6 +99,7 @@ impl Raft {
             patient_until_ms: 0,
             rejoin_at_ms: 0,
             shutdown_at_ms: None,
+            stepped_at_ms: now_ms,
             halted: false,
             out: Vec::new(),
             config,
@@ -112,6 +115,7 @@ impl Raft {
         if self.halted {
             return Vec::new();
         }
+        self.stepped_at_ms = now_ms;
         self.connections.expire(now_ms, &self.config.timeouts);
         self.handle(now_ms, log, event);
         self.poll(now_ms, log);
@@ -119,10 +123,10 @@ impl Raft {
     }
 
     /// When to step with [`Event::Tick`] if nothing happens before; absent when only events can
-    /// change anything (an idle quorum of one).
+    /// change anything (an idle quorum of one). The time may have passed since the last step.
     #[must_use]
-    pub fn deadline(&self, now_ms: u64) -> Option<u64> {
-        self.next_deadline(now_ms)
+    pub fn deadline(&self) -> Option<u64> {
+        self.next_deadline(self.stepped_at_ms)
     }
 
     /// The newest epoch seen.

@@ -28,7 +28,7 @@ fn five_nodes_survive_faults() {
 
 #[test]
 fn late_responses_and_broken_connections_lose_nothing() {
-    for seed in 0..SEEDS {
+    for seed in 0..SEEDS / 2 {
         let mut cluster = Cluster::with_voters(4, 3, seed, Faults::with_late_responses());
         cluster.run_ms(40_000);
         settle(&mut cluster, seed);

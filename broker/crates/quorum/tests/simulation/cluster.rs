@@ -135,7 +135,7 @@ impl Cluster {
     }
 
     pub(crate) fn deadline(&self, node: usize) -> Option<u64> {
-        self.raft(node).and_then(|raft| raft.deadline(self.now))
+        self.raft(node).and_then(Raft::deadline)
     }
 
     pub(crate) fn committed(&self) -> usize {

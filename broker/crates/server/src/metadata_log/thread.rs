@@ -218,7 +218,7 @@ impl ThreadState {
     /// Until something has to be done without being asked.
     fn wait(&mut self) -> Duration {
         let now_ms = self.driver.now_ms();
-        self.raft_due_ms = self.driver.raft.deadline(now_ms);
+        self.raft_due_ms = self.driver.raft.deadline();
         let controller = self.controller.as_ref().and_then(Controller::deadline);
         let sync = self.driver.sync_schedule.deadline();
         let deadline = [self.raft_due_ms, controller, sync].into_iter().flatten().min();
