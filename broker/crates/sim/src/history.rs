@@ -4,11 +4,15 @@
 //! end when everything was read once more.
 
 mod access;
+mod catalog;
 mod commits;
+mod departures;
 mod holders;
+mod keys;
 mod log;
 mod promise;
 mod shares;
+mod spans;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -25,12 +29,18 @@ use barnabas_wire::ErrorCode;
 
 use crate::trace::Trace;
 pub use access::Access;
+use catalog::Catalog;
+pub use catalog::Fact;
 use commits::Commits;
 use holders::Holders;
+pub use keys::KeyedWrite;
+use keys::Keys;
 use log::PartitionHistory;
 pub use promise::{Guarantee, Promise};
 use shares::Shares;
 pub use shares::{Acknowledged, DELIVERIES_MAX, Delivery, Intent, LOCK_MS, Span, Verdict};
+use spans::Spans;
+pub use spans::{ProducerState, Written};
 pub use transactions::Fate;
 use transactions::Transactions;
 pub use value::{Partition, Read, Value};
@@ -58,6 +68,9 @@ struct State {
     /// By group, generation and partition.
     owners: BTreeMap<(String, i32, Partition), String>,
     holders: Holders,
+    catalog: Catalog,
+    keys: Keys,
+    spans: Spans,
     shares: Shares,
     transactions: Transactions,
     violations: Vec<Violation>,

@@ -11,6 +11,7 @@
 pub mod client;
 pub mod clock;
 pub mod cluster;
+pub mod compaction;
 pub mod history;
 pub mod host;
 pub mod identity;

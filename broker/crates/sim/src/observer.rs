@@ -8,11 +8,16 @@ mod committed;
 mod compacted;
 mod contents;
 mod decisions;
+mod durability;
 mod elections;
 mod images;
 mod leaders;
+mod placement;
+mod progress;
 #[cfg(test)]
 mod tests;
+
+pub use progress::{Excused, Goal};
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,15 +27,17 @@ use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_server::Node;
 
 use crate::cluster::Cluster;
-use crate::history::{History, Kind, Partition};
+use crate::history::{History, Kind, Partition, ProducerState};
 use crate::network::Heard;
-use crate::sharing;
+use crate::{compaction, sharing};
 use changes::Changes;
 use committed::{Committed, Copy};
 use decisions::Decisions;
+use durability::Durability;
 use elections::Elections;
 use images::Images;
 use leaders::{Leaders, Marks};
+use progress::NodeState;
 
 /// Something that is wrong.
 type Finding = (Kind, String);
@@ -43,6 +50,7 @@ pub struct Observer {
     committed: Committed,
     changes: Changes,
     images: Images,
+    durability: Durability,
     decisions: Decisions,
     newest: Arc<Image>,
     /// Ids of topics that were deleted.
@@ -56,12 +64,16 @@ impl Observer {
         for heard in cluster.world().network.heard() {
             findings.extend(self.hear(heard));
         }
-        let hosts = cluster.hosts.iter().filter(|host| host.is_running());
-        let nodes: Vec<(i32, &Arc<Node>)> =
-            hosts.filter_map(|host| Some((host.id, host.node()?))).collect();
+        let nodes = running(cluster);
+        let before = Arc::clone(&self.newest);
         for (id, node) in &nodes {
             self.image(*id, node, &mut findings);
         }
+        // A controller that was replaced still responds from its own, older image.
+        let is_placeable =
+            |node: &Node| placement::is_placeable(&before.cluster, &node.image.load().cluster);
+        let are_placeable = nodes.iter().all(|(_, node)| is_placeable(node));
+        history.brokers_placeable(are_placeable && !nodes.is_empty());
         let durable = history.promise().durable;
         for (id, node) in &nodes {
             self.replicas(*id, node, history, &mut findings);
@@ -81,6 +93,39 @@ impl Observer {
         let damages = contents::damages(cluster, &self.newest);
         for (kind, text) in contents::compare(cluster).into_iter().chain(damages) {
             history.violation(kind, text);
+        }
+    }
+
+    /// The newest image that any node has shown.
+    #[must_use]
+    pub fn newest(&self) -> &Arc<Image> {
+        &self.newest
+    }
+
+    /// The first thing that keeps the cluster from having recovered.
+    #[must_use]
+    pub fn obstacle(&self, cluster: &Cluster, goal: Goal<'_>) -> Option<(Kind, String)> {
+        let state = |(id, node): (i32, &Arc<Node>)| {
+            let replicas = node.partitions.all().into_iter();
+            let led = replicas.filter(|it| it.leading_epoch().is_some() && !it.is_offline());
+            let led = led.map(|it| (it.key, (it.last_stable_offset(), it.log.end_offset())));
+            let metadata_end = node.image.load().provenance.end_offset();
+            (id, NodeState { metadata_end, led: led.collect() })
+        };
+        progress::obstacle(goal, &self.newest, &running(cluster).into_iter().map(state).collect())
+    }
+
+    /// Checks the keys on every in-sync replica of the compacted topic. The cluster must have
+    /// recovered, and the producers must have stopped.
+    pub fn judge_keys(&self, cluster: &Cluster, history: &History) {
+        let partition = compaction::partition();
+        let topic = self.newest.topics.by_name(compaction::TOPIC);
+        let Some(state) = topic.and_then(|topic| topic.partition(partition.number)) else { return };
+        for (id, node) in running(cluster).into_iter().filter(|(id, _)| state.isr.contains(id)) {
+            let replica = node.partitions.named(&self.newest, compaction::TOPIC, partition.number);
+            if let Some(replica) = replica {
+                history.judge_keys(&partition, id, &contents::view(&replica));
+            }
         }
     }
 
@@ -106,10 +151,12 @@ impl Observer {
     fn image(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let image = node.image.load_full();
         findings.extend(self.images.look(id, &image));
+        findings.extend(self.durability.look(id, &image));
         findings.extend(self.decisions.look(id, &image, node.authorizer.as_ref()));
         if image.provenance.end_offset() <= self.newest.provenance.end_offset() {
             return;
         }
+        findings.extend(placement::judge(&self.newest, &image));
         let gone = self.newest.topics.iter().filter(|it| image.topics.by_id(it.id).is_none());
         self.deleted.extend(gone.map(|topic| topic.id.0));
         for topic in image.topics.iter() {
@@ -133,8 +180,12 @@ impl Observer {
                     log_start: replica.log.start_offset(),
                 };
                 findings.extend(self.leaders.leads(replica.key, epoch.0, id, now));
+                let partition = Partition::new(replica.topic(), replica.key.partition);
+                history.judge_spans(&partition, now.high_watermark, |producer_id| {
+                    let it = replica.log.producer(producer_id)?;
+                    Some(ProducerState { epoch: it.producer_epoch, open_from: it.txn_first_offset })
+                });
                 if replica.topic() == sharing::TOPIC {
-                    let partition = Partition::new(sharing::TOPIC, replica.key.partition);
                     history.leads_share_partition(&partition, id, epoch.0);
                 }
             }
@@ -164,6 +215,12 @@ impl Observer {
             }
         }
     }
+}
+
+/// The nodes that have started and not ended, with their ids.
+fn running(cluster: &Cluster) -> Vec<(i32, &Arc<Node>)> {
+    let hosts = cluster.hosts.iter().filter(|host| host.is_running());
+    hosts.filter_map(|host| Some((host.id, host.node()?))).collect()
 }
 
 /// Without its epochs.

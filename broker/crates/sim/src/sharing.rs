@@ -71,6 +71,7 @@ pub fn start(
             partition: partition.clone(),
             guarantee: Guarantee { acks: -1, idempotent: true },
             pause_ms: PAUSE_MS,
+            burst_bytes: 0,
             stop: stop.clone(),
         };
         let producers = Arc::clone(&group.producers);

@@ -7,13 +7,21 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::client::{Auditor, Late, Router, TopicPlan, Transactor, read_committed};
+use crate::client::{Auditor, Habits, Late, Router, TopicPlan, Transactor, read_committed};
 use crate::history::{History, Partition};
-use crate::scenario::{Faults, Scenario};
+use crate::scenario::Scenario;
+use crate::workload::LONG_TRANSACTION_MS;
+
+/// The topic of the transaction coordinators.
+pub const STATE_TOPIC: &str = "__transaction_state";
 
 const PARTITIONS: i32 = 3;
 /// Transactional producers: one of today, and one of before KIP-890.
-const PRODUCERS: u32 = 2;
+const PRODUCERS: usize = 2;
+/// Producers that keep their epoch: more than there are coordinator shards.
+const EPOCH_KEEPERS: usize = 4;
+/// Producers whose transactions stay open for long.
+const SLOW_PRODUCERS: usize = 3;
 /// The number of the first one. Other producers have lower ones.
 const FIRST: u32 = 10_000;
 /// Mean pause between two transactions, ms.
@@ -23,36 +31,75 @@ const PAUSE_MS: u64 = 100;
 /// transactions needs logs that last.
 #[must_use]
 pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
-    scenario.workload.transactions.then(|| TopicPlan {
+    let mut topic = TopicPlan {
         name: "transfers".to_owned(),
         partitions: PARTITIONS,
         ..scenario.topics[0].clone()
-    })
+    };
+    if scenario.workload.long_transactions {
+        // As in production, the active segment is older than any transaction may be.
+        topic.configs.push(("segment.ms".to_owned(), "604800000".to_owned()));
+    }
+    scenario.workload.transactions.then_some(topic)
 }
 
 /// Starts the clients. `router` makes each of them its way to the brokers.
 pub fn start(
     topic: &TopicPlan,
-    faults: Faults,
+    scenario: &Scenario,
     history: &Arc<History>,
     router: impl Fn() -> Router,
     stop: &watch::Receiver<bool>,
     clients: &mut JoinSet<()>,
 ) {
-    for number in 0..PRODUCERS {
+    let Scenario { faults, workload, .. } = scenario;
+    let transactor = |number: u32, habits: Habits| Transactor {
+        router: router(),
+        history: Arc::clone(history),
+        transactional_id: format!("transactor{number}"),
+        number: FIRST + number,
+        partitions: partitions(topic),
+        has_epoch_per_transaction: !habits.keeps_epoch,
+        habits,
+        has_stray_request: false,
+        late: None,
+        dies: false,
+        pause_ms: 2 * PAUSE_MS,
+        stop: stop.clone(),
+    };
+    let mut numbers = 0_u32..;
+    for number in numbers.by_ref().take(PRODUCERS) {
         let transactor = Transactor {
-            router: router(),
-            history: Arc::clone(history),
-            transactional_id: format!("transactor{number}"),
-            number: FIRST + number,
-            partitions: partitions(topic),
             has_epoch_per_transaction: number == 0,
             late: faults.late.then(Late::default),
             dies: faults.orphans,
             pause_ms: PAUSE_MS,
-            stop: stop.clone(),
+            ..transactor(number, Habits::default())
         };
         clients.spawn(transactor.run());
+    }
+    for number in numbers.by_ref().take(if workload.epoch_keepers { EPOCH_KEEPERS } else { 0 }) {
+        // Small transactions with mixed outcomes, so that a missing marker changes an outcome.
+        let habits = Habits {
+            keeps_epoch: true,
+            commits_offsets: number.is_multiple_of(4),
+            partition_probability: 0.2,
+            commit_probability: 0.55,
+            open_max_ms: 2 * PAUSE_MS,
+            ..Habits::default()
+        };
+        clients.spawn(transactor(number, habits).run());
+    }
+    for number in numbers.take(if workload.long_transactions { SLOW_PRODUCERS } else { 0 }) {
+        let habits = Habits {
+            keeps_epoch: number.is_multiple_of(2),
+            commits_offsets: false,
+            // Some of them time out.
+            open_max_ms: u64::from(LONG_TRANSACTION_MS.unsigned_abs()) * 5 / 4,
+            timeout_ms: LONG_TRANSACTION_MS,
+            ..Habits::default()
+        };
+        clients.spawn(transactor(number, habits).run());
     }
     for partition in partitions(topic) {
         let (history, stop) = (Arc::clone(history), stop.clone());
@@ -79,7 +126,7 @@ pub async fn judge(topic: &TopicPlan, history: &History, router: &mut Router, pa
 /// All partitions that transactions need, those of their coordinators included.
 #[must_use]
 pub fn involved(topic: &TopicPlan) -> Vec<Partition> {
-    let coordinators = (0..2).map(|number| Partition::new("__transaction_state", number));
+    let coordinators = (0..2).map(|number| Partition::new(STATE_TOPIC, number));
     partitions(topic).into_iter().chain(coordinators).collect()
 }
 

@@ -1,25 +1,33 @@
 //! Administration.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use barnabas_metadata::image::ConfigResource;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+    CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest,
 };
+use barnabas_wire::api::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use super::Router;
+use super::{Lost, Router};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_millis(200);
 const VERSION: i16 = 7;
 const CONFIGS_VERSION: i16 = 1;
-/// `ConfigResource.Type.GROUP`.
-const GROUP: i8 = 32;
+const ELECT_VERSION: i16 = 2;
+/// Timeout of requests that are sent once, during faults.
+const ONCE: Duration = Duration::from_secs(3);
+/// `ElectionType.PREFERRED`.
+const PREFERRED: i8 = 0;
 /// `AlterConfigOp.OpType.SET`.
 const SET: i8 = 0;
+/// `AlterConfigOp.OpType.DELETE`.
+const DELETE: i8 = 1;
 
 /// A topic of a scenario.
 #[derive(Clone, Debug)]
@@ -63,22 +71,60 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) -> bool {
 
 /// Sets a config of a group; tries until the cluster has it.
 pub async fn configure_group(router: &mut Router, group: &str, name: &str, value: &str) {
-    let (name, value) = (name.to_owned(), Some(value.to_owned()));
-    let resource = AlterConfigsResource {
-        resource_type: GROUP,
-        resource_name: group.to_owned(),
-        configs: vec![AlterableConfig { name, config_operation: SET, value }],
-    };
-    let request =
-        IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    let (group, configs) = (ConfigResource::group(group), [(name, Some(value))]);
     loop {
-        let answer = router.any(CONFIGS_VERSION, &request, PATIENCE).await;
-        let code = answer.ok().and_then(|answer| Some(answer.responses.first()?.error_code));
-        if code == Some(ErrorCode::NONE) {
+        let broker = router.random().pick(router.bootstrap());
+        if alter_configs(router, broker, &group, &configs).await == Ok(ErrorCode::NONE) {
             return;
         }
         tokio::time::sleep(RETRY).await;
     }
+}
+
+/// Sends one IncrementalAlterConfigs to a broker. A config without a value is deleted.
+pub(super) async fn alter_configs(
+    router: &mut Router,
+    broker: SocketAddr,
+    resource: &ConfigResource,
+    configs: &[(&str, Option<&str>)],
+) -> Result<ErrorCode, Lost> {
+    let config = |(name, value): &(&str, Option<&str>)| AlterableConfig {
+        name: (*name).to_owned(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.map(str::to_owned),
+    };
+    let resource = AlterConfigsResource {
+        resource_type: resource.resource_type.value(),
+        resource_name: resource.name.clone(),
+        configs: configs.iter().map(config).collect(),
+    };
+    let request =
+        IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    let response = router.at(broker, CONFIGS_VERSION, &request, ONCE).await?;
+    Ok(response.responses.first().ok_or(Lost)?.error_code)
+}
+
+/// Sends one CreateTopics to any broker.
+pub(super) async fn create_topic(
+    router: &mut Router,
+    plan: &TopicPlan,
+    validate_only: bool,
+) -> Result<CreatableTopicResult, Lost> {
+    let topics = vec![creatable(plan)];
+    let request = CreateTopicsRequest { topics, timeout_ms: 2_000, validate_only };
+    router.any(VERSION, &request, ONCE).await?.topics.pop().ok_or(Lost)
+}
+
+/// Requests the preferred leaders of some partitions of a topic, or of all partitions.
+pub(super) async fn elect_preferred(
+    router: &mut Router,
+    only: Option<(&str, Vec<i32>)>,
+) -> Result<(), Lost> {
+    let topic_partitions = only
+        .map(|(topic, partitions)| vec![TopicPartitions { topic: topic.to_owned(), partitions }]);
+    let request =
+        ElectLeadersRequest { election_type: PREFERRED, topic_partitions, timeout_ms: 2_000 };
+    router.any(ELECT_VERSION, &request, ONCE).await.map(drop)
 }
 
 fn creatable(plan: &TopicPlan) -> CreatableTopic {

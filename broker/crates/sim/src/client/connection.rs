@@ -130,6 +130,15 @@ impl Connection {
         Ok(Answer { connection: self.clone(), version, frame: receiver, request: PhantomData })
     }
 
+    /// Sends encoded requests in one write and disconnects without reading a response.
+    pub(super) async fn hang_up_after(&self, frames: &[u8]) -> Result<(), Lost> {
+        let mut writer = self.writer.lock().await;
+        let written = writer.write_all(frames).await;
+        let closed = writer.shutdown().await;
+        self.close();
+        written.and(closed).map_err(|_| Lost)
+    }
+
     pub(super) async fn call<R: Request>(
         &self,
         version: i16,

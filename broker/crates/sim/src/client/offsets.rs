@@ -42,12 +42,24 @@ pub(super) async fn commit(
     offset: i64,
 ) -> Result<ErrorCode, Lost> {
     let connection = router.coordinator(group).await?;
+    let request = commit_request(group, by, partition, offset);
+    let response = connection.call(by.version, &request, REQUEST).await?;
+    let answer = response.topics.first().and_then(|topic| topic.partitions.first());
+    Ok(answer.ok_or(Lost)?.error_code)
+}
+
+pub(super) fn commit_request(
+    group: &str,
+    by: &Committing,
+    partition: &Partition,
+    offset: i64,
+) -> OffsetCommitRequest {
     let committed = OffsetCommitRequestPartition {
         partition_index: partition.number,
         committed_offset: offset,
         ..OffsetCommitRequestPartition::default()
     };
-    let request = OffsetCommitRequest {
+    OffsetCommitRequest {
         group_id: group.to_owned(),
         generation_id_or_member_epoch: by.generation,
         member_id: by.member.clone(),
@@ -57,10 +69,7 @@ pub(super) async fn commit(
             ..OffsetCommitRequestTopic::default()
         }],
         ..OffsetCommitRequest::default()
-    };
-    let response = connection.call(by.version, &request, REQUEST).await?;
-    let answer = response.topics.first().and_then(|topic| topic.partitions.first());
-    Ok(answer.ok_or(Lost)?.error_code)
+    }
 }
 
 /// -1: there is none.

@@ -27,6 +27,8 @@ const BACKOFF: Duration = Duration::from_millis(100);
 const REQUEST: Duration = Duration::from_secs(10);
 /// `delivery.timeout.ms`.
 const DELIVERY: Duration = Duration::from_secs(40);
+/// Large and small records alternate in runs of this many.
+const BURST_RECORDS: u32 = 32;
 
 /// Produces values that are never repeated, until it is stopped.
 #[derive(Debug)]
@@ -43,6 +45,8 @@ pub struct Producer {
     pub guarantee: Guarantee,
     /// Mean pause between two rounds, ms.
     pub pause_ms: u64,
+    /// Size to which the values of a burst are padded; 0 for no bursts.
+    pub burst_bytes: usize,
     /// Says when to stop.
     pub stop: watch::Receiver<bool>,
 }
@@ -222,28 +226,55 @@ impl Producer {
         let options = BatchOptions { producer, ..BatchOptions::default() };
         let mut builder = BatchBuilder::new(options);
         for value in &batch.values {
-            builder.append(value.timestamp_ms(), None, Some(value.to_string().as_bytes()));
+            let mut text = value.to_string().into_bytes();
+            if (value.number / BURST_RECORDS).is_multiple_of(2) {
+                text.resize(self.burst_bytes.max(text.len()), b' ');
+            }
+            builder.append(value.timestamp_ms(), None, Some(&text));
         }
-        let records = Some(builder.build().to_bytes());
-        ProduceRequest {
-            acks: self.guarantee.acks,
-            timeout_ms: 5_000,
-            topic_data: vec![TopicProduceData {
-                name: self.partition.topic.to_string(),
-                partition_data: vec![PartitionProduceData {
-                    index: self.partition.number,
-                    records,
-                }],
-                ..TopicProduceData::default()
-            }],
-            ..ProduceRequest::default()
-        }
+        produce_request(&self.partition, self.guarantee.acks, builder)
     }
 
     fn give_up(&self, window: &mut VecDeque<Batch>) {
         for batch in window.drain(..) {
             self.history.gave_up(&self.partition, &batch.values, batch.uncertain);
         }
+    }
+}
+
+/// Sends a batch with `acks=all` once. After a failure the next request looks up the leader again.
+pub(super) async fn produce_once(
+    router: &mut Router,
+    partition: &Partition,
+    batch: BatchBuilder,
+) -> Result<ErrorCode, Lost> {
+    let request = produce_request(partition, -1, batch);
+    let response = router.leader(partition).await?.call(VERSION, &request, REQUEST).await;
+    let code = response.and_then(|response| {
+        let topic = response.responses.first().ok_or(Lost)?;
+        Ok(topic.partition_responses.first().ok_or(Lost)?.error_code)
+    });
+    if code != Ok(ErrorCode::NONE) {
+        router.forget_leader(partition);
+    }
+    code
+}
+
+pub(super) fn produce_request(
+    partition: &Partition,
+    acks: i16,
+    batch: BatchBuilder,
+) -> ProduceRequest {
+    let records = Some(batch.build().to_bytes());
+    ProduceRequest {
+        acks,
+        timeout_ms: 5_000,
+        topic_data: vec![TopicProduceData {
+            name: partition.topic.to_string(),
+            partition_data: vec![PartitionProduceData { index: partition.number, records }],
+            ..TopicProduceData::default()
+        }],
+        ..ProduceRequest::default()
     }
 }
 

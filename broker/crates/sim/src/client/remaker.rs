@@ -17,6 +17,9 @@ use tokio::time::{Instant, timeout};
 use super::{Lost, Router, TopicPlan, create_topics};
 use crate::history::{History, Kind, Partition};
 
+/// The only topic that is ever deleted.
+pub const REMADE_TOPIC: &str = "again";
+
 const DELETE_VERSION: i16 = 6;
 const LIST_VERSION: i16 = 7;
 /// Names topics by id: what is meant for one never reaches its successor.

@@ -1,10 +1,12 @@
 //! A network that delivers the markers of transactions once more, late and in any order.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
 
 use super::Router;
+use crate::history::History;
 use crate::network::SimNetwork;
 
 const VERSION: i16 = 2;
@@ -17,6 +19,8 @@ pub struct Repeater {
     pub router: Router,
     /// Where the markers are overheard.
     pub network: SimNetwork,
+    /// Knows which producers keep their epoch.
+    pub history: Arc<History>,
     /// Says when to stop.
     pub stop: watch::Receiver<bool>,
 }
@@ -34,7 +38,10 @@ impl Repeater {
             if late.is_empty() || random.chance(0.3) {
                 continue;
             }
-            let (leader, request) = late.swap_remove(random.index(late.len()));
+            let (leader, mut request) = late.swap_remove(random.index(late.len()));
+            // Nothing distinguishes such a producer's old marker from its next one, so coordinators
+            // must not send duplicates. TCP does not create any.
+            request.markers.retain(|marker| !self.history.keeps_epoch(marker.producer_id));
             // Whatever the answer is: the coordinator has one already.
             let _ = self.router.at(leader, VERSION, &request, REQUEST).await;
         }

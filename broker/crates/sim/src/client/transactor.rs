@@ -1,8 +1,10 @@
 //! A transactional producer that writes to several partitions, with Java's retries.
 
+mod habits;
 mod late;
 mod offsets;
 
+pub use habits::Habits;
 pub use late::Late;
 
 use std::collections::BTreeMap;
@@ -15,13 +17,15 @@ use barnabas_wire::api::add_partitions_to_txn::{
 };
 use barnabas_wire::api::end_txn::EndTxnRequest;
 use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
-use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use barnabas_wire::{ErrorCode, Request};
+use barnabas_wire::api::produce::ProduceRequest;
+use barnabas_wire::{ApiKey, ErrorCode, Request};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
+use super::keyed::append_keyed;
+use super::producer::produce_request;
 use super::{Lost, Router};
-use crate::history::{Fate, History, Partition, Value};
+use crate::history::{Fate, History, KeyedWrite, Partition, Value, Written};
 
 const INIT_VERSION: i16 = 5;
 const ADD_VERSION: i16 = 3;
@@ -31,8 +35,6 @@ const BACKOFF: Duration = Duration::from_millis(100);
 const REQUEST: Duration = Duration::from_secs(10);
 /// How long it repeats a request. Transactions may time out meanwhile.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// `transaction.timeout.ms`.
-const TIMEOUT_MS: i32 = 10_000;
 
 /// Commits and aborts transactions of values that are never repeated.
 #[derive(Debug)]
@@ -49,6 +51,11 @@ pub struct Transactor {
     pub partitions: Vec<Partition>,
     /// Whether it is a client of today, which gets an epoch with each transaction (KIP-890).
     pub has_epoch_per_transaction: bool,
+    /// What its transactions look like.
+    pub habits: Habits,
+    /// Whether an EndTxn or TxnOffsetCommit of the current epoch got no response, so that it may
+    /// still arrive.
+    pub has_stray_request: bool,
     /// What the network holds up, if it does.
     pub late: Option<Late>,
     /// Whether it dies in its first transaction. Another one comes, with another transactional id.
@@ -64,6 +71,8 @@ pub struct Transactor {
 struct Session {
     id: i64,
     epoch: i16,
+    /// The number of the current transaction in the history.
+    transaction: usize,
     sequences: BTreeMap<i32, i32>,
 }
 
@@ -90,30 +99,31 @@ impl Transactor {
                 continue;
             };
             let plan = self.plan(&mut current, &mut next_value);
-            let batches = plan.iter().flat_map(|(_, batches)| batches);
-            let values = batches.flat_map(|batch| batch.values.iter().copied());
-            let transaction = self.history.transaction_begins(values.collect());
+            let transaction = self.begin(&plan);
+            current.transaction = transaction;
             let is_written = self.write(&current, plan).await
-                && self.offer(&current, offset_of(transaction)).await;
+                && (!self.habits.commits_offsets
+                    || self.offer(&current, offset_of(transaction)).await);
             if is_written && std::mem::take(&mut self.dies) {
                 self.transactional_id.push_str(", the second");
                 continue;
             }
-            let commits = is_written && self.router.random().chance(0.8);
-            session = self.end(current, transaction, commits).await;
+            if is_written && !is_last && self.habits.open_max_ms > 0 {
+                tokio::time::sleep(self.router.random().millis(0..self.habits.open_max_ms)).await;
+            }
+            let commits = is_written && self.router.random().chance(self.habits.commit_probability);
+            session = self.end(current, commits).await;
             if is_last && commits && session.is_some() {
-                while !self.check_offset().await {
+                while self.habits.commits_offsets && !self.check_offset().await {
                     tokio::time::sleep(BACKOFF).await;
                 }
                 return;
             }
-            if self.router.random().chance(0.3) {
+            if self.habits.commits_offsets && self.router.random().chance(0.3) {
                 self.check_offset().await;
             }
-            if !is_written || !self.has_epoch_per_transaction {
-                // Some of the sequences may be used, and some not. And where the epoch stays, a
-                // request or marker that comes late ends the next transaction: a known flaw of the
-                // protocol before KIP-890.
+            // After a failed write, it is unknown which sequences are used.
+            if !is_written || !self.may_reuse_session() {
                 session = None;
             }
             let pause = self.router.random().millis(0..self.pause_ms * 2 + 1);
@@ -121,11 +131,35 @@ impl Transactor {
         }
     }
 
+    /// Before KIP-890, a request of the last transaction that arrives late takes effect in the next
+    /// one, in Apache Kafka too. Only a new epoch prevents that.
+    fn may_reuse_session(&self) -> bool {
+        self.has_epoch_per_transaction || (self.habits.keeps_epoch && !self.has_stray_request)
+    }
+
+    /// Records a new transaction in the history, and returns its number.
+    fn begin(&self, plan: &Plan) -> usize {
+        let values = |batches: &[Batch]| -> Vec<Value> {
+            batches.iter().flat_map(|batch| batch.values.iter().copied()).collect()
+        };
+        if !self.habits.has_keys {
+            let all = plan.iter().flat_map(|(_, batches)| values(batches));
+            return self.history.transaction_begins(all.collect());
+        }
+        // Compaction removes parts of a transaction, so only the last value of each key is checked.
+        let transaction = self.history.transaction_begins(Vec::new());
+        let write = KeyedWrite::Transactional(transaction);
+        for (partition, batches) in plan {
+            self.history.wrote_keys(partition, &values(batches), write);
+        }
+        transaction
+    }
+
     /// Fences whoever had the transactional id before, and aborts what that one left open.
     async fn init(&mut self) -> Option<Session> {
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
-            transaction_timeout_ms: TIMEOUT_MS,
+            transaction_timeout_ms: self.habits.timeout_ms,
             ..InitProducerIdRequest::default()
         };
         let response = self.ask(INIT_VERSION, &request).await.ok();
@@ -134,6 +168,9 @@ impl Transactor {
             return None;
         };
         self.history.producer_id(response.producer_id, response.producer_epoch);
+        let keeps_epoch = self.habits.keeps_epoch;
+        self.history.transactional_id(&self.transactional_id, response.producer_id, keeps_epoch);
+        self.has_stray_request = false;
         Some(Session::new(response.producer_id, response.producer_epoch))
     }
 
@@ -141,9 +178,9 @@ impl Transactor {
     fn plan(&self, session: &mut Session, next_value: &mut u32) -> Plan {
         let random = self.router.random();
         let mut partitions = self.partitions.clone();
-        partitions.retain(|_| random.chance(0.7));
+        partitions.retain(|_| random.chance(self.habits.partition_probability));
         if partitions.is_empty() {
-            partitions.clone_from(&self.partitions);
+            partitions.push(self.partitions[random.index(self.partitions.len())].clone());
         }
         let mut batch = |partition: &Partition| {
             let count = u32::try_from(random.within(1..4)).unwrap_or(1);
@@ -255,6 +292,9 @@ impl Transactor {
                 ErrorCode::NONE => {
                     let end = answer.base_offset + batches[index].values.len() as i64;
                     self.history.transaction_written(partition, end);
+                    let Session { id, epoch, transaction, .. } = *session;
+                    let written = Written { transaction, epoch, offset: answer.base_offset };
+                    self.history.span_extends(partition, id, written);
                     acked.push(index);
                 }
                 ErrorCode::DUPLICATE_SEQUENCE_NUMBER => acked.push(index),
@@ -276,33 +316,29 @@ impl Transactor {
         let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
         let mut builder = BatchBuilder::new(options);
         for value in &batch.values {
-            builder.append(value.timestamp_ms(), None, Some(value.to_string().as_bytes()));
+            if self.habits.has_keys {
+                append_keyed(&mut builder, *value);
+            } else {
+                builder.append(value.timestamp_ms(), None, Some(value.to_string().as_bytes()));
+            }
         }
-        let records = Some(builder.build().to_bytes());
-        ProduceRequest {
-            transactional_id: Some(self.transactional_id.clone()),
-            acks: -1,
-            timeout_ms: 5_000,
-            topic_data: vec![TopicProduceData {
-                name: partition.topic.to_string(),
-                partition_data: vec![PartitionProduceData { index: partition.number, records }],
-                ..TopicProduceData::default()
-            }],
-        }
+        let transactional_id = Some(self.transactional_id.clone());
+        ProduceRequest { transactional_id, ..produce_request(partition, -1, builder) }
     }
 
     /// Commits or aborts. Returns who the client is in its next transaction; `None` if it has to
     /// ask for that.
-    async fn end(
-        &mut self,
-        session: Session,
-        transaction: usize,
-        commits: bool,
-    ) -> Option<Session> {
+    async fn end(&mut self, session: Session, commits: bool) -> Option<Session> {
+        let transaction = session.transaction;
+        if !self.has_epoch_per_transaction {
+            self.history.spans_end(session.id);
+        }
         let (group, offset) = (self.group(), offset_of(transaction));
         if commits {
             self.history.transaction_turns(transaction, Fate::Uncertain);
-            self.history.committing(&group, &self.partitions[0], offset);
+            if self.habits.commits_offsets {
+                self.history.committing(&group, &self.partitions[0], offset);
+            }
         }
         let request = EndTxnRequest {
             transactional_id: self.transactional_id.clone(),
@@ -317,7 +353,9 @@ impl Transactor {
         match code {
             ErrorCode::NONE if commits => {
                 self.history.transaction_turns(transaction, Fate::Committed);
-                self.history.committed(&group, &self.partitions[0], offset);
+                if self.habits.commits_offsets {
+                    self.history.committed(&group, &self.partitions[0], offset);
+                }
             }
             ErrorCode::NONE => {}
             code => {
@@ -365,7 +403,9 @@ impl Transactor {
 
     async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Lost> {
         let coordinator = self.router.coordinator_of_transactions(&self.transactional_id).await?;
-        coordinator.call(version, request, REQUEST).await
+        let response = coordinator.call(version, request, REQUEST).await;
+        self.has_stray_request |= response.is_err() && R::KEY == ApiKey::EndTxn;
+        response
     }
 }
 
@@ -383,6 +423,6 @@ fn offset_of(transaction: usize) -> i64 {
 
 impl Session {
     fn new(id: i64, epoch: i16) -> Self {
-        Self { id, epoch, sequences: BTreeMap::new() }
+        Self { id, epoch, transaction: 0, sequences: BTreeMap::new() }
     }
 }

@@ -23,6 +23,9 @@ pub(super) struct Transactions {
     /// Where partitions end at least.
     ends: BTreeMap<Partition, i64>,
     readers: BTreeMap<Partition, Reader>,
+    transactional_ids: BTreeSet<String>,
+    /// Ids of the producers that use one epoch for many transactions.
+    epoch_keepers: BTreeSet<i64>,
 }
 
 /// One that has read a partition from its beginning while transactions were written.
@@ -44,6 +47,25 @@ struct Transaction {
 type Finding = (Kind, String);
 
 impl History {
+    /// A transactional id was given this producer id.
+    pub fn transactional_id(&self, transactional_id: &str, producer_id: i64, keeps_epoch: bool) {
+        let transactions = &mut self.state().transactions;
+        transactions.transactional_ids.insert(transactional_id.to_owned());
+        transactions.epoch_keepers.extend(keeps_epoch.then_some(producer_id));
+    }
+
+    /// Every transactional id that was in use.
+    #[must_use]
+    pub fn transactional_ids(&self) -> BTreeSet<String> {
+        self.state().transactions.transactional_ids.clone()
+    }
+
+    /// Whether the producer uses one epoch for many transactions.
+    #[must_use]
+    pub fn keeps_epoch(&self, producer_id: i64) -> bool {
+        self.state().transactions.epoch_keepers.contains(&producer_id)
+    }
+
     /// A transaction with these values begins. Returns its number.
     pub fn transaction_begins(&self, values: Vec<Value>) -> usize {
         let mut state = self.state();
@@ -123,6 +145,10 @@ impl History {
 }
 
 impl Transactions {
+    pub(super) fn fate(&self, number: usize) -> Fate {
+        self.all[number].fate
+    }
+
     /// How many have this fate, as far as their clients know.
     pub(super) fn count(&self, fate: Fate) -> u64 {
         self.all.iter().filter(|transaction| transaction.fate == fate).count() as u64

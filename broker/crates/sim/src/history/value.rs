@@ -44,6 +44,24 @@ impl Value {
         Some(Self { producer: producer.parse().ok()?, number: number.parse().ok()? })
     }
 
+    /// Its key in a compacted topic. Keys come from a window that moves on, so that the final state
+    /// of old keys is never overwritten.
+    #[must_use]
+    pub fn key(self) -> String {
+        format!("k{}:{}", self.producer, self.number / 8 + self.scrambled() % 8)
+    }
+
+    /// Whether it is written to a compacted topic as a tombstone.
+    #[must_use]
+    pub fn is_tombstone(self) -> bool {
+        (self.scrambled() / 8).is_multiple_of(3)
+    }
+
+    /// Fibonacci hashing of the number.
+    fn scrambled(self) -> u32 {
+        self.number.wrapping_mul(0x9e37_79b9) >> 16
+    }
+
     /// A timestamp for it.
     #[must_use]
     pub fn timestamp_ms(self) -> i64 {

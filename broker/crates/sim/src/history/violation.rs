@@ -68,6 +68,16 @@ pub enum Kind {
     WentBack,
     /// Two nodes have different metadata at the same offset.
     MetadataDiverged,
+    /// Metadata that was committed or acknowledged is gone.
+    MetadataLost,
+    /// An unfenced broker does not follow the metadata log.
+    MetadataFrozen,
+    /// A new partition misses a rack, or was rejected although enough brokers were available.
+    Misplaced,
+    /// A member is still in its group although it left.
+    LeaveDropped,
+    /// A partition, reassignment or transaction makes no progress after the faults have ended.
+    Stalled,
     /// A topic has the id of one that was deleted.
     TopicIdReused,
     /// A voter of the metadata quorum gave its vote to two candidates of one epoch.

@@ -12,7 +12,7 @@ use barnabas_storage::ReadRequest;
 use super::Finding;
 use super::compacted::{differing, newest};
 use crate::cluster::Cluster;
-use crate::history::{Kind, Partition, Rotten};
+use crate::history::{Kind, Partition, Rotten, Value};
 
 /// Base offset, leader epoch and checksum of a batch.
 pub(super) type Batch = (i64, i32, u32);
@@ -41,6 +41,15 @@ pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
         Some((Kind::ReplicasDiffer, text))
     });
     differences.collect()
+}
+
+/// The last committed value of each key in a replica of a compacted topic.
+pub(super) fn view(replica: &Replica) -> BTreeMap<String, Value> {
+    let keys = newest(&read(replica, replica.log.end_offset())).into_iter();
+    let live = keys.filter_map(|(key, last)| {
+        Some((String::from_utf8_lossy(&key).into_owned(), Value::parse(&last.value?)?))
+    });
+    live.collect()
 }
 
 /// A batch, and whether its checksum is right.

@@ -1,18 +1,17 @@
 //! Metadata: at one offset of its log, all nodes have the same.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use barnabas_metadata::Image;
+use barnabas_metadata::record::MetadataRecord;
 
 use super::Finding;
 use crate::history::Kind;
 
 #[derive(Debug, Default)]
 pub(super) struct Images {
-    /// Hash of the image that ends at an offset, and who had it first.
-    hashes: BTreeMap<i64, (u64, i32)>,
+    /// The records of the image that ends at an offset, and who had it first.
+    records: BTreeMap<i64, (Vec<MetadataRecord>, i32)>,
     /// The last image that was looked at, per node.
     looked: BTreeMap<i32, i64>,
 }
@@ -24,16 +23,12 @@ impl Images {
         if self.looked.insert(node, end) == Some(end) {
             return None;
         }
-        let mut hasher = DefaultHasher::new();
-        let mut text = String::new();
-        for record in image.records() {
-            text.clear();
-            let _ = write!(text, "{record:?}");
-            text.hash(&mut hasher);
-        }
-        let hash = hasher.finish();
-        let (known, first) = *self.hashes.entry(end).or_insert((hash, node));
+        let records = image.records();
+        let Some((known, first)) = self.records.get(&end) else {
+            self.records.insert(end, (records, node));
+            return None;
+        };
         let text = || format!("{first} and {node} differ at offset {end}");
-        (known != hash).then(|| (Kind::MetadataDiverged, text()))
+        (*known != records).then(|| (Kind::MetadataDiverged, text()))
     }
 }

@@ -1,5 +1,7 @@
 //! Facts written by hand: of each check some that it must accept and some that it must reject.
 
+mod recovery;
+
 use barnabas_metadata::image::{Delta, PartitionImage, Provenance};
 use barnabas_metadata::record::{
     AccessControlEntryRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,

@@ -57,7 +57,8 @@ impl Transactor {
     async fn send_offset(&mut self, request: &TxnOffsetCommitRequest) -> Result<ErrorCode, Lost> {
         let version = if self.has_epoch_per_transaction { 5 } else { 4 };
         let coordinator = self.router.coordinator(&request.group_id).await?;
-        let response = coordinator.call(version, request, REQUEST).await?;
+        let response = coordinator.call(version, request, REQUEST).await;
+        let response = response.inspect_err(|Lost| self.has_stray_request = true)?;
         let answer = response.topics.first().and_then(|topic| topic.partitions.first());
         Ok(answer.ok_or(Lost)?.error_code)
     }

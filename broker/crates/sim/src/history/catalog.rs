@@ -1,0 +1,142 @@
+//! What administrators were told: acknowledged metadata stays, and a topic is only rejected for its
+//! replication factor when brokers are missing.
+
+use barnabas_metadata::Image;
+use barnabas_metadata::image::ConfigResource;
+use tokio::time::Instant;
+
+use super::{History, Kind};
+
+/// A piece of metadata that no client of the simulation removes or changes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fact {
+    /// The broker with this id is registered.
+    Broker(i32),
+    /// A partition exists.
+    Partition {
+        /// The topic's name.
+        topic: String,
+        /// The topic's id.
+        id: [u8; 16],
+        /// The partition's index.
+        number: i32,
+    },
+    /// A config has a value.
+    Config {
+        /// The topic or group.
+        resource: ConfigResource,
+        /// The config's name.
+        name: String,
+        /// The config's value.
+        value: String,
+    },
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Catalog {
+    acknowledged: Vec<Fact>,
+    /// Since when every broker has been able to take replicas, as far as the observer can tell.
+    placeable_since: Option<Instant>,
+}
+
+impl Fact {
+    /// Whether the image contains this piece of metadata.
+    #[must_use]
+    pub fn holds(&self, image: &Image) -> bool {
+        match self {
+            Self::Broker(id) => image.cluster.broker(*id).is_some(),
+            Self::Partition { topic, id, number } => {
+                let topic = image.topics.by_name(topic).filter(|topic| topic.id.0 == *id);
+                topic.is_some_and(|topic| topic.partition(*number).is_some())
+            }
+            Self::Config { resource, name, value } => {
+                image.configs.value(resource, name) == Some(value.as_str())
+            }
+        }
+    }
+}
+
+impl History {
+    /// The request that established this fact was acknowledged.
+    pub fn metadata_acknowledged(&self, fact: Fact) {
+        self.trace.event(|| format!("acknowledged {fact:?}"));
+        self.state().catalog.acknowledged.push(fact);
+    }
+
+    /// Checks the newest image, after all faults have ended, against what was acknowledged.
+    pub fn judge_metadata(&self, image: &Image) {
+        let mut state = self.state();
+        let lost = state.catalog.acknowledged.iter().find(|fact| !fact.holds(image));
+        if let Some(text) = lost.map(|fact| format!("{fact:?} was acknowledged and is gone")) {
+            state.accuse(Kind::MetadataLost, text);
+        }
+    }
+
+    /// The observer reports whether every broker could take replicas since its last look.
+    pub fn brokers_placeable(&self, are_placeable: bool) {
+        let since = &mut self.state().catalog.placeable_since;
+        *since = are_placeable.then(|| since.unwrap_or_else(Instant::now));
+    }
+
+    /// A topic with no more replicas than brokers, requested at `requested`, was rejected with
+    /// INVALID_REPLICATION_FACTOR.
+    pub fn placement_rejected(&self, requested: Instant, message: &str) {
+        let mut state = self.state();
+        self.trace.event(|| format!("a topic is rejected: {message}"));
+        if state.catalog.placeable_since.is_some_and(|since| since < requested) {
+            let text = format!("a topic was rejected while no broker was shutting down: {message}");
+            state.accuse(Kind::Misplaced, text);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use barnabas_metadata::image::{Delta, Provenance};
+    use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
+
+    use super::*;
+    use crate::history::Promise;
+    use crate::trace::Trace;
+
+    fn history() -> History {
+        History::new(Trace::new(false), Promise { durable: true })
+    }
+
+    #[test]
+    fn acknowledged_metadata_exists_at_the_end() {
+        let mut delta = Delta::new(&Image::default());
+        let resource = ConfigResource::group("g");
+        let record = ConfigRecord {
+            resource_type: resource.resource_type.value(),
+            resource_name: "g".to_owned(),
+            name: "n".to_owned(),
+            value: Some("v".to_owned()),
+        };
+        delta.replay(&MetadataRecord::Config(record)).unwrap();
+        let history = history();
+        let (name, value) = ("n".to_owned(), "v".to_owned());
+        history.metadata_acknowledged(Fact::Config { resource, name, value });
+        history.judge_metadata(&delta.finish(Provenance::default()).0);
+        assert_eq!(history.violations(), []);
+        history.judge_metadata(&Image::default());
+        assert_eq!(history.violations()[0].kind, Kind::MetadataLost);
+    }
+
+    #[test]
+    fn a_rejection_is_wrong_only_if_brokers_were_placeable_throughout() {
+        let history = history();
+        let later = Instant::now() + Duration::from_secs(3_600);
+        let earlier = Instant::now();
+        history.brokers_placeable(true);
+        history.placement_rejected(earlier, "");
+        history.brokers_placeable(false);
+        history.placement_rejected(later, "");
+        assert_eq!(history.violations(), []);
+        history.brokers_placeable(true);
+        history.placement_rejected(later, "");
+        assert_eq!(history.violations()[0].kind, Kind::Misplaced);
+    }
+}

@@ -1,0 +1,40 @@
+//! Replica placement: a new partition is spread over as many racks as possible. Only a broker in
+//! controlled shutdown takes no replicas; one that has stopped or is fenced does.
+
+use std::collections::BTreeSet;
+
+use barnabas_metadata::Image;
+use barnabas_metadata::image::{BrokerImage, ClusterImage};
+
+use super::Finding;
+use crate::history::Kind;
+
+/// Whether every broker could take replicas, and one could lead, at all offsets between two images.
+pub(super) fn is_placeable(before: &ClusterImage, now: &ClusterImage) -> bool {
+    let state = |it: &BrokerImage| (it.id, it.epoch, it.fenced, it.in_controlled_shutdown);
+    before.brokers().map(|it| state(it)).eq(now.brokers().map(|it| state(it)))
+        && now.brokers().all(|broker| broker.fenced || !broker.in_controlled_shutdown)
+        && now.brokers().any(|broker| !broker.fenced)
+}
+
+/// Checks the partitions that were created between two images and have not changed since.
+pub(super) fn judge(before: &Image, now: &Image) -> Option<Finding> {
+    if !is_placeable(&before.cluster, &now.cluster) {
+        return None;
+    }
+    let racks: BTreeSet<_> = now.cluster.brokers().map(|broker| &broker.rack).collect();
+    for topic in now.topics.iter() {
+        let known = before.topics.by_id(topic.id).map_or(0, |topic| topic.partitions.len());
+        for (number, partition) in topic.partitions.iter().skip(known) {
+            let brokers = partition.replicas.iter().filter_map(|id| now.cluster.broker(*id));
+            let used: BTreeSet<_> = brokers.map(|broker| &broker.rack).collect();
+            let is_spread = used.len() >= racks.len().min(partition.replicas.len());
+            if partition.partition_epoch == 0 && !is_spread {
+                let (name, replicas) = (&topic.name, &partition.replicas);
+                let text = format!("{name}-{number} on {replicas:?} is in {used:?} of {racks:?}");
+                return Some((Kind::Misplaced, text));
+            }
+        }
+    }
+    None
+}

@@ -1,0 +1,93 @@
+//! The checks of durability, placement and progress.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use crate::observer::durability::Durability;
+use crate::observer::progress::{NodeState, obstacle};
+
+/// Brokers 1 to 4 in racks a, a, b and c. `last` adjusts broker 4.
+fn brokers(last: impl FnOnce(&mut RegisterBrokerRecord)) -> Vec<MetadataRecord> {
+    let mut brokers = [(1, "a"), (2, "a"), (3, "b"), (4, "c")].map(|(broker_id, rack)| {
+        let rack = Some(rack.to_owned());
+        RegisterBrokerRecord { broker_id, rack, fenced: false, ..RegisterBrokerRecord::default() }
+    });
+    last(&mut brokers[3]);
+    brokers.map(MetadataRecord::RegisterBroker).into()
+}
+
+/// An image with one partition on brokers 1 to 3, led by 1 and in sync, before `adjust`.
+fn with_partition(brokers: &[MetadataRecord], adjust: impl FnOnce(&mut PartitionRecord)) -> Image {
+    let mut partition = PartitionRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        replicas: vec![1, 2, 3],
+        isr: vec![1, 2, 3],
+        leader: 1,
+        leader_epoch: 0,
+        partition_epoch: 0,
+        ..PartitionRecord::default()
+    };
+    adjust(&mut partition);
+    let topic = MetadataRecord::Topic(TopicRecord { name: "t".to_owned(), topic_id: TOPIC });
+    image_of(&[brokers, &[topic, MetadataRecord::Partition(partition)]].concat(), 9)
+}
+
+#[test]
+fn an_image_has_everything_that_was_committed_below_its_offset() {
+    let (mut durability, brokers) = (Durability::default(), brokers(|_| {}));
+    assert_eq!(durability.look(1, &with_partition(&brokers, |_| {})), None);
+    assert_eq!(durability.look(2, &image_of(&brokers, 8)), None, "it is only behind");
+    assert_eq!(kind(durability.look(1, &image_of(&brokers, 12))), Some(Kind::MetadataLost));
+}
+
+#[test]
+fn a_new_partition_uses_the_rack_of_a_stopped_broker() {
+    let judged = |brokers: &[MetadataRecord], replicas: [i32; 3]| {
+        let now = with_partition(brokers, |it| (it.replicas, it.isr) = (replicas.into(), vec![1]));
+        kind(placement::judge(&image_of(brokers, 5), &now))
+    };
+    let stopped = brokers(|it| (it.in_controlled_shutdown, it.fenced) = (true, true));
+    assert_eq!(judged(&stopped, [1, 3, 4]), None);
+    assert_eq!(judged(&stopped, [1, 2, 3]), Some(Kind::Misplaced));
+    let stopping = brokers(|it| it.in_controlled_shutdown = true);
+    assert_eq!(judged(&stopping, [1, 2, 3]), None);
+    let (before, now) = (image_of(&brokers(|_| {}), 5), with_partition(&stopped, |_| {}));
+    assert_eq!(placement::judge(&before, &now), None, "it was stopping in between");
+}
+
+/// `stable`: the last stable offset of a log that ends at 7. `behind`: a broker with old metadata.
+fn progress(image: &Image, stable: i64, behind: i32, excused: &[i32]) -> Option<Kind> {
+    let node = |id| {
+        let metadata_end = if id == behind { 3 } else { 10 };
+        (id, NodeState { metadata_end, led: BTreeMap::from([(PARTITION, (stable, 7))]) })
+    };
+    let excused = Excused { brokers: excused.iter().copied().collect(), ..Excused::default() };
+    let goal = Goal { metadata_end: 10, min_isr: 2, excused: &excused };
+    kind(obstacle(goal, image, &(1..=4).map(node).collect()))
+}
+
+#[test]
+fn partitions_reassignments_and_transactions_make_progress() {
+    let brokers = brokers(|_| {});
+    let healthy = with_partition(&brokers, |_| {});
+    assert_eq!(progress(&healthy, 7, 0, &[]), None);
+    assert_eq!(progress(&healthy, 5, 0, &[1]), Some(Kind::Stalled), "an open transaction");
+    let shrunk = with_partition(&brokers, |it| it.isr = vec![1, 2]);
+    assert_eq!(progress(&shrunk, 7, 0, &[]), Some(Kind::Stalled));
+    assert_eq!(progress(&shrunk, 7, 0, &[3]), None);
+    let moving = with_partition(&brokers, |it| it.removing_replicas = vec![3]);
+    assert_eq!(progress(&moving, 7, 0, &[]), Some(Kind::Stalled));
+    let leaderless = with_partition(&brokers, |it| (it.leader, it.isr) = (-1, vec![3]));
+    assert_eq!(progress(&leaderless, 5, 0, &[2]), Some(Kind::Stalled));
+    assert_eq!(progress(&leaderless, 5, 0, &[3]), None);
+}
+
+#[test]
+fn only_a_fenced_broker_may_have_frozen_metadata() {
+    let unfenced = with_partition(&brokers(|_| {}), |_| {});
+    assert_eq!(progress(&unfenced, 7, 4, &[4]), Some(Kind::MetadataFrozen));
+    let fenced = with_partition(&brokers(|it| it.fenced = true), |_| {});
+    assert_eq!(progress(&fenced, 7, 4, &[4]), None);
+    assert_eq!(progress(&fenced, 7, 4, &[]), Some(Kind::Stalled));
+}

@@ -1,0 +1,292 @@
+//! Starts the clients of a scenario.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use super::Run;
+use crate::client::{
+    Administrator, Committer, Consumer, Deleter, Elector, Granter, Leaver, Member, Membership,
+    Mover, Producer, Protocol, REMADE_TOPIC, Remaker, Repeater, Rotator, Subscriber, Subscription,
+    Throttler, TopicPlan, Upgrader,
+};
+use crate::cluster::Cluster;
+use crate::history::{Guarantee, Partition};
+use crate::{compaction, sharing, transfers};
+
+/// Mean pause between two heartbeats at least, ms: they must not cost more than all the rest.
+const SUBSCRIBER_PAUSE_MS: u64 = 100;
+/// The number of the first producer of large records. Other producers have lower ones.
+const FIRST_BURSTER: u32 = 40_000;
+/// Mean pause of a producer of large records, ms.
+const BURST_PAUSE_MS: u64 = 500;
+
+/// Everybody who talks to the cluster.
+#[derive(Default)]
+pub(super) struct Clients {
+    /// Clients that run until they are aborted.
+    pub(super) background: JoinSet<()>,
+    pub(super) workers: JoinSet<()>,
+    pub(super) committers: JoinSet<Committer>,
+    pub(super) movers: JoinSet<Mover>,
+    pub(super) electors: JoinSet<Elector>,
+    pub(super) granters: JoinSet<Granter>,
+}
+
+impl Run<'_> {
+    pub(super) fn clients(&self, cluster: &Cluster, stop: &watch::Receiver<bool>) -> Clients {
+        let mut clients = Clients::default();
+        let partitions = self.partitions();
+        let mut number = 0;
+        for partition in &partitions {
+            for guarantee in &self.scenario.producers {
+                number += 1;
+                let producer = Producer {
+                    router: self.router(cluster),
+                    history: Arc::clone(self.history),
+                    number,
+                    partition: partition.clone(),
+                    guarantee: *guarantee,
+                    pause_ms: self.scenario.pause_ms,
+                    burst_bytes: 0,
+                    stop: stop.clone(),
+                };
+                clients.workers.spawn(producer.run());
+            }
+            let consumer = Consumer {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                partition: partition.clone(),
+                stop: stop.clone(),
+            };
+            clients.workers.spawn(consumer.run());
+        }
+        for group in 0..self.scenario.groups {
+            let committer = Committer {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                group: format!("group{group}"),
+                partition: partitions[0].clone(),
+                pause_ms: self.scenario.pause_ms,
+                stop: stop.clone(),
+            };
+            clients.committers.spawn(committer.run());
+        }
+        self.transfers(cluster, &mut clients, stop);
+        self.members(cluster, &mut clients, stop);
+        for (protocol, group, members) in [
+            (Protocol::Consumer, "subscribers", self.scenario.subscribers),
+            (Protocol::Streams, "streams", self.scenario.streams_members),
+        ] {
+            let subscription = Subscription {
+                group: group.to_owned(),
+                protocol,
+                partitions: self.shared_partitions(),
+                members,
+                unsettled: Arc::new(AtomicUsize::new(members)),
+            };
+            self.subscribers(cluster, &subscription, &mut clients, stop);
+        }
+        if let Some(group) = sharing::group(self.scenario) {
+            let (members, router) = (self.scenario.sharers, || self.router(cluster));
+            sharing::start(&group, members, self.history, router, stop, &mut clients.workers);
+        }
+        self.administrators(cluster, &mut clients, stop);
+        self.workloads(cluster, &mut clients, stop);
+        clients
+    }
+
+    fn workloads(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        let (workload, router) = (self.scenario.workload, || self.router(cluster));
+        let (history, first) = (|| Arc::clone(self.history), &self.scenario.topics[0]);
+        let brokers = self.scenario.brokers();
+        if self.scenario.faults.access {
+            let trace = self.world.trace.clone();
+            let granter = Granter::new(router(), history(), trace, first.name.clone());
+            clients.granters.spawn(granter.run(stop.clone()));
+        }
+        if workload.compaction {
+            compaction::start(self.history, router, stop, &mut clients.workers);
+        }
+        if workload.leader_rotation {
+            let topics = self.rotated_topics();
+            clients.workers.spawn(Rotator { router: router(), topics, stop: stop.clone() }.run());
+        }
+        if workload.administration {
+            let count = i16::try_from(brokers.len()).unwrap_or(i16::MAX);
+            let administrator = Administrator::new(router(), history(), first.clone(), count);
+            clients.workers.spawn(administrator.run(stop.clone()));
+        }
+        if workload.throttles {
+            let throttler = Throttler {
+                router: router(),
+                brokers: brokers.into_iter().zip(cluster.bootstrap()).collect(),
+                topics: self.scenario.topics.iter().map(|topic| topic.name.clone()).collect(),
+                stop: stop.clone(),
+            };
+            clients.background.spawn(throttler.run());
+        }
+        if workload.hang_ups {
+            let partition = Partition::new(&first.name, 0);
+            let leaver = Leaver { router: router(), history: history(), partition };
+            clients.workers.spawn(leaver.run(stop.clone()));
+        }
+        if workload.burst_bytes > 0 {
+            for (partition, number) in self.shared_partitions().into_iter().zip(FIRST_BURSTER..) {
+                let producer = Producer {
+                    router: router(),
+                    history: history(),
+                    number,
+                    partition,
+                    guarantee: Guarantee { acks: -1, idempotent: true },
+                    pause_ms: BURST_PAUSE_MS,
+                    burst_bytes: workload.burst_bytes,
+                    stop: stop.clone(),
+                };
+                clients.workers.spawn(producer.run());
+            }
+        }
+    }
+
+    /// The topics whose leaders rotate, each with its probability per round. Coordinators move less
+    /// often than the leaders that they send markers to.
+    fn rotated_topics(&self) -> Vec<(String, f64)> {
+        let mut topics = Vec::new();
+        if self.scenario.workload.leader_rotation {
+            topics.extend(transfers::topic(self.scenario).map(|topic| (topic.name, 1.0)));
+            topics.extend(compaction::topic(self.scenario).map(|topic| (topic.name, 0.3)));
+            topics.push((transfers::STATE_TOPIC.to_owned(), 0.15));
+        }
+        topics
+    }
+
+    /// The partitions whose replicas move to other brokers.
+    fn moved_partitions(&self) -> Vec<Partition> {
+        let mut partitions = self.partitions();
+        partitions.extend((0..2).map(|number| Partition::new("__consumer_offsets", number)));
+        partitions.extend(transfers::topic(self.scenario).iter().flat_map(transfers::involved));
+        partitions.extend(sharing::group(self.scenario).iter().flat_map(sharing::involved));
+        partitions.extend(self.scenario.workload.compaction.then(compaction::partition));
+        let rotated = self.rotated_topics();
+        partitions.retain(|partition| rotated.iter().all(|(topic, _)| **topic != *partition.topic));
+        partitions
+    }
+
+    fn transfers(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        let Some(topic) = transfers::topic(self.scenario) else { return };
+        let router = || self.router(cluster);
+        transfers::start(&topic, self.scenario, self.history, router, stop, &mut clients.workers);
+        if self.scenario.faults.late {
+            let (network, history) = (self.world.network.clone(), Arc::clone(self.history));
+            let repeater = Repeater { router: router(), network, history, stop: stop.clone() };
+            clients.workers.spawn(repeater.run());
+        }
+    }
+
+    fn members(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        let partitions = self.shared_partitions();
+        for _ in 0..self.scenario.members_of_group {
+            let member = Member {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                group: "shared".to_owned(),
+                partitions: partitions.clone(),
+                pause_ms: self.scenario.pause_ms,
+                stop: stop.clone(),
+                id: String::new(),
+            };
+            clients.workers.spawn(member.run());
+        }
+    }
+
+    fn subscribers(
+        &self,
+        cluster: &Cluster,
+        subscription: &Subscription,
+        clients: &mut Clients,
+        stop: &watch::Receiver<bool>,
+    ) {
+        for _ in 0..subscription.members {
+            let subscriber = Subscriber {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                subscription: subscription.clone(),
+                pause_ms: self.scenario.pause_ms.max(SUBSCRIBER_PAUSE_MS),
+                stop: stop.clone(),
+                membership: Membership::default(),
+            };
+            clients.workers.spawn(subscriber.run());
+        }
+    }
+
+    fn administrators(
+        &self,
+        cluster: &Cluster,
+        clients: &mut Clients,
+        stop: &watch::Receiver<bool>,
+    ) {
+        if self.scenario.faults.moves {
+            let mover = Mover {
+                router: self.router(cluster),
+                trace: self.world.trace.clone(),
+                partitions: self.moved_partitions(),
+                brokers: self.scenario.brokers(),
+                least: self.scenario.min_isr,
+                stop: stop.clone(),
+                targets: BTreeMap::new(),
+                lost: BTreeSet::new(),
+            };
+            clients.movers.spawn(mover.run());
+        }
+        if self.scenario.faults.voters {
+            let elector = Elector {
+                router: self.router(cluster),
+                trace: self.world.trace.clone(),
+                voters: self.scenario.voters(),
+                history: Arc::clone(self.history),
+                stop: stop.clone(),
+                known: BTreeMap::new(),
+                lost: BTreeSet::new(),
+            };
+            clients.electors.spawn(elector.run());
+        }
+        if self.scenario.faults.deletion {
+            let deleter = Deleter {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                partitions: self.partitions(),
+                stop: stop.clone(),
+            };
+            clients.workers.spawn(deleter.run());
+        }
+        if self.scenario.faults.remaking {
+            let remaker = Remaker {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                topic: TopicPlan {
+                    name: REMADE_TOPIC.to_owned(),
+                    partitions: 1,
+                    ..self.scenario.topics[0].clone()
+                },
+                stop: stop.clone(),
+                deleted: BTreeSet::new(),
+            };
+            clients.workers.spawn(remaker.run());
+        }
+        if self.scenario.faults.upgrade {
+            let pause_ms = self.scenario.seconds * 1_000 / 4;
+            let upgrader = Upgrader { router: self.router(cluster), pause_ms };
+            clients.workers.spawn(upgrader.run());
+        }
+    }
+
+    /// Those of the topic that members of groups share.
+    fn shared_partitions(&self) -> Vec<Partition> {
+        let mut partitions = self.partitions();
+        partitions.retain(|partition| *partition.topic == *self.scenario.topics[0].name);
+        partitions
+    }
+}
