@@ -31,7 +31,7 @@ impl Cluster {
     pub fn new(world: &World, scenario: &Scenario) -> Result<Self, SettingsError> {
         let host = |member: &Member| {
             let (settings, voters) = (scenario.settings_of(*member), scenario.first_voters());
-            Host::new(world, member.id, CLUSTER_ID, voters, &settings)
+            Host::new(world, member.id, CLUSTER_ID, voters, scenario.layout_of(*member), settings)
         };
         let hosts = scenario.members.iter().map(host).collect::<Result<_, _>>()?;
         Ok(Self { hosts, world: world.clone() })
@@ -58,17 +58,6 @@ impl Cluster {
         }
     }
 
-    /// Buries processes that ended by themselves; returns those hosts.
-    pub async fn reap(&mut self) -> Vec<usize> {
-        let mut ended = Vec::new();
-        for (index, host) in self.hosts.iter_mut().enumerate() {
-            if host.reap().await.is_some() {
-                ended.push(index);
-            }
-        }
-        ended
-    }
-
     /// Stops every host as SIGTERM does, waits, and ends those that do not.
     pub async fn stop(&mut self, patience: Duration) {
         for host in &mut self.hosts {
@@ -78,8 +67,8 @@ impl Cluster {
         while self.hosts.iter().any(Host::is_running) && Instant::now() < deadline {
             tokio::time::sleep(LOOK).await;
         }
-        self.reap().await;
         for host in &mut self.hosts {
+            host.reap().await;
             if host.is_running() {
                 host.crash(CrashKind::Kill);
             }

@@ -1,5 +1,8 @@
 //! A machine with one node.
 
+mod exit;
+mod volumes;
+
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +15,7 @@ use barnabas_runtime::machine::Sandbox;
 use barnabas_server::Node;
 use barnabas_server::config::{BrokerConfig, Origin, Settings, SettingsError};
 use barnabas_storage::SimDisk;
-use barnabas_storage::disk::CrashKind;
+use barnabas_storage::disk::{CrashKind, Fault};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -22,7 +25,9 @@ use crate::history::Rotten;
 use crate::network::SimNetwork;
 use crate::random::Random;
 use crate::rot::flip;
+use crate::scenario::Layout;
 use crate::trace::Trace;
+pub use exit::{Cause, Exit};
 
 /// Port of the clients' listener.
 pub const CLIENT_PORT: u16 = 9092;
@@ -55,8 +60,15 @@ pub struct Host {
     pub disk_delay_ms: Arc<AtomicU64>,
     /// Batches in which bits have flipped on its disk.
     pub rotten: BTreeSet<Rotten>,
+    /// How often the host's metadata log was replaced by an empty one.
+    pub metadata_losses: u32,
     world: World,
+    layout: Layout,
+    /// The settings apart from those of the layout.
+    settings: Vec<(String, String)>,
     config: BrokerConfig,
+    /// Faults of the disk that outlast restarts.
+    lasting_faults: Vec<Fault>,
     cluster_id: String,
     voters: FirstVoters,
     process: Option<Process>,
@@ -65,6 +77,9 @@ pub struct Host {
 #[derive(Debug)]
 struct Process {
     sandbox: Sandbox,
+    started_at: Instant,
+    /// Operations of the disk that injected faults had failed before the process started.
+    disk_failures: u64,
     node: Arc<OnceLock<Arc<Node>>>,
     stop: Option<oneshot::Sender<()>>,
     ended: JoinHandle<Result<(), StartError>>,
@@ -86,13 +101,10 @@ impl Host {
         id: i32,
         cluster_id: &str,
         voters: FirstVoters,
-        settings: &[(String, String)],
+        layout: Layout,
+        settings: Vec<(String, String)>,
     ) -> Result<Self, SettingsError> {
         let address = address_of(id);
-        let mut values = Settings::default();
-        for (name, value) in settings {
-            values.set(name, value, Origin::Preset)?;
-        }
         let disk = SimDisk::new(world.random.number());
         disk.keep_no_trace();
         world.network.attach_disk(address, disk.clone());
@@ -104,7 +116,11 @@ impl Host {
             disk_delay_ms: Arc::default(),
             rotten: BTreeSet::new(),
             world: world.clone(),
-            config: BrokerConfig::new(values)?,
+            metadata_losses: 0,
+            config: config(&layout, &settings)?,
+            layout,
+            settings,
+            lasting_faults: Vec::new(),
             cluster_id: cluster_id.to_owned(),
             voters,
             process: None,
@@ -129,6 +145,36 @@ impl Host {
         self.process.as_ref().is_some_and(|process| !process.ended.is_finished())
     }
 
+    /// Whether the node has the controller role.
+    #[must_use]
+    pub fn is_controller(&self) -> bool {
+        self.config.roles.controller
+    }
+
+    /// Whether there is a process, or one that has ended and is still to be reaped.
+    #[must_use]
+    pub fn has_process(&self) -> bool {
+        self.process.is_some()
+    }
+
+    /// Whether the process was asked to stop.
+    #[must_use]
+    pub fn is_stopping(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| process.stop.is_none())
+    }
+
+    /// When the process was started.
+    #[must_use]
+    pub fn started_at(&self) -> Option<Instant> {
+        self.process.as_ref().map(|process| process.started_at)
+    }
+
+    /// Whether an injected fault has failed a disk operation since the process was started.
+    #[must_use]
+    pub fn had_disk_failure(&self) -> bool {
+        self.process.as_ref().is_some_and(|it| self.disk.failures() > it.disk_failures)
+    }
+
     /// Starts a process.
     pub fn start(&mut self) {
         self.event("starts");
@@ -147,6 +193,7 @@ impl Host {
         let (config, cluster_id) = (self.config.clone(), self.cluster_id.clone());
         let voters = self.voters.clone();
         let (shown, trace, id) = (Arc::clone(&node), self.world.trace.clone(), self.id);
+        let (started_at, disk_failures) = (Instant::now(), self.disk.failures());
         let ended = sandbox.spawn(async move {
             let lived = Box::pin(live(config, cluster_id, voters, machine, shown, stopped)).await;
             match &lived {
@@ -155,22 +202,25 @@ impl Host {
             }
             lived
         });
-        self.process = Some(Process { sandbox, node, stop: Some(stop), ended });
+        self.process =
+            Some(Process { sandbox, started_at, disk_failures, node, stop: Some(stop), ended });
     }
 
     /// What became of the process that ended by itself; `None` while it runs.
-    pub async fn reap(&mut self) -> Option<Result<(), String>> {
+    pub async fn reap(&mut self) -> Option<Exit> {
         if !self.process.as_ref()?.ended.is_finished() {
             return None;
         }
+        let had_disk_failure = self.had_disk_failure();
         let process = self.process.take()?;
         process.sandbox.kill();
         self.world.network.reset_host(self.address);
-        Some(match process.ended.await {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(error)) => Err(error.to_string()),
-            Err(error) => Err(error.to_string()),
-        })
+        let (cause, message) = match process.ended.await {
+            Ok(Ok(())) => (Cause::Stopped, String::new()),
+            Ok(Err(error)) => (Cause::of(&error), error.to_string()),
+            Err(error) => (Cause::Defect, error.to_string()),
+        };
+        Some(Exit { cause, message, had_disk_failure })
     }
 
     /// Asks the process to stop, as SIGTERM does.
@@ -197,6 +247,7 @@ impl Host {
             process.sandbox.kill();
         }
         self.disk = next;
+        self.heal_disk();
         self.world.network.attach_disk(self.address, self.disk.clone());
     }
 
@@ -218,13 +269,14 @@ impl Host {
 
     /// Flips a bit of its disk, if there is anything that may rot.
     pub fn rot(&mut self, random: &Random) {
-        if let Some(rotten) = flip(&self.disk, random) {
+        if let Some(rotten) = flip(&self.disk, &self.layout.log_dirs, random) {
             self.event(&format!("has a bit flipped in {} at {}", rotten.0, rotten.1));
             self.rotten.insert(rotten);
         }
     }
 
-    fn event(&self, what: &str) {
+    /// Adds an event of this host to the trace.
+    pub fn event(&self, what: &str) {
         self.world.trace.event(|| format!("node {} {what}", self.id));
     }
 
@@ -234,6 +286,14 @@ impl Host {
             move || random.millis(0..3) + Duration::from_millis(delay.load(Ordering::Relaxed));
         Sandbox::new(self.world.random.number(), Box::new(latency))
     }
+}
+
+fn config(layout: &Layout, settings: &[(String, String)]) -> Result<BrokerConfig, SettingsError> {
+    let mut values = Settings::default();
+    for (name, value) in layout.settings().iter().chain(settings) {
+        values.set(name, value, Origin::Preset)?;
+    }
+    BrokerConfig::new(values)
 }
 
 async fn live(

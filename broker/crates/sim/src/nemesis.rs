@@ -1,16 +1,30 @@
-//! Injects faults, and takes them all back in the end.
+//! Injects faults, and in the end takes back all but a lasting one.
 
-use std::collections::BTreeMap;
+mod act;
+mod damage;
+mod lasting;
+mod links;
+mod upkeep;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
 use tokio::time::Instant;
 
-use crate::client;
 use crate::cluster::Cluster;
+use crate::history::History;
+use crate::host::Host;
 use crate::random::Random;
-use crate::scenario::Faults;
+use crate::scenario::{Scenario, Target};
+use act::Act;
+use damage::Damage;
+use lasting::Lasting;
+use upkeep::{Upkeep, Work};
 
 /// Operations within which a disk that is to crash does so.
 const CRASH_WITHIN: u64 = 200;
@@ -20,32 +34,16 @@ const FLIPS_MAX: u64 = 12;
 const SPACE_MAX: u64 = 200_000;
 /// How often it is looked whether a disk has crashed or a process ended.
 const STEP: Duration = Duration::from_millis(10);
-
-/// A fault that can be injected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Act {
-    Kill,
-    KillCoordinator,
-    Restart,
-    Power,
-    PowerInAWrite,
-    Blackout,
-    Partition,
-    Delay,
-    Reset,
-    Pause,
-    SlowDisk,
-    DiskError,
-    DiskFull,
-    FullVolume,
-    Clock,
-    Rot,
-}
+/// The operations that fail on a read-only volume, and those that also fail on a dead one.
+const WRITES: [&str; 6] = ["write", "sync", "create", "rename", "remove", "truncate"];
+const READS: [&str; 4] = ["read", "open", "list", "stat"];
 
 /// Something that is due later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Relief {
     Start(usize),
+    Restart(usize),
+    Service(usize, Work),
     Resume(usize),
     FastDisk(usize),
     GoodDisk(usize),
@@ -56,67 +54,61 @@ enum Relief {
 /// Injects faults for a while.
 pub struct Nemesis {
     random: Random,
+    scenario: Scenario,
     acts: Vec<Act>,
     due: BTreeMap<(Instant, u64), Relief>,
     next_id: u64,
     next_act: Instant,
     /// Whether the next broker is killed that has a transaction to end.
     is_lurking: bool,
-    rots: bool,
-    /// The only disk that rots: of what is on it, others have copies.
-    rotting: Option<usize>,
+    /// The index of the scenario's victim among the hosts.
+    victim: usize,
+    lasting: Option<Lasting>,
+    upkeep: Upkeep,
+    /// When the fault phase ended.
+    healed_at: Option<Instant>,
 }
 
 impl Nemesis {
-    /// Knows what it may do.
+    /// A nemesis for the faults of a scenario. It reports violations to `history`.
     #[must_use]
-    pub fn new(random: Random, faults: Faults) -> Self {
-        let acts = [
-            (faults.kill, Act::Kill),
-            (faults.restart, Act::Restart),
-            (faults.power, Act::Power),
-            (faults.power, Act::PowerInAWrite),
-            (faults.blackout, Act::Blackout),
-            (faults.partition, Act::Partition),
-            (faults.delay, Act::Delay),
-            (faults.reset, Act::Reset),
-            (faults.pause, Act::Pause),
-            (faults.slow_disk, Act::SlowDisk),
-            (faults.disk_error, Act::DiskError),
-            (faults.disk_full, Act::DiskFull),
-            (faults.full_volumes, Act::FullVolume),
-            (faults.clock, Act::Clock),
-            (faults.rot, Act::Rot),
-            (faults.coordinators, Act::KillCoordinator),
-        ];
-        let acts = acts.into_iter().filter_map(|(may, act)| may.then_some(act)).collect();
-        let next_act = Instant::now() + random.millis(500..3_000);
+    pub fn new(random: Random, scenario: &Scenario, history: Arc<History>) -> Self {
+        let mut members = scenario.members.iter();
+        let victim = members.position(|member| member.id == scenario.victim).unwrap_or(0);
         Self {
-            random,
-            acts,
+            acts: Act::all_of(scenario, &random),
             due: BTreeMap::new(),
             next_id: 0,
-            next_act,
+            next_act: Instant::now() + random.millis(500..3_000),
             is_lurking: false,
-            rots: faults.rot,
-            rotting: None,
+            victim,
+            lasting: Lasting::new(scenario.faults, victim, scenario.seconds, &random),
+            upkeep: Upkeep::new(random.fork(), history),
+            healed_at: None,
+            scenario: scenario.clone(),
+            random,
         }
     }
 
-    /// Injects faults until the time is over.
+    /// Injects faults until the time is over. After [`Nemesis::heal`], it only restarts and repairs
+    /// nodes.
     pub async fn run(&mut self, cluster: &mut Cluster, until: Instant) {
         while Instant::now() < until {
+            if let Some(lasting) = &mut self.lasting {
+                lasting.begin(cluster, &self.random);
+            }
             tokio::time::sleep(STEP).await;
             self.bury(cluster).await;
+            self.notice_offline_dirs(cluster);
             let now = Instant::now();
             while let Some(entry) = self.due.first_entry().filter(|entry| entry.key().0 <= now) {
                 let relief = entry.remove();
-                relieve(cluster, relief);
+                self.relieve(cluster, relief);
             }
             if now >= self.next_act && !self.acts.is_empty() {
                 let act = self.random.pick(&self.acts);
                 self.act(cluster, act);
-                self.next_act = now + self.random.millis(200..6_000);
+                self.next_act = now + self.random.millis(200..self.scenario.mix.pause_max_ms);
             }
             if self.is_lurking {
                 self.kill_coordinator(cluster);
@@ -124,51 +116,78 @@ impl Nemesis {
         }
     }
 
-    /// Takes everything back and starts who does not run. From now on, nothing happens but that
-    /// nodes which are still to end are started again.
+    /// Ends the fault phase: takes back all faults but a lasting one, and starts all nodes.
     pub async fn heal(&mut self, cluster: &mut Cluster) {
         self.acts.clear();
         self.is_lurking = false;
-        self.due.clear();
+        self.healed_at = Some(Instant::now());
+        cluster.world().trace.event(|| "the faults end".to_owned());
         cluster.world().network.heal();
-        for index in 0..cluster.hosts.len() {
-            let host = &mut cluster.hosts[index];
+        cluster.world().network.unshape();
+        for host in &mut cluster.hosts {
             host.disk.never_crash();
-            if host.disk.crashed() {
-                host.crash(CrashKind::Power);
-            }
-            host.disk.heal();
-            host.disk.limit_capacity(u64::MAX);
-            host.disk_delay_ms.store(0, Ordering::Relaxed);
-            host.resume();
         }
         self.bury(cluster).await;
-        self.due.clear();
-        cluster.start();
+        let due = std::mem::take(&mut self.due).into_values();
+        let (starts, others): (Vec<_>, Vec<_>) = due.partition(|it| matches!(it, Relief::Start(_)));
+        for relief in others.into_iter().chain(starts) {
+            self.relieve(cluster, relief);
+        }
+        self.lasting.take_if(|lasting| !lasting.outlast(cluster));
+    }
+
+    /// The ids of the nodes that a lasting fault impairs after [`Nemesis::heal`]. The rest of the
+    /// cluster has to make progress before [`Nemesis::lift`] ends that fault.
+    #[must_use]
+    pub fn impaired(&self) -> BTreeSet<i32> {
+        self.lasting.iter().map(|_| self.scenario.victim).collect()
+    }
+
+    /// Ends the fault that impairs a node.
+    pub fn lift(&mut self, cluster: &mut Cluster) {
+        if let Some(lasting) = self.lasting.take() {
+            lasting.lift(cluster);
+            self.healed_at = Some(Instant::now());
+        }
     }
 
     /// Looks after those that died otherwise than by a command.
     async fn bury(&mut self, cluster: &mut Cluster) {
         for index in 0..cluster.hosts.len() {
-            if cluster.hosts[index].disk.crashed() {
-                cluster.hosts[index].crash(CrashKind::Power);
+            let host = &mut cluster.hosts[index];
+            let started_at = host.started_at();
+            if host.disk.crashed() {
+                host.crash(CrashKind::Power);
                 self.later(100..5_000, Relief::Start(index));
+            } else if let Some(exit) = host.reap().await {
+                let is_disturbed =
+                    self.lasting.is_some() || self.healed_at.is_none_or(|at| started_at < Some(at));
+                self.upkeep.judge_exit(host, &exit, is_disturbed);
+                if !self.is_due(Relief::Start(index)) {
+                    self.later(500..3_000, Relief::Start(index));
+                }
             }
         }
-        for index in cluster.reap().await {
-            self.later(500..3_000, Relief::Start(index));
+    }
+
+    /// A failed log directory stays offline until an administrator restarts its broker.
+    fn notice_offline_dirs(&mut self, cluster: &Cluster) {
+        for (index, host) in cluster.hosts.iter().enumerate() {
+            let has_offline_dir =
+                host.node().is_some_and(|it| it.partitions.offline_dir_count() > 0);
+            if has_offline_dir && !host.is_stopping() && !self.is_due(Relief::Restart(index)) {
+                self.upkeep.judge_offline_dir(host);
+                self.later(1_000..10_000, Relief::Restart(index));
+            }
         }
     }
 
     fn act(&mut self, cluster: &mut Cluster, act: Act) {
-        let mut index = self.random.index(cluster.hosts.len());
-        if self.rots {
-            index = self.among_rot(cluster, act, index);
-        }
+        let index = self.target(cluster, act);
         let host = &mut cluster.hosts[index];
         match act {
-            Act::Kill if host.is_running() => {
-                host.crash(CrashKind::Kill);
+            Act::Kill | Act::Power if host.is_running() => {
+                host.crash(if act == Act::Kill { CrashKind::Kill } else { CrashKind::Power });
                 self.later(10..8_000, Relief::Start(index));
             }
             Act::KillCoordinator => {
@@ -177,9 +196,9 @@ impl Nemesis {
                 self.is_lurking = true;
             }
             Act::Restart if host.is_running() => host.terminate(),
-            Act::Power if host.is_running() => {
-                host.crash(CrashKind::Power);
-                self.later(10..8_000, Relief::Start(index));
+            Act::Absence if host.is_running() => {
+                host.terminate();
+                self.later(10_000..40_000, Relief::Start(index));
             }
             Act::PowerInAWrite => {
                 let at = host.disk.operations() + self.random.within(1..CRASH_WITHIN);
@@ -191,49 +210,83 @@ impl Nemesis {
                     self.later(10..4_000, Relief::Start(index));
                 }
             }
-            Act::Partition => self.partition(cluster),
-            Act::Delay => self.delay(cluster),
-            Act::Reset => self.reset(cluster),
             Act::Pause => {
                 host.pause();
                 self.later(50..12_000, Relief::Resume(index));
             }
-            Act::SlowDisk => {
-                host.disk_delay_ms.store(self.random.within(5..800), Ordering::Relaxed);
-                self.later(500..10_000, Relief::FastDisk(index));
-            }
-            Act::DiskError => {
-                host.disk.inject(self.fault(FaultKind::Io));
-                self.later(100..5_000, Relief::GoodDisk(index));
-            }
-            Act::DiskFull => {
-                host.disk.inject(self.fault(FaultKind::Full));
-                self.later(100..5_000, Relief::GoodDisk(index));
-            }
-            Act::FullVolume => self.fill(cluster, index),
             Act::Clock => {
                 let by = i64::try_from(self.random.within(0..120_000)).unwrap_or(0) - 60_000;
                 host.clock.skew(by);
             }
+            Act::Kill | Act::Restart | Act::Absence | Act::Power => {}
+            Act::Partition => {
+                links::partition(cluster, index, &self.random);
+                self.later(200..15_000, Relief::Network);
+            }
+            Act::Delay => {
+                links::delay(cluster, &self.random);
+                self.later(500..10_000, Relief::Network);
+            }
+            Act::Reset => links::reset(cluster, index, &self.random),
+            Act::Flaky => links::flaky(cluster, index, self.duration(5_000..30_000), &self.random),
+            Act::Narrow => {
+                links::narrow(cluster, index, self.duration(1_000..15_000), &self.random);
+            }
+            Act::MetadataLag => {
+                links::withhold_metadata(cluster, index, self.duration(500..30_000));
+            }
+            _ => self.act_on_disk(cluster, act, index),
+        }
+    }
+
+    fn act_on_disk(&mut self, cluster: &mut Cluster, act: Act, index: usize) {
+        let host = &mut cluster.hosts[index];
+        match act {
+            Act::SlowDisk => {
+                host.disk_delay_ms.store(self.random.within(5..800), Ordering::Relaxed);
+                self.later(500..10_000, Relief::FastDisk(index));
+            }
+            Act::DiskError | Act::DiskFull => {
+                let kind = if act == Act::DiskFull { FaultKind::Full } else { FaultKind::Io };
+                host.disk.inject(self.fault(kind));
+                self.later(100..5_000, Relief::GoodDisk(index));
+            }
+            Act::FullVolume => self.fill(cluster, index),
+            Act::FailVolume => {
+                let volume = self.random.pick(&host.layout().volumes());
+                self.fail_volume(host, volume);
+                self.later(1_000..8_000, Relief::Service(index, Work::Repair(volume)));
+            }
+            Act::LoseVolume => self.lose_volume(host, index),
+            Act::DamageFiles => self.damage_files(host, index),
             Act::Rot => {
                 for _ in 0..self.random.within(1..FLIPS_MAX + 1) {
                     host.rot(&self.random);
                 }
             }
-            Act::Kill | Act::Restart | Act::Power => {}
+            _ => unreachable!("{act:?} is no fault of a disk"),
         }
     }
 
-    /// Whom an act hits where bits flip. A broker that was not stopped takes what rotted for a torn
-    /// end and gets it from the others again, so nobody else may lose its place among those.
-    fn among_rot(&mut self, cluster: &Cluster, act: Act, index: usize) -> usize {
-        let of_broker = |index: &usize| cluster.hosts[*index].clients().is_some();
-        let brokers: Vec<usize> = (0..cluster.hosts.len()).filter(of_broker).collect();
-        let rotting = *self.rotting.get_or_insert_with(|| self.random.pick(&brokers));
-        match act {
-            Act::Kill | Act::Power | Act::PowerInAWrite | Act::Rot => rotting,
-            _ => index,
+    /// The host that an act hits. Where the victim loses data, no other broker may shut down
+    /// uncleanly: it would leave the eligible leader replicas, and the victim could be elected.
+    fn target(&self, cluster: &Cluster, act: Act) -> usize {
+        if self.has_lossy_victim() && act.is_unclean() {
+            return self.victim;
         }
+        let any = self.random.index(cluster.hosts.len());
+        let id = match self.scenario.mix.target {
+            Target::Any => None,
+            Target::Victim => Some(self.scenario.victim),
+            Target::QuorumLeader => cluster.world().network.quorum_leader(),
+            Target::PartitionLeader => busiest_leader(cluster),
+        };
+        let aimed = cluster.hosts.iter().position(|host| Some(host.id) == id);
+        aimed.filter(|_| self.random.chance(0.8)).unwrap_or(any)
+    }
+
+    fn has_lossy_victim(&self) -> bool {
+        self.scenario.faults.rot || self.scenario.faults.data_loss
     }
 
     /// Kills a broker between two steps: it has been asked to end a transaction, or has decided and
@@ -263,83 +316,119 @@ impl Nemesis {
         }
     }
 
-    /// Disks that are alike fill up together.
+    /// Another program fills a volume of one host, or of all: disks that are alike fill together.
     fn fill(&mut self, cluster: &Cluster, index: usize) {
-        let all = self.random.chance(0.5);
+        let all = self.random.chance(0.5) && !self.has_lossy_victim();
         for (other, host) in cluster.hosts.iter().enumerate() {
-            if all || other == index {
-                host.disk.limit_growth(self.random.within(0..SPACE_MAX));
+            // The lasting limit of a small volume must stay as it is.
+            let is_small = self.scenario.faults.small_volume && other == self.victim;
+            if (all || other == index) && !is_small {
+                let volume = Path::new(self.random.pick(&host.layout().volumes()));
+                let usable = self.random.within(0..SPACE_MAX);
+                host.event(&format!("has {usable} bytes left on {}", volume.display()));
+                host.disk.limit_volume(volume, host.disk.volume_bytes(volume) + usable, usable);
                 self.later(500..8_000, Relief::Space(other));
             }
         }
     }
 
-    fn partition(&mut self, cluster: &Cluster) {
-        let network = &cluster.world().network;
-        let one = self.random.index(cluster.hosts.len());
-        let both = self.random.chance(0.6);
-        for (index, other) in cluster.hosts.iter().enumerate() {
-            if index == one {
-                continue;
-            }
-            let (a, b) = (cluster.hosts[one].address, other.address);
-            if self.random.chance(0.8) {
-                network.cut(a, b);
-                if both {
-                    network.cut(b, a);
+    /// The volume becomes read-only, or fails completely.
+    fn fail_volume(&self, host: &mut Host, volume: &'static str) {
+        let reads: &[&'static str] = if self.random.chance(0.5) { &READS } else { &[] };
+        host.event(&format!("has a failure of {volume}, reads fail: {}", !reads.is_empty()));
+        for operation in WRITES.iter().chain(reads) {
+            let kind = FaultKind::Io;
+            host.fail_until_repaired(Fault {
+                operation,
+                path: volume,
+                after: 0,
+                times: u64::MAX,
+                kind,
+            });
+        }
+    }
+
+    /// The administrator replaces or removes a volume of the victim, usually after it has failed.
+    fn lose_volume(&mut self, host: &mut Host, index: usize) {
+        let layout = host.layout().clone();
+        let mut volumes = layout.volumes();
+        volumes.retain(|it| *it != layout.metadata_dir || self.scenario.may_lose_metadata());
+        if volumes.is_empty() {
+            return;
+        }
+        let volume = self.random.pick(&volumes);
+        if self.random.chance(0.75) {
+            self.fail_volume(host, volume);
+        }
+        let work = self.random.pick(&[Work::Remove(volume), Work::Replace(volume)]);
+        let work = if host.can_remove(volume) { work } else { Work::Replace(volume) };
+        self.later(300..5_000, Relief::Service(index, work));
+    }
+
+    fn damage_files(&mut self, host: &mut Host, index: usize) {
+        let of_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
+        let damage = self.random.pick(if of_metadata {
+            &Damage::OF_METADATA
+        } else {
+            &Damage::OF_PARTITIONS
+        });
+        // A broker cannot know that a segment is gone after a clean shutdown.
+        let is_serving = host.is_running() && host.node().is_some() && !host.is_stopping();
+        if damage == Damage::ActiveSegment && !is_serving {
+            return;
+        }
+        self.upkeep.schedule(host, Work::Damage(damage));
+        if host.is_running() && (damage == Damage::ActiveSegment || self.random.chance(0.5)) {
+            host.crash(CrashKind::Kill);
+            self.later(10..3_000, Relief::Start(index));
+        } else {
+            host.terminate();
+        }
+    }
+
+    fn relieve(&mut self, cluster: &mut Cluster, relief: Relief) {
+        let hosts = &mut cluster.hosts;
+        match relief {
+            Relief::Start(index) => self.upkeep.start(&mut hosts[index]),
+            Relief::Restart(index) => {
+                let host = &mut hosts[index];
+                if host.node().is_some_and(|node| node.partitions.offline_dir_count() > 0) {
+                    host.terminate();
                 }
             }
-        }
-        cluster.world().trace.event(|| format!("node {} is cut off, both: {both}", one + 1));
-        self.later(200..15_000, Relief::Network);
-    }
-
-    fn delay(&mut self, cluster: &Cluster) {
-        let max = self.random.within(10..800);
-        for a in &cluster.hosts {
-            for b in &cluster.hosts {
-                if self.random.chance(0.5) {
-                    cluster.world().network.delay(a.address, b.address, 0..max);
-                }
+            Relief::Service(index, work) => {
+                self.upkeep.schedule(&hosts[index], work);
+                hosts[index].terminate();
             }
-        }
-        self.later(500..10_000, Relief::Network);
-    }
-
-    fn reset(&mut self, cluster: &Cluster) {
-        let one = cluster.hosts[self.random.index(cluster.hosts.len())].address;
-        for client in client::addresses() {
-            if self.random.chance(0.5) {
-                cluster.world().network.reset_between(one, client);
-            }
-        }
-        for other in &cluster.hosts {
-            if self.random.chance(0.5) {
-                cluster.world().network.reset_between(one, other.address);
-            }
+            Relief::Resume(index) => hosts[index].resume(),
+            Relief::FastDisk(index) => hosts[index].disk_delay_ms.store(0, Ordering::Relaxed),
+            Relief::GoodDisk(index) => hosts[index].heal_disk(),
+            Relief::Space(index) => hosts[index].disk.unlimit_volumes(),
+            Relief::Network => cluster.world().network.heal(),
         }
     }
 
-    fn later(&mut self, millis: std::ops::Range<u64>, relief: Relief) {
+    fn is_due(&self, relief: Relief) -> bool {
+        self.due.values().any(|due| *due == relief)
+    }
+
+    fn duration(&self, millis: Range<u64>) -> Duration {
+        Duration::from_millis(self.random.within(millis) * self.scenario.mix.duration_percent / 100)
+    }
+
+    fn later(&mut self, millis: Range<u64>, relief: Relief) {
         self.next_id += 1;
-        let at = Instant::now() + self.random.millis(millis);
-        self.due.insert((at, self.next_id), relief);
+        self.due.insert((Instant::now() + self.duration(millis), self.next_id), relief);
     }
 }
 
-fn relieve(cluster: &mut Cluster, relief: Relief) {
-    match relief {
-        Relief::Start(index) => {
-            if !cluster.hosts[index].is_running() {
-                cluster.hosts[index].start();
-            }
-        }
-        Relief::Resume(index) => cluster.hosts[index].resume(),
-        Relief::FastDisk(index) => {
-            cluster.hosts[index].disk_delay_ms.store(0, Ordering::Relaxed);
-        }
-        Relief::GoodDisk(index) => cluster.hosts[index].disk.heal(),
-        Relief::Space(index) => cluster.hosts[index].disk.limit_capacity(u64::MAX),
-        Relief::Network => cluster.world().network.heal(),
-    }
+/// The broker that leads the most partitions.
+fn busiest_leader(cluster: &Cluster) -> Option<i32> {
+    let images = cluster.hosts.iter().filter_map(Host::node).map(|node| node.image.load_full());
+    let image = images.max_by_key(|image| image.provenance.end_offset())?;
+    let led = |id: &i32| {
+        let partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());
+        partitions.filter(|partition| partition.leader == *id).count()
+    };
+    cluster.hosts.iter().map(|host| host.id).max_by_key(led)
 }

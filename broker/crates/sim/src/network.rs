@@ -9,6 +9,7 @@ mod endings;
 mod hub;
 mod marking;
 mod pipe;
+mod shaping;
 mod stream;
 mod tap;
 #[cfg(test)]
@@ -33,6 +34,7 @@ use futures::future::poll_fn;
 use crate::random::Random;
 use crate::trace::Trace;
 use hub::{Attempt, Hub};
+pub use shaping::{Apis, Effect, Rule};
 pub use stream::SimStream;
 pub use tap::{Heard, VoterKey};
 
@@ -113,6 +115,22 @@ impl SimNetwork {
     /// How many milliseconds bytes take from one host to the other.
     pub fn delay(&self, from: IpAddr, to: IpAddr, millis: Range<u64>) {
         self.hub().delay(from, to, millis);
+    }
+
+    /// Disturbs some requests of nodes and their responses, until the rule ends.
+    pub fn shape(&self, rule: Rule) {
+        self.hub().shaping.rules.push(rule);
+    }
+
+    /// Ends all rules. Messages that they have delayed arrive now.
+    pub fn unshape(&self) {
+        self.hub().unshape();
+    }
+
+    /// The controller that last announced itself as the leader of the metadata quorum.
+    #[must_use]
+    pub fn quorum_leader(&self) -> Option<i32> {
+        self.hub().quorum_leader.map(|(_, leader)| leader)
     }
 
     /// What was said on connections to controllers since this was last asked.

@@ -200,7 +200,7 @@ impl Observer {
         }
     }
 
-    /// Members of ISRs, if they are the processes that the newest metadata means.
+    /// Members of ISRs and ELRs, if they are the processes that the newest metadata means.
     fn members(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let registered = self.newest.cluster.broker(id).filter(|broker| !broker.fenced);
         if registered.is_none_or(|broker| broker.epoch != *node.broker_epoch.borrow()) {
@@ -209,7 +209,11 @@ impl Observer {
         for replica in node.partitions.all() {
             let topic = self.newest.topics.by_id(replica.key.topic);
             let partition = topic.and_then(|topic| topic.partition(replica.key.partition));
-            let in_sync = partition.is_some_and(|partition| partition.isr.contains(&id));
+            let in_sync = partition.is_some_and(|partition| {
+                // An eligible leader replica is elected as if it had all committed records.
+                let is_online = partition.is_online(id, &self.newest.cluster);
+                partition.isr.contains(&id) || partition.elr.contains(&id) && is_online
+            });
             if in_sync && !replica.is_offline() {
                 findings.extend(self.committed.in_sync(replica.key, copy_of(id, &replica)));
             }

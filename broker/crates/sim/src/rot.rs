@@ -19,8 +19,8 @@ const NEWEST: usize = 4;
 
 /// Flips a bit in the records of a synced batch of a topic that starts with `topic`. `None`: there
 /// is no such batch, or the disk does not let itself be read.
-pub fn flip(disk: &SimDisk, random: &Random) -> Option<Rotten> {
-    let segments = segments(disk);
+pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Rotten> {
+    let segments: Vec<_> = log_dirs.iter().flat_map(|dir| segments(disk, Path::new(dir))).collect();
     if segments.is_empty() {
         return None;
     }
@@ -49,8 +49,7 @@ pub fn flip(disk: &SimDisk, random: &Random) -> Option<Rotten> {
 }
 
 /// Segments of clients' topics with nothing but synced bytes.
-fn segments(disk: &SimDisk) -> Vec<(Partition, PathBuf)> {
-    let data = Path::new("/data");
+fn segments(disk: &SimDisk, data: &Path) -> Vec<(Partition, PathBuf)> {
     let mut found = Vec::new();
     for dir in disk.list(data).unwrap_or_default() {
         let Some(partition) = partition_of(&dir.name) else { continue };

@@ -167,16 +167,22 @@ impl Run<'_> {
     async fn disturb(&self, cluster: &mut Cluster, observer: &mut Observer) {
         let (stop, stopped) = watch::channel(false);
         let mut clients = self.clients(cluster, &stopped);
-        let mut nemesis = Nemesis::new(self.world.random.fork(), self.scenario.faults);
+        let mut nemesis =
+            Nemesis::new(self.world.random.fork(), self.scenario, Arc::clone(self.history));
         let faults = Duration::from_secs(self.scenario.seconds);
         self.watch(cluster, &mut nemesis, observer, Instant::now() + faults).await;
         nemesis.heal(cluster).await;
         let _ = stop.send(true);
-        let finished = Box::pin(self.finish(self.router(cluster), &mut clients));
-        self.watch_during(cluster, &mut nemesis, observer, finished).await;
         let rotten = cluster.hosts.iter().flat_map(|host| &host.rotten);
         let partitions = rotten.map(|(partition, _)| partition.clone()).collect();
-        let excused = Excused { partitions, ..Excused::default() };
+        let mut excused = Excused { partitions, brokers: nemesis.impaired() };
+        if !excused.brokers.is_empty() {
+            self.settle(cluster, &mut nemesis, observer, &excused).await;
+            nemesis.lift(cluster);
+            excused.brokers.clear();
+        }
+        let finished = Box::pin(self.finish(self.router(cluster), &mut clients));
+        self.watch_during(cluster, &mut nemesis, observer, finished).await;
         if self.settle(cluster, &mut nemesis, observer, &excused).await {
             observer.judge_keys(cluster, self.history);
             let image = Arc::clone(observer.newest());

@@ -1,5 +1,9 @@
 //! What a seed decides: the cluster, its topics, its clients and its faults.
 
+mod layout;
+mod limits;
+mod mix;
+
 use std::collections::BTreeMap;
 
 use barnabas_broker::FirstVoters;
@@ -15,9 +19,10 @@ use crate::identity;
 use crate::network::CONTROLLER_PORT;
 use crate::random::Random;
 use crate::workload::Workload;
+pub use layout::Layout;
+use limits::SNAPSHOT_BYTES;
+pub use mix::{Mix, Target};
 
-/// After how many bytes of metadata a snapshot is written.
-const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots";
 /// After how long the coordinator removes a silent member: later than a coordinator learns that it
 /// was replaced, whatever the network does.
 const SESSION_MS: &str = "16000";
@@ -101,6 +106,24 @@ pub struct Faults {
     pub coordinators: bool,
     /// Producers die with an open transaction, which only its timeout ends.
     pub orphans: bool,
+    /// Single messages between nodes are late, and single connections break.
+    pub flaky: bool,
+    /// Links have little bandwidth.
+    pub narrow: bool,
+    /// Brokers get no metadata while their heartbeats go on.
+    pub metadata_lag: bool,
+    /// Nodes stay down for long.
+    pub absence: bool,
+    /// Volumes fail until an administrator repairs them.
+    pub failed_volumes: bool,
+    /// The victim loses volumes and files for good.
+    pub data_loss: bool,
+    /// The victim replicates over a narrow link, also after the other faults have ended.
+    pub lasting_narrow_link: bool,
+    /// The victim cannot write its metadata log, also after the other faults have ended.
+    pub lasting_metadata_failure: bool,
+    /// Records fill a volume of the victim, which stays full after the other faults have ended.
+    pub small_volume: bool,
 }
 
 /// A node of a scenario, with its roles.
@@ -125,6 +148,8 @@ pub struct Scenario {
     pub members: Vec<Member>,
     /// Whether the voters are in the log, and not in the settings.
     pub dynamic: bool,
+    /// Whether controllers add themselves to the voters, as in a cluster of the operator.
+    pub auto_join: bool,
     /// Topics.
     pub topics: Vec<TopicPlan>,
     /// A producer's guarantee, per producer and partition.
@@ -145,6 +170,10 @@ pub struct Scenario {
     pub workload: Workload,
     /// Faults.
     pub faults: Faults,
+    /// How they are mixed.
+    pub mix: Mix,
+    /// The id of the only node that loses data or has a lasting fault.
+    pub victim: i32,
     /// What the cluster promises under them.
     pub promise: Promise,
     /// `min.insync.replicas`.
@@ -165,7 +194,7 @@ impl Scenario {
             choices.of("nodes").pick(&counts)
         });
         let members = with_racks(members(&choices.of("members"), nodes), &choices.of("racks"));
-        let dynamic = choices.may("dynamic voters", 0.5);
+        let dynamic = choices.may("dynamic voters", 0.75);
         let replication = nodes.min(3);
         let min_isr = if replication == 3 { 2 } else { 1 };
         let mut faults = faults(choices, nodes);
@@ -174,6 +203,11 @@ impl Scenario {
         let controllers = members.iter().filter(|member| member.controller).count();
         faults.voters &= dynamic && controllers > LEAST_VOTERS;
         faults.upgrade &= !dynamic;
+        faults.data_loss &= synced && min_isr > 1;
+        if faults.data_loss {
+            // Only the victim may shut down uncleanly, and its partitions must keep their copies.
+            (faults.blackout, faults.coordinators, faults.moves) = (false, false, false);
+        }
         // What takes several replicas at once takes the copies of what rotted, too.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
         faults.rot &= copied && !faults.moves;
@@ -181,6 +215,14 @@ impl Scenario {
         faults.orphans &= !faults.clock;
         // Where bits flip, only one broker may be killed.
         faults.coordinators &= !faults.rot;
+        let victim = victim(&choices.of("victim"), &members, &faults);
+        faults.lasting_narrow_link &= nodes > 1;
+        // The quorum has to do without the victim.
+        faults.lasting_metadata_failure &= !victim.controller || controllers > 2 && !faults.voters;
+        // Transactions need enough replicas on other volumes, and their timeouts a steady clock.
+        faults.small_volume &= !faults.moves;
+        faults.clock &= !faults.small_volume;
+        let length = choices.of("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]);
         let producers = choices.of("producers");
         let has_sharers = synced && choices.may("sharers", 0.125);
         let mut settings = settings(choices, replication, min_isr, synced, &faults);
@@ -194,20 +236,24 @@ impl Scenario {
             workload,
             members,
             dynamic,
-            topics: topics(&choices.of("topics"), nodes, min_isr),
+            // The administrator who changes the voters would compete with the controllers.
+            auto_join: dynamic && !faults.voters,
+            topics: topics(&choices.of("topics"), nodes, min_isr, faults.data_loss),
             producers: (0..producers.within(1..4)).map(|_| guarantee(&producers)).collect(),
             groups: usize::try_from(choices.of("groups").within(1..3)).unwrap_or(1),
             members_of_group: choices.of("members of a group").pick(&[0, 0, 2, 3]),
             subscribers: choices.of("subscribers").pick(&[0, 0, 0, 2, 3]),
             streams_members: choices.of("streams members").pick(&[0, 0, 0, 0, 0, 0, 0, 2]),
             sharers: if has_sharers { 3 } else { 0 },
-            pause_ms: choices.of("pause").pick(&[20, 100, 300]),
+            pause_ms: choices.of("pause").pick(&[20, 100, 300]) * length,
             settings,
             faults,
+            mix: Mix::new(&choices.of("mix")),
+            victim: victim.id,
             // What is below the high watermark is on min_isr disks; synced if power may go.
             promise: Promise { durable: synced },
             min_isr: usize::try_from(min_isr).unwrap_or(1),
-            seconds: scale.seconds,
+            seconds: scale.seconds * length,
         }
     }
 
@@ -271,7 +317,26 @@ impl Scenario {
         self.members.iter().filter(|member| member.controller)
     }
 
-    /// Settings of one node.
+    /// The volumes of one node.
+    #[must_use]
+    pub fn layout_of(&self, member: Member) -> Layout {
+        let share = if self.faults.data_loss { 0.7 } else { 0.35 };
+        if member.broker && self.choice("several log directories").chance(share) {
+            Layout::several(&self.choice(&format!("layout of {}", member.id)))
+        } else {
+            Layout::single()
+        }
+    }
+
+    /// Whether the cluster recovers if the victim loses its metadata log. A voter has to join again
+    /// with a new directory id, and the other voters must be a majority.
+    #[must_use]
+    pub fn may_lose_metadata(&self) -> bool {
+        let votes = self.controllers().any(|member| member.id == self.victim);
+        !votes || self.auto_join && self.controllers().count() > 2
+    }
+
+    /// Settings of one node, apart from those of its layout.
     #[must_use]
     pub fn settings_of(&self, member: Member) -> Vec<(String, String)> {
         let Member { id, broker, controller, rack } = member;
@@ -299,7 +364,7 @@ impl Scenario {
             ("listeners", listeners.join(",")),
             ("controller.listener.names", "CONTROLLER".to_owned()),
             (name, voters.join(",")),
-            ("log.dirs", "/data".to_owned()),
+            ("controller.quorum.auto.join.enable", (controller && self.auto_join).to_string()),
         ];
         let own = own.into_iter().chain(rack.map(|rack| ("broker.rack", rack.to_owned())));
         let own = own.map(|(name, value)| (name.to_owned(), value));
@@ -332,9 +397,18 @@ fn with_racks(mut members: Vec<Member>, random: &Random) -> Vec<Member> {
     members
 }
 
+/// A broker, or sometimes any node if no fault needs a broker.
+fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
+    let needs_broker = faults.rot || faults.small_volume || faults.lasting_narrow_link;
+    let is_any = !needs_broker && random.chance(0.3);
+    let candidates = members.iter().copied().filter(|member| is_any || member.broker);
+    random.pick(&candidates.collect::<Vec<_>>())
+}
+
 /// What may happen if nothing else speaks against it.
 fn faults(choices: Choices, nodes: i32) -> Faults {
     let may = |fault, probability| choices.may(fault, probability);
+    let lasting = choices.of("lasting fault").index(6);
     Faults {
         kill: may("kill", 0.5),
         restart: may("restart", 0.5),
@@ -359,6 +433,15 @@ fn faults(choices: Choices, nodes: i32) -> Faults {
         late: may("late", 0.5),
         coordinators: may("coordinators", 0.5),
         orphans: may("orphans", 0.4),
+        flaky: may("flaky", 0.6),
+        narrow: may("narrow", 0.25),
+        metadata_lag: may("metadata lag", 0.4),
+        absence: may("absence", 0.3),
+        failed_volumes: may("failed volumes", 0.25),
+        data_loss: may("data loss", 0.3),
+        lasting_narrow_link: lasting == 0,
+        lasting_metadata_failure: lasting == 1,
+        small_volume: lasting == 2,
     }
 }
 
@@ -368,12 +451,14 @@ fn guarantee(random: &Random) -> Guarantee {
     Guarantee { acks, idempotent }
 }
 
-fn topics(random: &Random, nodes: i32, min_isr: i32) -> Vec<TopicPlan> {
-    let count = random.within(1..3);
+/// The second topic may have no replica to spare, so that its eligible leader replicas matter.
+fn topics(random: &Random, nodes: i32, min_isr: i32, loses_data: bool) -> Vec<TopicPlan> {
+    let count = if loses_data { 2 } else { random.within(1..3) };
+    let replicas = [3, if loses_data || random.chance(0.3) { 2 } else { 3 }];
     let topic = |index: u64| TopicPlan {
         name: format!("topic{index}"),
         partitions: i32::try_from(random.within(1..4)).unwrap_or(1),
-        replication: i16::try_from(nodes.min(3)).unwrap_or(1),
+        replication: i16::try_from(nodes.min(replicas[index as usize])).unwrap_or(1),
         configs: vec![("min.insync.replicas".to_owned(), min_isr.to_string())],
     };
     (0..count).map(topic).collect()
@@ -409,11 +494,15 @@ fn settings(
     };
     let rolls = sometimes("log.roll.ms", 0.5, 500..10_000);
     // Who was away gets a snapshot where the others have shortened their logs.
-    if sometimes(SNAPSHOTS, 0.3, 2_000..50_000) {
+    if sometimes(SNAPSHOT_BYTES, 0.3, 2_000..50_000) {
         sometimes("metadata.max.retention.bytes", 0.5, 1_000..40_000);
     } else if faults.remaking || faults.access {
         let bytes = choices.of("frequent snapshots").within(500..5_000);
-        settings.insert(SNAPSHOTS, bytes.to_string());
+        settings.insert(SNAPSHOT_BYTES, bytes.to_string());
+    }
+    settings.extend(limits::settings(choices.0));
+    if choices.may("short metadata log", 0.5) {
+        settings.extend(limits::short_metadata_log(&choices.of("limits of the metadata log")));
     }
     if faults.deletion {
         let interval = choices.of("deletion, interval").within(300..5_000);

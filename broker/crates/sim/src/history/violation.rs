@@ -98,6 +98,8 @@ pub enum Kind {
     ReplicasDiffer,
     /// The same seed had two traces.
     Indeterminate,
+    /// A process exited although no injected fault explains that.
+    UnexpectedExit,
     /// Code panicked.
     Panic,
     /// Tasks of a dead node still run.

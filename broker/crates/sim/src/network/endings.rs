@@ -42,7 +42,7 @@ impl Endings {
 }
 
 /// The API of the request at the beginning.
-fn key(bytes: &[u8]) -> Option<i16> {
+pub(super) fn key(bytes: &[u8]) -> Option<i16> {
     Some(i16::from_be_bytes(*bytes.get(PREFIX..)?.first_chunk()?))
 }
 

@@ -11,9 +11,10 @@ use barnabas_storage::SimDisk;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::endings::{Endings, markers};
+use super::endings::{Endings, key, markers};
 use super::marking::Marking;
 use super::pipe::{Found, Pipe};
+use super::shaping::{Exchange, Fate, Shaping};
 use super::tap::{Heard, Tap};
 use super::{CONTROLLER_PORT, NodeView};
 use crate::random::Random;
@@ -38,6 +39,9 @@ pub(super) struct Hub {
     next_id: u64,
     heard: Vec<Heard>,
     pub(super) endings: Endings,
+    pub(super) shaping: Shaping,
+    /// The newest epoch of the metadata quorum that was announced, and its leader.
+    pub(super) quorum_leader: Option<(i32, i32)>,
 }
 
 #[derive(Debug)]
@@ -65,6 +69,10 @@ struct Connection {
     broker: Option<SocketAddr>,
     /// The last request with markers, until it is answered.
     marking: Option<Marking>,
+    /// The latest request, if side 0 is a node.
+    exchange: Option<Exchange>,
+    /// Whether the response to that request has begun.
+    is_responding: bool,
 }
 
 /// What became of a knock.
@@ -96,10 +104,17 @@ impl Hub {
             next_id: 0,
             heard: Vec::new(),
             endings: Endings::default(),
+            shaping: Shaping::default(),
+            quorum_leader: None,
         }
     }
 
     pub(super) fn heard(&mut self) -> Vec<Heard> {
+        let leaders = self.heard.iter().filter_map(|heard| match heard {
+            Heard::Leads { epoch, leader } => Some((*epoch, *leader)),
+            _ => None,
+        });
+        self.quorum_leader = self.quorum_leader.max(leaders.max());
         std::mem::take(&mut self.heard)
     }
 
@@ -180,6 +195,14 @@ impl Hub {
         }
     }
 
+    pub(super) fn unshape(&mut self) {
+        self.shaping.rules.clear();
+        let now = Instant::now();
+        for pipe in self.connections.values_mut().flat_map(|connection| &mut connection.pipes) {
+            pipe.hasten(now + self.random.millis(0..400));
+        }
+    }
+
     pub(super) fn delay(&mut self, from: IpAddr, to: IpAddr, millis: Range<u64>) {
         self.delays.insert((from, to), millis);
     }
@@ -240,6 +263,8 @@ impl Hub {
                 tap: (to.port() == CONTROLLER_PORT).then(Tap::default),
                 broker: (to.port() != CONTROLLER_PORT).then_some(to),
                 marking: None,
+                exchange: None,
+                is_responding: false,
             },
         );
         self.trace.event(|| format!("net {from} connects to {to}: {id}"));
@@ -284,7 +309,8 @@ impl Hub {
         let found = if self.cuts.contains(&(from, connection.hosts[side])) {
             Found::Nothing
         } else {
-            pipe.receive(now, into)
+            let exchange = connection.exchange.filter(|_| side == 0);
+            pipe.receive(now, into, exchange.and_then(|it| self.shaping.bandwidth(it)))
         };
         let later = match found {
             Found::Bytes(count) => return Ok(Turn::Done(count)),
@@ -320,11 +346,17 @@ impl Hub {
         let gets_reset =
             gone && !self.off.contains(&peer) && !self.is_cut(me, peer) && !self.is_cut(peer, me);
         let back = now + latency + self.latency(peer, me);
+        let fate = self.fate(id, side, bytes);
         let Some(connection) = self.connections.get_mut(&id) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
         if gets_reset {
             connection.break_for(side, back);
+        }
+        if fate.resets {
+            // The request arrives, or just fails to.
+            connection.break_for(side, back);
+            connection.break_for(1 - side, now + latency + self.random.millis(0..2));
         }
         let pipe = &mut connection.pipes[1 - side];
         let count = bytes.len().min(pipe.room());
@@ -332,13 +364,37 @@ impl Hub {
             pipe.writer = Some(waker.clone());
             return Ok(connection.reset[side].map_or(Turn::Wait, Turn::At));
         }
-        pipe.send(now + latency, Bytes::copy_from_slice(&bytes[..count]));
+        pipe.send(now + latency + fate.delay, Bytes::copy_from_slice(&bytes[..count]));
         if let Some(tap) = &mut connection.tap {
             tap.sent(side, &bytes[..count], &mut self.heard);
         }
         self.overhear(id, side, bytes);
         self.trace.event(|| format!("net {me} to {peer} on {id}: {count} bytes"));
         Ok(Turn::Done(count))
+    }
+
+    /// Applies the rules to the message that begins with these bytes, if a node sent the request.
+    fn fate(&mut self, id: u64, side: usize, bytes: &[u8]) -> Fate {
+        let connection = self.connections.get_mut(&id);
+        let Some(connection) = connection.filter(|it| self.disks.contains_key(&it.hosts[0])) else {
+            return Fate::default();
+        };
+        let (sender, is_request) = (connection.hosts[0], side == 0);
+        if is_request {
+            let to_controller = connection.broker.is_none();
+            connection.exchange =
+                key(bytes).and_then(|it| Exchange::new(sender, to_controller, it));
+        }
+        let continues =
+            std::mem::replace(&mut connection.is_responding, !is_request) && !is_request;
+        let Some(exchange) = connection.exchange.filter(|_| !continues) else {
+            return Fate::default();
+        };
+        let fate = self.shaping.fate(exchange, is_request, &self.random);
+        if fate != Fate::default() {
+            self.trace.event(|| format!("net side {side} of {id}: {fate:?} in {exchange:?}"));
+        }
+        fate
     }
 
     /// Listens for the ends of transactions, on a connection to a broker.

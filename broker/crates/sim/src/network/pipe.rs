@@ -2,12 +2,15 @@
 
 use std::collections::VecDeque;
 use std::task::Waker;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use tokio::time::Instant;
 
 /// Bytes that are on their way at most; a writer waits beyond.
 pub(super) const CAPACITY: usize = 256 << 10;
+/// A narrow link delivers its bytes in so many portions per second.
+const PORTIONS: u64 = 5;
 
 #[derive(Debug)]
 pub(super) struct Pipe {
@@ -15,6 +18,8 @@ pub(super) struct Pipe {
     buffered: usize,
     /// Nothing overtakes what was sent before.
     last_at: Instant,
+    /// When a narrow link delivers its next portion.
+    paced_until: Instant,
     /// When the end of the stream arrives.
     pub(super) fin: Option<Instant>,
     pub(super) reader: Option<Waker>,
@@ -35,6 +40,7 @@ impl Pipe {
             queue: VecDeque::new(),
             buffered: 0,
             last_at: now,
+            paced_until: now,
             fin: None,
             reader: None,
             writer: None,
@@ -68,7 +74,23 @@ impl Pipe {
         wake(&mut self.reader);
     }
 
-    pub(super) fn receive(&mut self, now: Instant, into: &mut [u8]) -> Found {
+    /// Everything that was delayed arrives by `until`.
+    pub(super) fn hasten(&mut self, until: Instant) {
+        for (at, _) in &mut self.queue {
+            *at = (*at).min(until);
+        }
+        self.fin = self.fin.map(|at| at.min(until));
+        self.last_at = self.last_at.min(until);
+        wake(&mut self.reader);
+    }
+
+    /// `bandwidth` is in bytes per second.
+    pub(super) fn receive(
+        &mut self,
+        now: Instant,
+        into: &mut [u8],
+        bandwidth: Option<u64>,
+    ) -> Found {
         let Some((at, bytes)) = self.queue.front_mut() else {
             return match self.fin {
                 Some(at) if at <= now => Found::End,
@@ -76,10 +98,15 @@ impl Pipe {
                 None => Found::Nothing,
             };
         };
-        if *at > now {
-            return Found::Later(*at);
+        let at = (*at).max(self.paced_until);
+        if at > now {
+            return Found::Later(at);
         }
-        let count = bytes.len().min(into.len());
+        let mut count = bytes.len().min(into.len());
+        if let Some(rate) = bandwidth {
+            count = count.min(usize::try_from(rate.div_ceil(PORTIONS)).unwrap_or(count));
+            self.paced_until = now + Duration::from_micros(count as u64 * 1_000_000 / rate);
+        }
         into[..count].copy_from_slice(&bytes[..count]);
         bytes.advance(count);
         if bytes.is_empty() {

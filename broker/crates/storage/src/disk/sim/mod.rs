@@ -53,8 +53,20 @@ struct SimState {
     crash_at: Option<u64>,
     crashed: bool,
     faults: Vec<Fault>,
+    /// Operations that failed because of a fault or a limit.
+    failures: u64,
     capacity: u64,
+    /// By the directory of the volume.
+    limits: BTreeMap<PathBuf, VolumeLimit>,
     locks: BTreeSet<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct VolumeLimit {
+    /// The size that the volume reports.
+    total: u64,
+    /// The bytes that its files may have together.
+    capacity: u64,
 }
 
 impl SimDisk {
@@ -74,7 +86,9 @@ impl SimDisk {
             crash_at: None,
             crashed: false,
             faults: Vec::new(),
+            failures: 0,
             capacity: u64::MAX,
+            limits: BTreeMap::new(),
             locks: BTreeSet::new(),
         };
         let open_files = OPEN_FILES[(seed % OPEN_FILES.len() as u64) as usize];
@@ -136,6 +150,7 @@ impl SimDisk {
         let tree = survivors(&state.tree, kind, &mut random);
         let next = Self::with_tree(tree, seed, random);
         next.state.lock().unpoisoned().now_ms = state.now_ms;
+        next.state.lock().unpoisoned().limits.clone_from(&state.limits);
         next
     }
 
@@ -160,6 +175,31 @@ impl SimDisk {
         state.capacity = state.tree.bytes().saturating_add(bytes);
     }
 
+    /// Leaves `usable` bytes free on one volume of `total` bytes, as if other data filled the rest.
+    /// The limit outlasts a restart.
+    pub fn limit_volume(&self, volume: &Path, total: u64, usable: u64) {
+        let mut state = self.state.lock().unpoisoned();
+        let capacity = state.tree.bytes_below(volume).saturating_add(usable);
+        state.limits.insert(volume.to_path_buf(), VolumeLimit { total, capacity });
+    }
+
+    /// Takes back all limits of [`SimDisk::limit_volume`].
+    pub fn unlimit_volumes(&self) {
+        self.state.lock().unpoisoned().limits.clear();
+    }
+
+    /// Bytes of all files on a volume.
+    #[must_use]
+    pub fn volume_bytes(&self, volume: &Path) -> u64 {
+        self.state.lock().unpoisoned().tree.bytes_below(volume)
+    }
+
+    /// The number of operations that have failed because of an injected fault or a limit.
+    #[must_use]
+    pub fn failures(&self) -> u64 {
+        self.state.lock().unpoisoned().failures
+    }
+
     /// Sets the time that files get when they are written.
     pub fn set_time(&self, now_ms: i64) {
         self.state.lock().unpoisoned().now_ms = now_ms;
@@ -173,6 +213,11 @@ impl SimDisk {
         let mut state = self.state.lock().unpoisoned();
         let inode = state.tree.file(path).unwrap_or_else(|| panic!("no file {}", path.display()));
         state.tree.inode_mut(inode).flip(position, bit);
+    }
+
+    /// Makes all names and all files durable.
+    pub fn sync_all(&self) {
+        self.state.lock().unpoisoned().tree.sync(Path::new("/"));
     }
 
     /// Whether the file exists and everything in it is durable.
@@ -237,18 +282,28 @@ impl SimState {
     fn check_faults(&mut self, operation: &str, path: &Path) -> io::Result<()> {
         for fault in &mut self.faults {
             if let Some(error) = fault.strike(operation, path) {
+                self.failures += 1;
                 return Err(error);
             }
         }
         Ok(())
     }
 
-    fn check_capacity(&self, growth: u64) -> io::Result<()> {
+    fn check_capacity(&mut self, path: &Path, growth: u64) -> io::Result<()> {
         let limited = self.capacity < u64::MAX;
-        if limited && self.tree.bytes().saturating_add(growth) > self.capacity {
+        let disk_is_full = limited && self.tree.bytes().saturating_add(growth) > self.capacity;
+        if disk_is_full || self.limited_volume(path).is_some_and(|volume| growth > volume.usable) {
+            self.failures += 1;
             return Err(io::ErrorKind::StorageFull.into());
         }
         Ok(())
+    }
+
+    /// The space on the volume of a path, if that volume has a limit.
+    fn limited_volume(&self, path: &Path) -> Option<Capacity> {
+        let (volume, limit) = self.limits.iter().find(|(volume, _)| path.starts_with(volume))?;
+        let usable = limit.capacity.saturating_sub(self.tree.bytes_below(volume));
+        Some(Capacity { total: limit.total, usable })
     }
 }
 
@@ -336,6 +391,9 @@ impl Disk for SimDisk {
 
     fn capacity(&self, path: &Path) -> Result<Capacity, DiskError> {
         self.observe("measure", path, |state| {
+            if let Some(volume) = state.limited_volume(path) {
+                return Ok(volume);
+            }
             let usable = state.capacity.saturating_sub(state.tree.bytes());
             Ok(Capacity { total: state.capacity, usable })
         })
@@ -368,7 +426,7 @@ impl SimDisk {
             operation,
             path,
             |state| {
-                state.check_capacity(state.tree.inode(inode).growth(&change))?;
+                state.check_capacity(path, state.tree.inode(inode).growth(&change))?;
                 let now_ms = state.now_ms;
                 state.tree.inode_mut(inode).apply(change, now_ms);
                 Ok(())

@@ -56,7 +56,16 @@ impl Tree {
 
     /// Bytes of all named files.
     pub(super) fn bytes(&self) -> u64 {
-        let files = self.live.values().filter_map(|node| match node {
+        self.bytes_of(self.live.values())
+    }
+
+    /// Bytes of the files below a directory.
+    pub(super) fn bytes_below(&self, dir: &Path) -> u64 {
+        self.bytes_of(below(&self.live, dir).map(|(_, node)| node))
+    }
+
+    fn bytes_of<'a>(&self, nodes: impl Iterator<Item = &'a Node>) -> u64 {
+        let files = nodes.filter_map(|node| match node {
             Node::File(inode) => Some(self.inode(*inode).size()),
             Node::Dir => None,
         });

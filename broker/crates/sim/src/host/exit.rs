@@ -1,0 +1,53 @@
+//! How a process ended by itself, and which injected faults can explain that.
+
+use barnabas_broker::StartError;
+use barnabas_server::lifecycle::LifecycleError;
+use barnabas_server::metadata_log::MetadataError;
+
+/// The end of a process that the nemesis did not kill.
+#[derive(Clone, Debug)]
+pub struct Exit {
+    /// The class of the error.
+    pub cause: Cause,
+    /// The error message.
+    pub message: String,
+    /// Whether an injected disk fault failed an operation of this process.
+    pub had_disk_failure: bool,
+}
+
+/// Classes of exits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// The process was asked to stop, and did.
+    Stopped,
+    /// The broker could not register in time.
+    Registration,
+    /// A file of the metadata log cannot be read or written, or is damaged.
+    MetadataStorage,
+    /// The process found a contradiction, or panicked. No fault excuses that.
+    Defect,
+    /// Any other error, such as that of a log directory.
+    Other,
+}
+
+impl Cause {
+    pub(super) fn of(error: &StartError) -> Self {
+        match error {
+            StartError::Metadata(error) => Self::of_metadata(error),
+            StartError::Lifecycle(LifecycleError::Metadata(error)) => Self::of_metadata(error),
+            StartError::Lifecycle(LifecycleError::Registration(_)) => Self::Registration,
+            StartError::Lifecycle(LifecycleError::Replaced(_)) => Self::Defect,
+            _ => Self::Other,
+        }
+    }
+
+    fn of_metadata(error: &MetadataError) -> Self {
+        match error {
+            MetadataError::Encode(_)
+            | MetadataError::Load(_)
+            | MetadataError::Controller(_)
+            | MetadataError::Quorum(_) => Self::Defect,
+            _ => Self::MetadataStorage,
+        }
+    }
+}

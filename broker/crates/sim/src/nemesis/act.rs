@@ -1,0 +1,90 @@
+//! The kinds of faults that the nemesis injects.
+
+use crate::random::Random;
+use crate::scenario::Scenario;
+
+/// A fault that can be injected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Act {
+    Kill,
+    KillCoordinator,
+    Restart,
+    Absence,
+    Power,
+    PowerInAWrite,
+    Blackout,
+    Partition,
+    Delay,
+    Reset,
+    Flaky,
+    Narrow,
+    MetadataLag,
+    Pause,
+    SlowDisk,
+    DiskError,
+    DiskFull,
+    FullVolume,
+    FailVolume,
+    LoseVolume,
+    DamageFiles,
+    Clock,
+    Rot,
+}
+
+impl Act {
+    /// The acts of a scenario.
+    pub(super) fn all_of(scenario: &Scenario, random: &Random) -> Vec<Self> {
+        let faults = scenario.faults;
+        let acts = [
+            (faults.kill, Self::Kill),
+            (faults.coordinators, Self::KillCoordinator),
+            (faults.restart, Self::Restart),
+            (faults.absence, Self::Absence),
+            (faults.power, Self::Power),
+            (faults.power, Self::PowerInAWrite),
+            (faults.blackout, Self::Blackout),
+            (faults.partition, Self::Partition),
+            (faults.delay, Self::Delay),
+            (faults.reset, Self::Reset),
+            (faults.flaky, Self::Flaky),
+            (faults.narrow, Self::Narrow),
+            (faults.metadata_lag, Self::MetadataLag),
+            (faults.pause, Self::Pause),
+            (faults.slow_disk, Self::SlowDisk),
+            (faults.disk_error, Self::DiskError),
+            (faults.disk_full, Self::DiskFull),
+            (faults.full_volumes, Self::FullVolume),
+            (faults.failed_volumes, Self::FailVolume),
+            (faults.clock, Self::Clock),
+            (faults.rot, Self::Rot),
+        ];
+        let mut acts: Vec<Self> =
+            acts.into_iter().filter_map(|(may, act)| may.then_some(act)).collect();
+        while scenario.mix.kinds.is_some_and(|kinds| acts.len() > kinds) {
+            acts.remove(random.index(acts.len()));
+        }
+        if faults.data_loss {
+            // These seeds do without several other faults, so data is lost in most of them.
+            let share = acts.len().div_ceil(4).max(1);
+            acts.extend([Self::LoseVolume, Self::DamageFiles].repeat(share));
+        }
+        acts
+    }
+
+    /// Whether the act can end a process without a clean shutdown, or destroys data.
+    pub(super) fn is_unclean(self) -> bool {
+        matches!(
+            self,
+            Self::Kill
+                | Self::Power
+                | Self::PowerInAWrite
+                | Self::DiskError
+                | Self::DiskFull
+                | Self::FullVolume
+                | Self::FailVolume
+                | Self::LoseVolume
+                | Self::DamageFiles
+                | Self::Rot
+        )
+    }
+}

@@ -1,0 +1,115 @@
+//! Files that go missing or are damaged while a node is down.
+
+use std::path::{Path, PathBuf};
+
+use barnabas_records::Batches;
+use barnabas_server::metadata_log::METADATA_DIR;
+use barnabas_storage::SimDisk;
+use barnabas_storage::disk::{Disk, OpenMode, read_file};
+
+use crate::random::Random;
+use crate::scenario::Layout;
+
+/// Larger segments of the metadata log are not damaged.
+const SEGMENT_MAX: u64 = 16 << 20;
+/// The snapshot that formatting writes. It holds the first voters, not metadata.
+const BOOTSTRAP_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
+/// Endings of the files of a partition that a broker can rebuild from its segments.
+const DERIVED: [&str; 3] = [".index", ".timeindex", ".snapshot"];
+
+/// What is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Damage {
+    /// Indexes or producer snapshots are missing or cut short.
+    DerivedFiles,
+    /// A checkpoint file of a log directory is missing or cut short.
+    Checkpoint,
+    /// The active segment of a partition is missing after a crash.
+    ActiveSegment,
+    /// All snapshots of the metadata log are missing.
+    MetadataSnapshots,
+    /// A bit is flipped in the newest snapshot of the metadata log.
+    MetadataSnapshotBit,
+    /// A bit is flipped in a batch of the metadata log. Intact batches follow it: damage in the
+    /// last batch cannot be told from a torn write.
+    MetadataLogBit,
+}
+
+impl Damage {
+    pub(super) const OF_PARTITIONS: [Self; 3] =
+        [Self::DerivedFiles, Self::Checkpoint, Self::ActiveSegment];
+    pub(super) const OF_METADATA: [Self; 3] =
+        [Self::MetadataSnapshots, Self::MetadataSnapshotBit, Self::MetadataLogBit];
+
+    /// Damages the files, and returns the paths of those that it found.
+    pub(super) fn inflict(self, disk: &SimDisk, layout: &Layout, random: &Random) -> Vec<PathBuf> {
+        let metadata = Path::new(layout.metadata_dir).join(METADATA_DIR);
+        let is_snapshot = |name: &str| name.ends_with(".checkpoint") && name != BOOTSTRAP_SNAPSHOT;
+        let is_segment = |name: &str| name.ends_with(".log");
+        let log_dir = Path::new(random.pick(&layout.log_dirs));
+        let partition = || {
+            let is_partition = |name: &str| name != METADATA_DIR && has_partition_number(name);
+            one_of(entries(disk, log_dir, is_partition), random)
+        };
+        let mut paths = match self {
+            Self::DerivedFiles => {
+                let ending = random.pick(&DERIVED);
+                let files = |dir: PathBuf| entries(disk, &dir, |name| name.ends_with(ending));
+                partition().into_iter().flat_map(files).collect()
+            }
+            Self::Checkpoint => {
+                one_of(entries(disk, log_dir, |name| name.ends_with("-checkpoint")), random)
+            }
+            Self::ActiveSegment => {
+                partition().iter().filter_map(|dir| entries(disk, dir, is_segment).pop()).collect()
+            }
+            Self::MetadataSnapshots => entries(disk, &metadata, is_snapshot),
+            Self::MetadataSnapshotBit => {
+                entries(disk, &metadata, is_snapshot).pop().into_iter().collect()
+            }
+            Self::MetadataLogBit => one_of(entries(disk, &metadata, is_segment), random),
+        };
+        paths.retain(|path| self.apply(disk, path, random).is_some());
+        paths
+    }
+
+    fn apply(self, disk: &SimDisk, path: &Path, random: &Random) -> Option<()> {
+        let size = disk.metadata(path).ok()??.size;
+        let flip_below = |end: u64| {
+            (end > 0).then(|| disk.flip_bit(path, random.within(0..end), random.pick(&[0, 3, 7])))
+        };
+        match self {
+            Self::DerivedFiles | Self::Checkpoint if size > 0 && random.chance(0.5) => {
+                disk.open(path, OpenMode::Write).ok()?.truncate(random.within(0..size)).ok()
+            }
+            Self::MetadataSnapshotBit => flip_below(size),
+            Self::MetadataLogBit => {
+                let bytes = read_file(disk, path, SEGMENT_MAX).ok()??;
+                let batches = Batches::new(bytes.into()).map_while(Result::ok);
+                let mut sizes: Vec<u64> = batches.map(|it| it.header.size() as u64).collect();
+                sizes.pop();
+                // The checksum covers neither offset nor epoch, so take a byte of the records.
+                let batches = random.index(sizes.len().max(1)) + 1;
+                let end: u64 = sizes.get(..batches)?.iter().sum();
+                disk.flip_bit(path, end - 1, 0);
+                Some(())
+            }
+            _ => disk.remove_file(path).ok(),
+        }
+    }
+}
+
+/// Whether the name is that of a current partition directory: not deleted, stray or moving.
+fn has_partition_number(name: &str) -> bool {
+    name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<i32>().is_ok())
+}
+
+/// The matching entries of a directory, sorted by name.
+fn entries(disk: &SimDisk, dir: &Path, matches: impl Fn(&str) -> bool) -> Vec<PathBuf> {
+    let entries = disk.list(dir).unwrap_or_default().into_iter();
+    entries.filter(|entry| matches(&entry.name)).map(|entry| dir.join(entry.name)).collect()
+}
+
+fn one_of(mut paths: Vec<PathBuf>, random: &Random) -> Vec<PathBuf> {
+    if paths.is_empty() { paths } else { vec![paths.swap_remove(random.index(paths.len()))] }
+}

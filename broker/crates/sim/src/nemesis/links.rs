@@ -1,0 +1,76 @@
+//! Faults of the network.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::client;
+use crate::cluster::Cluster;
+use crate::network::{Apis, Effect, Rule};
+use crate::random::Random;
+
+/// Cuts most links of a host, in one direction or both.
+pub(super) fn partition(cluster: &Cluster, one: usize, random: &Random) {
+    let network = &cluster.world().network;
+    let both = random.chance(0.6);
+    for (index, other) in cluster.hosts.iter().enumerate() {
+        let (a, b) = (cluster.hosts[one].address, other.address);
+        if index != one && random.chance(0.8) {
+            network.cut(a, b);
+            if both {
+                network.cut(b, a);
+            }
+        }
+    }
+    cluster.hosts[one].event(&format!("is cut off, both: {both}"));
+}
+
+/// Raises the latency of half of the links.
+pub(super) fn delay(cluster: &Cluster, random: &Random) {
+    let max = random.within(10..800);
+    let min = random.pick(&[0, 0, max - 5]);
+    for a in &cluster.hosts {
+        for b in &cluster.hosts {
+            if random.chance(0.5) {
+                cluster.world().network.delay(a.address, b.address, min..max);
+            }
+        }
+    }
+}
+
+/// Breaks half of the connections of a host.
+pub(super) fn reset(cluster: &Cluster, one: usize, random: &Random) {
+    let hosts = cluster.hosts.iter().map(|host| host.address);
+    for other in client::addresses().into_iter().chain(hosts) {
+        if random.chance(0.5) {
+            cluster.world().network.reset_between(cluster.hosts[one].address, other);
+        }
+    }
+}
+
+/// Makes single messages late and breaks single connections, of one host or of all.
+pub(super) fn flaky(cluster: &Cluster, one: usize, duration: Duration, random: &Random) {
+    let late = random.pick(&[0.02, 0.1, 0.3]);
+    let delay_ms = 50..random.pick(&[1_000, 2_000, 8_000]);
+    let effect = Effect::Flaky { late, delay_ms, reset: random.pick(&[0.0, late]) };
+    let one = random.chance(0.5).then_some(one);
+    shape(cluster, one, Apis::half(random), effect, duration);
+}
+
+/// Limits the bandwidth of all responses to a host.
+pub(super) fn narrow(cluster: &Cluster, one: usize, duration: Duration, random: &Random) {
+    let effect = Effect::Narrow(random.pick(&[1_000, 5_000, 50_000]));
+    shape(cluster, Some(one), Apis::ALL, effect, duration);
+}
+
+/// Withholds the metadata log from a host, while its heartbeats and all other requests pass.
+pub(super) fn withhold_metadata(cluster: &Cluster, one: usize, duration: Duration) {
+    shape(cluster, Some(one), Apis::METADATA_FETCHES, Effect::Stalled, duration);
+}
+
+fn shape(cluster: &Cluster, one: Option<usize>, apis: Apis, effect: Effect, duration: Duration) {
+    let sender = one.map(|one| cluster.hosts[one].address);
+    let world = cluster.world();
+    world.trace.event(|| format!("requests of {sender:?}: {effect:?} for {duration:?}, {apis:x?}"));
+    world.network.shape(Rule { sender, apis, effect, until: Instant::now() + duration });
+}

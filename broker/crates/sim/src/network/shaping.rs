@@ -1,0 +1,145 @@
+//! Faults of single connections between nodes: late messages, broken requests, narrow links.
+
+use std::net::IpAddr;
+use std::ops::Range;
+use std::time::Duration;
+
+use barnabas_wire::ApiKey;
+use tokio::time::Instant;
+
+use crate::random::Random;
+
+/// APIs of the connection setup, which belong to no kind of traffic.
+const SETUP: [ApiKey; 3] = [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate];
+
+/// A set of APIs, at brokers and at controllers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Apis {
+    /// One bit per API key.
+    of_brokers: u128,
+    of_controllers: u128,
+}
+
+impl Apis {
+    /// The requests by which a node follows the metadata log.
+    pub const METADATA_FETCHES: Self = Self {
+        of_brokers: 0,
+        of_controllers: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
+    };
+    /// Every request to a broker.
+    pub const BROKERS: Self = Self { of_brokers: u128::MAX, of_controllers: 0 };
+    /// Every request.
+    pub const ALL: Self = Self { of_brokers: u128::MAX, of_controllers: u128::MAX };
+
+    /// A random half of all APIs.
+    #[must_use]
+    pub fn half(random: &Random) -> Self {
+        let bits = || u128::from(random.number()) << 64 | u128::from(random.number());
+        Self { of_brokers: bits(), of_controllers: bits() }
+    }
+
+    fn contains(self, exchange: Exchange) -> bool {
+        let bits = if exchange.to_controller { self.of_controllers } else { self.of_brokers };
+        let key = u32::try_from(exchange.api_key).ok();
+        key.and_then(|key| bits.checked_shr(key)).is_some_and(|bits| bits & 1 == 1)
+    }
+}
+
+/// What happens to the traffic that a [`Rule`] matches.
+#[derive(Clone, Debug)]
+pub enum Effect {
+    /// Single messages are late, and single requests break their connection.
+    Flaky {
+        /// The probability that a response is late. Requests are late a quarter as often.
+        late: f64,
+        /// The delay of a late message, ms.
+        delay_ms: Range<u64>,
+        /// The probability that a request breaks its connection.
+        reset: f64,
+    },
+    /// No response arrives before the rule ends.
+    Stalled,
+    /// Each connection carries so many bytes of responses per second.
+    Narrow(u64),
+}
+
+/// A fault of some requests that nodes send, and of their responses.
+#[derive(Clone, Debug)]
+pub struct Rule {
+    /// The node that sends the requests; `None` for all nodes.
+    pub sender: Option<IpAddr>,
+    /// The APIs of the requests.
+    pub apis: Apis,
+    /// What happens to them.
+    pub effect: Effect,
+    /// When the rule ends.
+    pub until: Instant,
+}
+
+/// The latest request on a connection between nodes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Exchange {
+    sender: IpAddr,
+    to_controller: bool,
+    api_key: i16,
+}
+
+impl Exchange {
+    /// `None` for a request of the connection setup.
+    pub(super) fn new(sender: IpAddr, to_controller: bool, api_key: i16) -> Option<Self> {
+        let is_setup = SETUP.iter().any(|key| *key as i16 == api_key);
+        (!is_setup).then_some(Self { sender, to_controller, api_key })
+    }
+}
+
+/// What the rules do to one message.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Fate {
+    pub(super) delay: Duration,
+    pub(super) resets: bool,
+}
+
+/// The rules in force.
+#[derive(Debug, Default)]
+pub(super) struct Shaping {
+    pub(super) rules: Vec<Rule>,
+}
+
+impl Shaping {
+    /// Decides the fate of the request of an exchange, or of its response.
+    pub(super) fn fate(&self, exchange: Exchange, is_request: bool, random: &Random) -> Fate {
+        let mut fate = Fate::default();
+        for rule in self.matching(exchange) {
+            match &rule.effect {
+                Effect::Flaky { late, delay_ms, reset } => {
+                    if random.chance(if is_request { late / 4.0 } else { *late }) {
+                        fate.delay = fate.delay.max(random.millis(delay_ms.clone()));
+                    }
+                    fate.resets |= is_request && random.chance(*reset);
+                }
+                Effect::Stalled if !is_request => {
+                    fate.delay = fate.delay.max(rule.until - Instant::now());
+                }
+                Effect::Stalled | Effect::Narrow(_) => {}
+            }
+        }
+        fate
+    }
+
+    /// The bandwidth for the response of an exchange, in bytes per second; `None` if unlimited.
+    pub(super) fn bandwidth(&self, exchange: Exchange) -> Option<u64> {
+        let rate = |rule: &Rule| match rule.effect {
+            Effect::Narrow(rate) => Some(rate),
+            _ => None,
+        };
+        self.matching(exchange).filter_map(rate).min()
+    }
+
+    fn matching(&self, exchange: Exchange) -> impl Iterator<Item = &Rule> {
+        self.rules.iter().filter(move |rule| {
+            rule.sender.is_none_or(|sender| sender == exchange.sender)
+                && rule.apis.contains(exchange)
+                && Instant::now() < rule.until
+        })
+    }
+}

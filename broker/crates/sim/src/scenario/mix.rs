@@ -1,0 +1,53 @@
+//! How the faults of a seed are mixed (swarm testing): how many kinds, how often, and against whom.
+
+use crate::random::Random;
+
+/// The node that most faults of a seed hit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// No node more than another.
+    Any,
+    /// The victim of the scenario.
+    Victim,
+    /// The current leader of the metadata quorum.
+    QuorumLeader,
+    /// The current leader of the most partitions.
+    PartitionLeader,
+}
+
+/// The mix of faults.
+#[derive(Clone, Copy, Debug)]
+pub struct Mix {
+    /// The number of kinds of faults to pick from those that the scenario allows; `None` for all.
+    pub kinds: Option<usize>,
+    /// The longest pause between two faults, ms.
+    pub pause_max_ms: u64,
+    /// The duration of faults, in percent of the usual one.
+    pub duration_percent: u64,
+    /// The node that most faults hit.
+    pub target: Target,
+}
+
+impl Mix {
+    pub(super) fn new(random: &Random) -> Self {
+        let targets = [
+            Target::Any,
+            Target::Any,
+            Target::Any,
+            Target::Victim,
+            Target::QuorumLeader,
+            Target::PartitionLeader,
+        ];
+        let target = random.pick(&targets);
+        if random.chance(0.6) {
+            let pause_max_ms = random.pick(&[3_000, 6_000]);
+            return Self { kinds: None, pause_max_ms, duration_percent: 100, target };
+        }
+        Self {
+            kinds: Some(random.pick(&[2, 3, 4])),
+            pause_max_ms: random.pick(&[1_000, 2_000]),
+            duration_percent: random.pick(&[20, 50, 100]),
+            target,
+        }
+    }
+}
