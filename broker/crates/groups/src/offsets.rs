@@ -3,7 +3,7 @@
 mod pending;
 mod uncommitted;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_bugs::{Bug, is_seeded};
 
@@ -86,8 +86,14 @@ impl Offsets {
         self.uncommitted.push((group, topic, partition), before);
     }
 
+    /// Removes the committed offset and those of open transactions. Returns whether there were any:
+    /// the log then needs a tombstone.
     pub(crate) fn remove(&mut self, group: &str, topic: &str, partition: i32) -> bool {
-        self.pending.overrule(group, topic, partition);
+        let was_pending = self.pending.overrule(group, topic, partition);
+        self.remove_committed(group, topic, partition) || was_pending
+    }
+
+    fn remove_committed(&mut self, group: &str, topic: &str, partition: i32) -> bool {
         let Some(topics) = self.groups.get_mut(group) else { return false };
         let Some(partitions) = topics.get_mut(topic) else { return false };
         let before = partitions.remove(&partition);
@@ -124,17 +130,20 @@ impl Offsets {
         self.uncommitted.appended(end_offset, high_watermark);
     }
 
-    /// Forgets the partitions of `group` that `forget` picks; returns their tombstones.
+    /// Forgets the partitions of `group` for which `forget` picks a committed or a pending offset.
+    /// Returns their tombstones.
     pub(crate) fn remove_where(
         &mut self,
         group: &str,
         mut forget: impl FnMut(&str, i32, &CommittedOffset) -> bool,
     ) -> Result<Vec<Record>, RecordError> {
-        let chosen: Vec<(String, i32)> = self
-            .topics(group)
-            .flat_map(|(topic, partitions)| partitions.iter().map(move |p| (topic, p)))
-            .filter(|(topic, (partition, committed))| forget(topic, **partition, committed))
-            .map(|(topic, (partition, _))| (topic.clone(), *partition))
+        let committed = self.topics(group).flat_map(|(topic, partitions)| {
+            partitions.iter().map(move |(partition, offset)| (topic, *partition, offset))
+        });
+        let chosen: BTreeSet<(String, i32)> = committed
+            .chain(self.pending.offsets(group))
+            .filter(|(topic, partition, offset)| forget(topic, *partition, offset))
+            .map(|(topic, partition, _)| (topic.clone(), partition))
             .collect();
         let mut tombstones = Vec::with_capacity(chosen.len());
         for (topic, partition) in chosen {
@@ -144,7 +153,8 @@ impl Offsets {
         Ok(tombstones)
     }
 
-    pub(crate) fn groups(&self) -> impl Iterator<Item = &String> {
-        self.groups.keys()
+    /// The groups with committed or pending offsets.
+    pub(crate) fn groups_with_any(&self) -> BTreeSet<String> {
+        self.groups.keys().chain(self.pending.groups()).cloned().collect()
     }
 }

@@ -27,14 +27,15 @@ impl PendingOffsets {
     }
 
     /// An offset was committed without a transaction, or forgotten: the log has that after all that
-    /// is pending, so that none of it may count later.
-    pub(crate) fn overrule(&mut self, group: &str, topic: &str, partition: i32) {
+    /// is pending, so that none of it may count later. Returns whether anything was pending.
+    pub(crate) fn overrule(&mut self, group: &str, topic: &str, partition: i32) -> bool {
         if self.by_key.is_empty() {
-            return;
+            return false;
         }
         let key = (group.to_owned(), topic.to_owned(), partition);
-        let offsets = self.by_key.remove(&key).unwrap_or_default();
+        let Some(offsets) = self.by_key.remove(&key) else { return false };
         self.forget(&key, offsets);
+        true
     }
 
     /// A transaction ends; returns its offsets that nothing later in the log has overruled.
@@ -70,6 +71,23 @@ impl PendingOffsets {
         let first = (group.to_owned(), String::new(), i32::MIN);
         let of_group = self.by_key.range(first..).take_while(move |((of, ..), _)| of == group);
         of_group.map(|((_, topic, partition), _)| (topic.clone(), *partition))
+    }
+
+    /// The pending offsets of a group, with their topics and partitions.
+    pub(crate) fn offsets(
+        &self,
+        group: &str,
+    ) -> impl Iterator<Item = (&String, i32, &CommittedOffset)> {
+        let first = (group.to_owned(), String::new(), i32::MIN);
+        let of_group = self.by_key.range(first..).take_while(move |((of, ..), _)| of == group);
+        of_group.flat_map(|((_, topic, partition), offsets)| {
+            offsets.iter().map(move |(_, offset)| (topic, *partition, offset))
+        })
+    }
+
+    /// The groups with pending offsets, once for each partition.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &String> {
+        self.by_key.keys().map(|(group, ..)| group)
     }
 
     fn forget(&mut self, key: &Key, offsets: Vec<(i64, CommittedOffset)>) {

@@ -52,8 +52,7 @@ impl Coordinator {
             }
             topics.contains_key(&committed.topic_id)
         };
-        let groups: Vec<String> = self.offsets().groups().cloned().collect();
-        for group in groups {
+        for group in self.offsets().groups_with_any() {
             let forgotten = self.offsets_mut().remove_where(&group, is_deleted);
             step.records.extend(forgotten.unwrap_or_default());
         }

@@ -1,5 +1,8 @@
 //! Offsets of transactions, and what groups have of them.
 
+use barnabas_wire::api::offset_delete::{
+    OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestTopics;
 use barnabas_wire::api::txn_offset_commit::TxnOffsetCommitRequestTopic;
 
@@ -85,5 +88,34 @@ fn a_member_commits_in_its_own_generation_only() {
     for (member, generation, expected) in cases {
         let code = commit(&mut bench, &request(member, generation, 9));
         assert_eq!(code, expected, "{member:?} {generation}");
+    }
+}
+
+#[test]
+fn a_deleted_offset_of_an_open_transaction_stays_deleted_after_the_commit_and_a_reload() {
+    let deletions: [fn(&mut Coordinator, &mut Step); 3] = [
+        |coordinator, step| {
+            let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
+            let topics = vec![OffsetDeleteRequestTopic { name: "t".into(), partitions }];
+            coordinator
+                .delete_offsets(&OffsetDeleteRequest { group_id: GROUP.into(), topics }, step);
+        },
+        |coordinator, step| coordinator.delete_group(GROUP, step).unwrap(),
+        |coordinator, step| coordinator.topics_deleted(&[(Uuid([7; 16]), "t".into())].into(), step),
+    ];
+    for (number, delete) in deletions.into_iter().enumerate() {
+        let (mut live, mut reloaded) = (Bench::new(), Bench::new());
+        for bench in [&mut live, &mut reloaded] {
+            assert_eq!(commit(bench, &request("", -1, 42)), ErrorCode::NONE);
+        }
+        let mut step = Step::default();
+        delete(&mut live.coordinator, &mut step);
+        for Record { key, value } in step.records {
+            reloaded.coordinator.replay(key, value).unwrap();
+        }
+        for bench in [&mut live, &mut reloaded] {
+            bench.coordinator.end_transaction(PRODUCER, true);
+            assert_eq!(stable(bench), Ok(-1), "deletion {number}");
+        }
     }
 }
