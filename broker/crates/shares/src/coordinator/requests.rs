@@ -64,6 +64,12 @@ impl Coordinator {
     ) -> Result<(), StateError> {
         let known = self.states.get(key);
         check_state_epoch(known, state_epoch)?;
+        // A request that arrives after its retry must not discard the start that a leader has
+        // chosen since: the next leader would choose again, and skip records.
+        let is_same_epoch = known.is_some_and(|state| state.latest.state_epoch == state_epoch);
+        if start_offset < 0 && state_epoch != NONE && is_same_epoch {
+            return Ok(());
+        }
         let wall_ms = now_ms + self.wall_ahead_ms;
         let snapshot = Snapshot {
             snapshot_epoch: known.map_or(0, |state| state.latest.snapshot_epoch.wrapping_add(1)),

@@ -172,3 +172,14 @@ fn a_state_that_no_record_holds_is_refused() {
     assert_eq!(log.write(update(0, apart(60))), Err(StateError::TooLarge));
     assert_eq!(log.read(2).unwrap().batches.len(), 30);
 }
+
+#[test]
+fn an_initialization_that_arrives_after_its_retry_keeps_the_progress() {
+    let mut log = Log::started(Config::default());
+    log.write(update(10, vec![batch(12, 14, 2)])).unwrap();
+    log.step(|core, records| core.initialize(&key(0), 1, -1, NOW_MS, records)).unwrap();
+    assert_eq!(log.read(1), Err(StateError::FencedLeaderEpoch));
+    assert_eq!(log.read(3).unwrap().start_offset, 10);
+    log.step(|core, records| core.initialize(&key(0), 2, -1, NOW_MS, records)).unwrap();
+    assert_eq!(log.read(3).unwrap().start_offset, -1, "a later epoch starts anew");
+}
