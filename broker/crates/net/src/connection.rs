@@ -12,7 +12,7 @@ use barnabas_runtime::network::Stream;
 use barnabas_wire::{FrameBuffer, FrameError};
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
-use tokio::time::{Instant, Sleep, sleep_until};
+use tokio::time::{Instant, Sleep, sleep, sleep_until};
 
 use crate::memory::{FREE_MAX, Grant};
 use crate::outbox::Outbox;
@@ -21,6 +21,10 @@ use crate::{
     Answered, BadRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory, Service,
     Session,
 };
+
+/// How long requests keep running after their connection has closed: twice the time for which a
+/// broker retries a forwarded request.
+const ORPHANS_MAX: Duration = Duration::from_secs(60);
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +52,9 @@ enum End {
 /// Serves a connection until either side ends it.
 ///
 /// When `stop` turns true, requests that were read are still answered, and no more are read.
+///
+/// As in Kafka, a disconnect does not cancel a request that has begun. This returns when such
+/// requests have ended, so the connection limits also bound their number.
 pub(super) async fn serve<S: Stream>(
     stream: S,
     context: ConnectionContext,
@@ -73,6 +80,22 @@ pub(super) async fn serve<S: Stream>(
             tracing::info!(%peer, reason = %end, "connection closed");
         }
     }
+    // The session ends last: that releases what its requests may still need.
+    let (_session, mut orphans) = connection.close();
+    tokio::select! {
+        biased;
+        () = poll_fn(|cx| poll_orphans(&mut orphans, cx)) => {}
+        () = stopped(&mut stop) => {}
+        () = sleep(ORPHANS_MAX) => {
+            tracing::warn!(%peer, "cancelled unfinished requests of a closed connection");
+        }
+    }
+}
+
+/// Runs requests whose responses are discarded. Ready when none is left.
+fn poll_orphans(orphans: &mut Vec<Pending>, cx: &mut Context<'_>) -> Poll<()> {
+    orphans.retain_mut(|pending| pending.as_mut().poll(cx).is_pending());
+    if orphans.is_empty() { Poll::Ready(()) } else { Poll::Pending }
 }
 
 /// Returns when the broker begins to stop, or has forgotten how to.
@@ -93,6 +116,8 @@ struct Connection<S> {
     pace: Option<Pace>,
     /// Requests in the order they came; the responses leave in this order.
     requests: VecDeque<Slot>,
+    /// Requests that have begun and will get no response.
+    orphans: Vec<Pending>,
     outbox: Outbox,
     timer: Pin<Box<Sleep>>,
     /// When bytes last came in or went out, or a mute ended.
@@ -110,15 +135,20 @@ struct Connection<S> {
 enum Slot {
     /// Not begun before it is the first in line. It holds its frame of so many bytes.
     Deferred(Pending, usize),
-    Running(Pending),
+    /// With whether it [outlives the connection](Session::outlives_connection).
+    Running(Pending, bool),
     Done(Answered),
 }
 
 impl Slot {
-    fn begin(mut pending: Pending, cx: &mut Context<'_>) -> Result<Self, BadRequest> {
+    fn begin(
+        mut pending: Pending,
+        outlives: bool,
+        cx: &mut Context<'_>,
+    ) -> Result<Self, BadRequest> {
         Ok(match pending.as_mut().poll(cx) {
             Poll::Ready(answered) => Self::Done(answered?),
-            Poll::Pending => Self::Running(pending),
+            Poll::Pending => Self::Running(pending, outlives),
         })
     }
 
@@ -126,7 +156,7 @@ impl Slot {
     fn memory(&self) -> usize {
         match self {
             Self::Deferred(_, frame_bytes) => *frame_bytes,
-            Self::Running(_) => 0,
+            Self::Running(..) => 0,
             Self::Done(answered) => answered.memory(),
         }
     }
@@ -160,6 +190,7 @@ impl<S: Stream> Connection<S> {
             memory_when_known,
             pace: None,
             requests: VecDeque::new(),
+            orphans: Vec::new(),
             outbox: Outbox::default(),
             timer: Box::pin(sleep_until(armed)),
             active,
@@ -168,6 +199,21 @@ impl<S: Stream> Connection<S> {
             end_of_input: false,
             draining: false,
             hangs_up: false,
+        }
+    }
+
+    /// Closes the socket and frees the buffers. Returns the requests that have to finish.
+    fn close(mut self) -> (Box<dyn Session>, Vec<Pending>) {
+        self.abandon_requests();
+        (self.session, self.orphans)
+    }
+
+    /// Gives up all responses, and cancels the requests that have no other effect.
+    fn abandon_requests(&mut self) {
+        for slot in self.requests.drain(..) {
+            if let Slot::Running(pending, true) = slot {
+                self.orphans.push(pending);
+            }
         }
     }
 
@@ -257,10 +303,13 @@ impl<S: Stream> Connection<S> {
     }
 
     fn poll_requests(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+        let _ = poll_orphans(&mut self.orphans, cx);
         for slot in &mut self.requests {
-            if let Slot::Running(pending) = slot
+            if let Slot::Running(pending, outlives) = slot
                 && let Poll::Ready(answered) = pending.as_mut().poll(cx)
             {
+                // A future that has failed must not be polled again.
+                *outlives = false;
                 *slot = Slot::Done(answered?);
             }
         }
@@ -281,6 +330,7 @@ impl<S: Stream> Connection<S> {
             }
             let frame_bytes = frame.len();
             let is_deferred = self.is_busy() && self.session.waits_for_earlier(&frame);
+            let outlives = self.session.outlives_connection(&frame);
             let pending = self.session.start(frame)?;
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
@@ -291,7 +341,7 @@ impl<S: Stream> Connection<S> {
             let slot = if is_deferred {
                 Slot::Deferred(pending, frame_bytes)
             } else {
-                Slot::begin(pending, cx)?
+                Slot::begin(pending, outlives, cx)?
             };
             if let Slot::Done(answered) = &slot {
                 // Otherwise a client would get many requests for one wait by sending them at once.
@@ -312,9 +362,9 @@ impl<S: Stream> Connection<S> {
             match slot {
                 Slot::Done(answered) => self.send(answered)?,
                 Slot::Deferred(pending, _) if self.may_answer() => {
-                    self.requests.push_front(Slot::begin(pending, cx)?);
+                    self.requests.push_front(Slot::begin(pending, false, cx)?);
                 }
-                Slot::Deferred(..) | Slot::Running(_) => {
+                Slot::Deferred(..) | Slot::Running(..) => {
                     self.requests.push_front(slot);
                     break;
                 }
@@ -330,7 +380,7 @@ impl<S: Stream> Connection<S> {
         self.mute(answered.throttle);
         if answered.hang_up {
             self.hangs_up = true;
-            self.requests.clear();
+            self.abandon_requests();
         }
         Ok(())
     }

@@ -30,6 +30,9 @@ pub trait Session: Debug + Send + Sync {
     /// Whether a request begins only when all earlier ones are answered.
     fn waits_for_earlier(&self, frame: &[u8]) -> bool;
 
+    /// Whether a request that has begun runs to its end although the connection closes.
+    fn outlives_connection(&self, frame: &[u8]) -> bool;
+
     /// The largest request that it takes next, bytes, where that is less than the listener's limit.
     fn max_frame_bytes(&self) -> usize {
         usize::MAX

@@ -106,6 +106,10 @@ impl Session for Charges {
     fn waits_for_earlier(&self, _: &[u8]) -> bool {
         false
     }
+
+    fn outlives_connection(&self, _: &[u8]) -> bool {
+        false
+    }
 }
 
 /// Counts requests that expect no response, and throttles each for half of the idle time.
@@ -129,6 +133,49 @@ impl Session for Throttles {
 
     fn waits_for_earlier(&self, _: &[u8]) -> bool {
         false
+    }
+
+    fn outlives_connection(&self, _: &[u8]) -> bool {
+        false
+    }
+}
+
+/// Serves requests that wait and then act. A request is three bytes: the seconds that it waits,
+/// whether it outlives its connection, and its outcome.
+#[derive(Clone, Debug, Default)]
+struct Delayed(Arc<AtomicUsize>);
+
+const SUCCEEDS: u8 = 0;
+const FAILS: u8 = 1;
+const HANGS_UP: u8 = 2;
+
+impl Service for Delayed {
+    fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
+        Box::new(self.clone())
+    }
+
+    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+}
+
+impl Session for Delayed {
+    fn start(&self, frame: Bytes) -> Result<Pending, BadRequest> {
+        let acted = Arc::clone(&self.0);
+        Ok(Box::pin(async move {
+            sleep(Duration::from_secs(frame[0].into())).await;
+            if frame[2] == FAILS {
+                return Err("failed".into());
+            }
+            acted.fetch_add(1, Ordering::Relaxed);
+            Ok(Answered { outgoing: None, throttle: Duration::ZERO, hang_up: frame[2] == HANGS_UP })
+        }))
+    }
+
+    fn waits_for_earlier(&self, _: &[u8]) -> bool {
+        false
+    }
+
+    fn outlives_connection(&self, frame: &[u8]) -> bool {
+        frame[1] == 1
     }
 }
 
@@ -180,4 +227,33 @@ async fn a_connection_whose_requests_are_throttled_is_neither_stalled_nor_idle()
     client.write_all(&request().repeat(5)).await.unwrap();
     assert!(client.read_u8().await.is_err(), "it is idle in the end");
     assert_eq!(service.0.load(Ordering::Relaxed), 5);
+}
+
+/// Sends requests to [`Delayed`], and closes the connection or waits until the broker does.
+/// Returns how many of them took effect.
+async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
+    let service = Delayed::default();
+    let mut client = connect(service.clone());
+    let frame = |request: &[u8; 3]| [&16_u32.to_be_bytes()[..], request, &[0; 13]].concat();
+    client.write_all(&requests.iter().flat_map(frame).collect::<Vec<u8>>()).await.unwrap();
+    if !client_closes {
+        assert!(client.read_u8().await.is_err());
+    }
+    drop(client);
+    sleep(Duration::from_secs(300)).await;
+    assert_eq!(Arc::strong_count(&service.0), 1, "nothing is left of the connection");
+    service.0.load(Ordering::Relaxed)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_that_has_begun_finishes_after_the_client_hangs_up() {
+    assert_eq!(effects(&[[5, 1, SUCCEEDS], [2, 1, SUCCEEDS]], true).await, 2);
+    assert_eq!(effects(&[[5, 0, SUCCEEDS]], true).await, 0, "one that only reads is cancelled");
+    assert_eq!(effects(&[[200, 1, SUCCEEDS]], true).await, 0, "the time is limited");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_that_has_begun_finishes_after_another_closes_the_connection() {
+    assert_eq!(effects(&[[1, 1, FAILS], [5, 1, SUCCEEDS]], false).await, 1);
+    assert_eq!(effects(&[[1, 1, HANGS_UP], [5, 1, SUCCEEDS]], false).await, 2);
 }

@@ -18,11 +18,14 @@ pub(super) fn max_bytes(key: ApiKey) -> usize {
 
 /// Whether a frame is such a request, and not too long to be answered.
 pub(super) fn is_question(frame: &[u8]) -> bool {
-    let key = frame.first_chunk().and_then(|key| ApiKey::try_from(i16::from_be_bytes(*key)).ok());
-    key.is_some_and(only_asks) && frame.len() <= QUESTION_MAX_BYTES
+    key_of(frame).is_some_and(only_asks) && frame.len() <= QUESTION_MAX_BYTES
 }
 
-fn only_asks(key: ApiKey) -> bool {
+pub(super) fn key_of(frame: &[u8]) -> Option<ApiKey> {
+    frame.first_chunk().and_then(|key| ApiKey::try_from(i16::from_be_bytes(*key)).ok())
+}
+
+pub(super) fn only_asks(key: ApiKey) -> bool {
     matches!(
         key,
         ApiKey::ConsumerGroupDescribe

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use barnabas_net::{BadRequest, ConnectionContext, Pending, Service, Session};
+use barnabas_wire::ApiKey;
 use bytes::Bytes;
 
 use super::authentication::{Authentication, Turn};
@@ -75,9 +76,41 @@ impl Session for Client {
         questions::is_question(frame)
     }
 
+    fn outlives_connection(&self, frame: &[u8]) -> bool {
+        questions::key_of(frame).is_some_and(may_act_after_waiting)
+    }
+
     fn max_frame_bytes(&self) -> usize {
         let authentication = self.authentication.as_ref();
         authentication
             .map_or(usize::MAX, |authentication| authentication.max_frame_bytes(&self.node))
+    }
+}
+
+/// False for requests that only read, and for long polls, which act before they wait. A ShareFetch
+/// that outlived its connection would lock records that nobody receives.
+fn may_act_after_waiting(key: ApiKey) -> bool {
+    let is_long_poll = matches!(
+        key,
+        ApiKey::Fetch
+            | ApiKey::FetchSnapshot
+            | ApiKey::JoinGroup
+            | ApiKey::ShareFetch
+            | ApiKey::SyncGroup
+    );
+    !is_long_poll && !questions::only_asks(key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn writes_outlive_their_connection_and_reads_do_not() {
+        use ApiKey::{CreateTopics, DeleteGroups, Envelope, Produce, ShareAcknowledge};
+        let writes = [CreateTopics, DeleteGroups, Envelope, Produce, ShareAcknowledge];
+        assert!(writes.into_iter().all(may_act_after_waiting));
+        let reads = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::Metadata];
+        assert!(!reads.into_iter().any(may_act_after_waiting));
     }
 }
