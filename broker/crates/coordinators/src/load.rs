@@ -25,6 +25,16 @@ pub(super) enum LoadError {
     Read(#[from] ReadError),
 }
 
+impl LoadError {
+    /// The error of the disk, if that is the cause.
+    pub(super) fn disk(&self) -> Option<&DiskError> {
+        match self {
+            Self::Disk(error) | Self::Read(ReadError::Disk(error)) => Some(error),
+            Self::Batch(_) | Self::Gap(_) | Self::Read(_) => None,
+        }
+    }
+}
+
 /// A core with what the log says up to an offset.
 pub(super) struct Loaded<C: Core> {
     pub(super) core: C,

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use crate::due::Due;
-use crate::load::Loaded;
+use crate::load::{LoadError, Loaded};
 use crate::schedule::Schedule;
 use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
 use crate::time::CoordinatorTime;
@@ -206,15 +206,34 @@ impl<C: Core> Shard<C> {
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64) -> T,
     ) -> Result<T, ErrorCode> {
-        let (answer, end_offset) = {
-            let mut state = self.state();
-            let active = self.readable(&mut state)?;
-            let answer = run(&mut active.core, self.parts.time.now_ms());
-            self.parts.schedule.set(self.partition(), active.core.next_deadline());
-            (answer, active.end_offset)
-        };
+        let (answer, end_offset) = self.read(run)?;
         self.committed(end_offset).await?;
         Ok(answer)
+    }
+
+    /// Like [`Self::look`], but returns `None` without waiting. A [`Self::change`] that follows
+    /// then takes effect in the same poll, before the next request of the connection.
+    ///
+    /// # Errors
+    /// Why it cannot be answered.
+    pub async fn try_look<T>(
+        self: &Arc<Self>,
+        run: impl FnOnce(&mut C, i64) -> Option<T>,
+    ) -> Result<Option<T>, ErrorCode> {
+        let (answer, end_offset) = self.read(run)?;
+        if answer.is_some() {
+            self.committed(end_offset).await?;
+        }
+        Ok(answer)
+    }
+
+    /// Returns the result of `run`, and the offset up to which the log has to be committed first.
+    fn read<T>(&self, run: impl FnOnce(&mut C, i64) -> T) -> Result<(T, i64), ErrorCode> {
+        let mut state = self.state();
+        let active = self.readable(&mut state)?;
+        let answer = run(&mut active.core, self.parts.time.now_ms());
+        self.parts.schedule.set(self.partition(), active.core.next_deadline());
+        Ok((answer, active.end_offset))
     }
 
     /// Asks the core how things stand, for people: they want to know it also while nothing can be
@@ -352,12 +371,12 @@ impl<C: Core> Shard<C> {
             });
             loaded = match read.await {
                 Ok(Ok(loaded)) => loaded,
-                Ok(Err(error)) => {
+                Ok(Err(error)) => return self.load_failed(&error),
+                Err(error) => {
                     let partition = self.partition();
-                    tracing::error!(partition, %error, "cannot load {}", C::CONTENT);
+                    tracing::warn!(partition, %error, "cannot load {} yet; retrying", C::CONTENT);
                     return self.load_later();
                 }
-                Err(_) => return self.load_later(),
             };
             match self.activate(loaded) {
                 Some(rest) => loaded = rest,
@@ -387,6 +406,26 @@ impl<C: Core> Shard<C> {
         let _ = self.settle(&mut state, step);
         self.parts.changed.add(self.partition());
         None
+    }
+
+    /// A failing disk takes its log directory offline, so that another replica becomes the
+    /// coordinator. Other errors are retried.
+    fn load_failed(self: Arc<Self>, error: &LoadError) {
+        let replica = &self.parts.replica;
+        if replica.log.is_deleted() || !matches!(*self.state(), ShardState::Loading) {
+            return;
+        }
+        tracing::error!(
+            topic = replica.topic(),
+            partition = self.partition(),
+            %error,
+            "cannot load {}; if this persists, move the partition's leadership to another replica",
+            C::CONTENT
+        );
+        if let Some(error) = error.disk() {
+            replica.dir().judge(error);
+        }
+        if replica.is_offline() { self.unload() } else { self.load_later() }
     }
 
     fn load_later(self: Arc<Self>) {
@@ -455,7 +494,7 @@ impl<C: Core> Shard<C> {
         if replies.is_empty() {
             return Ok(end_offset);
         }
-        if self.parts.replica.high_watermark() >= end_offset {
+        if self.is_committed(end_offset) {
             give(replies);
         } else {
             let shard = Arc::clone(self);
@@ -518,10 +557,16 @@ impl<C: Core> Shard<C> {
         Ok(Some(info.last_offset + 1))
     }
 
+    /// Under another leader, the high watermark can pass records that have replaced this shard's.
+    fn is_committed(&self, end_offset: i64) -> bool {
+        let since = LeaderEpoch(self.parts.leader_epoch);
+        let replica = &self.parts.replica;
+        replica.high_watermark() >= end_offset && replica.inspect(|core| core.leads_since(since))
+    }
+
     /// Waits until everything below `end_offset` is committed.
     async fn committed(&self, end_offset: i64) -> Result<(), ErrorCode> {
-        let replicated = self.parts.replica.high_watermark() >= end_offset;
-        if replicated || is_seeded(Bug::CommitWithoutReplicas) {
+        if self.is_committed(end_offset) || is_seeded(Bug::CommitWithoutReplicas) {
             return Ok(());
         }
         let wait = WaitingProduce {

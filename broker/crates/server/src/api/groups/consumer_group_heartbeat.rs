@@ -41,7 +41,7 @@ async fn beat(
     group::check_topics(node, ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
     // Most heartbeats write nothing, and are answered also while nothing can be written.
-    let quiet = shard.look(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
+    let quiet = shard.try_look(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }

@@ -54,7 +54,8 @@ async fn beat(
     }
     let client = group::client(ctx);
     // Most heartbeats write nothing, and are answered also while nothing can be written.
-    let quiet = shard.look(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
+    let quiet =
+        shard.try_look(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
     let mut answer = match quiet.await.map_err(plain)? {
         Some(answer) => answer,
         None => {

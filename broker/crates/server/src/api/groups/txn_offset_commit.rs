@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_coordinators::{GroupShard, Joining, OFFSETS_TOPIC, ProducerTransaction};
 use barnabas_metadata::Image;
-use barnabas_partitions::VerificationGuard;
+use barnabas_partitions::{PartitionKey, VerificationGuard};
 use barnabas_transactions::{Producer, TopicPartition};
 use barnabas_wire::api::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -61,6 +61,12 @@ async fn commit(
 ) -> Result<TxnOffsetCommitResponse, ErrorCode> {
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch };
     let joining = Joining::of_offset_commit(ctx.version);
+    let id_of = |name: &str| image.topics.by_name(name).map_or(Uuid::ZERO, |topic| topic.id);
+    // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
+    // older offsets could replace newer ones, even in the producer's next transaction.
+    let key = PartitionKey { topic: id_of(OFFSETS_TOPIC), partition: shard.partition() };
+    let mut turn = node.turns.line_up([(key, producer.id)].into());
+    turn.comes().await;
     let guard = if node.transactions.verifies(joining) {
         let guard = shard.verify(producer, joining == Joining::Add)?;
         if guard.is_some() {
@@ -74,7 +80,6 @@ async fn commit(
     } else {
         Some(VerificationGuard::OFF)
     };
-    let id_of = |name: &str| image.topics.by_name(name).map_or(Uuid::ZERO, |topic| topic.id);
     let transaction = ProducerTransaction { producer, guard };
     shard
         .append_to(transaction, |core, now_ms, step| {

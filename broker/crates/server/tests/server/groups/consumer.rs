@@ -12,8 +12,9 @@ use barnabas_wire::api::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use barnabas_wire::{ErrorCode, Uuid};
+use futures::FutureExt;
 
-use super::broker::{Broker, NODE, TOPIC, TOPIC_ID};
+use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, loaded, newest};
 use crate::support::records;
 
@@ -149,4 +150,18 @@ async fn a_pattern_matches_only_topics_that_the_member_may_describe() {
 async fn without_the_feature_nobody_joins() {
     let broker = start(0).await;
     assert_eq!(beat(&broker, &first()).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
+}
+
+/// The other replica never fetches, so every write waits.
+#[tokio::test]
+async fn a_leave_takes_effect_before_it_waits_for_earlier_writes() {
+    let broker = ready(Broker::with(vec![NODE, OTHER_NODE]).await, 1).await;
+    let members = || {
+        let shard = broker.node.groups.shard_of(&broker.node.image.load(), GROUP).unwrap();
+        shard.peek(|core| core.describe_consumer_group(GROUP)).unwrap().unwrap().members.len()
+    };
+    assert!(beat(&broker, &first()).now_or_never().is_none());
+    assert_eq!(members(), 1);
+    assert!(beat(&broker, &next(-1)).now_or_never().is_none());
+    assert_eq!(members(), 0);
 }

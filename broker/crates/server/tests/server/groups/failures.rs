@@ -5,6 +5,7 @@ use std::future::Future;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_storage::disk::{Fault, FaultKind};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_groups::DescribeGroupsRequest;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
@@ -267,4 +268,19 @@ async fn offsets_of_topics_that_are_not_there_are_refused() {
     };
     let found = broker.ask(newest::<OffsetFetchRequest>(), &all).await;
     assert!(found.groups[0].topics.is_empty());
+}
+
+#[tokio::test]
+async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() {
+    let broker = Broker::start().await;
+    loaded(&broker).await;
+    assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
+    broker.elect(-1).await;
+    let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
+    broker.disk.inject(Fault { operation, path, after: 0, times: u64::MAX, kind });
+    broker.elect(NODE).await;
+    let replica = broker.node.partitions.named(&broker.node.image.load(), OFFSETS_TOPIC, 0);
+    let dir = replica.unwrap().dir();
+    let offline = tokio::time::timeout(std::time::Duration::from_secs(20), dir.offline());
+    offline.await.expect("the controller can elect another replica");
 }
