@@ -1,9 +1,10 @@
 //! The transactions of this broker: the shards of `__transaction_state`, and the markers that end
 //! transactions in the partitions of their records.
 
+mod channels;
 mod completions;
 mod decided;
-mod errands;
+mod in_flight;
 mod markers;
 mod participants;
 mod settings;
@@ -18,7 +19,7 @@ pub(crate) use self::unknown::Suspects;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use barnabas_client::Peers;
@@ -28,16 +29,23 @@ use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_transactions::Coordinator;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreatableTopic;
-use barnabas_wire::api::list_transactions::{ListTransactionsRequest, TransactionState};
+use barnabas_wire::api::list_transactions::{
+    CoveredPartition, ListTransactionsRequest, ListTransactionsResponse,
+};
+use tokio::sync::Notify;
 
+use self::channels::Channels;
 use self::completions::Completions;
-use self::errands::Errands;
+use self::in_flight::InFlight;
 use crate::brokers::Brokers;
 use crate::shards::Shards;
 use crate::{GroupCoordinator, Shard};
 
-/// Time between two looks for transactions that no coordinator knows.
+/// Time between two checks for hanging transactions.
 const INTERVAL: Duration = Duration::from_secs(10);
+
+/// Returns the broker's current metadata.
+type Images = Arc<dyn Fn() -> Arc<Image> + Send + Sync>;
 
 /// A partition of `__transaction_state` that this broker leads.
 pub type TransactionShard = Shard<Coordinator>;
@@ -49,11 +57,15 @@ pub struct TransactionCoordinator {
     partitions: Arc<Partitions>,
     groups: Arc<GroupCoordinator>,
     shards: Shards<Coordinator>,
-    /// Writes markers.
-    leaders: Brokers,
+    channels: Channels,
     /// Asks about transactions: that does not wait behind markers.
     coordinators: Brokers,
-    errands: Errands,
+    in_flight: InFlight,
+    /// The number of the next WriteTxnMarkers request that this broker sends. It restarts at 0 with
+    /// the broker, which then coordinates in higher epochs.
+    next_sequence: AtomicI64,
+    /// Notified after each new image.
+    applied: Notify,
     completions: Completions,
     /// `transaction.partition.verification.enable`.
     verifies: AtomicBool,
@@ -82,9 +94,11 @@ impl TransactionCoordinator {
             partitions,
             groups,
             shards,
-            leaders: brokers("txn-marker-sender"),
+            channels: Channels::new(|| brokers("txn-marker-sender")),
             coordinators: brokers("add-partitions-to-txn"),
-            errands: Errands::default(),
+            in_flight: InFlight::default(),
+            next_sequence: AtomicI64::new(0),
+            applied: Notify::new(),
             completions: Completions::default(),
             verifies: AtomicBool::new(true),
         }
@@ -100,6 +114,7 @@ impl TransactionCoordinator {
     /// turn, after the partitions have been.
     pub fn apply(&self, image: &Image) {
         self.shards.apply(image);
+        self.applied.notify_waiters();
     }
 
     /// Whether leaders verify the transactions of clients that add partitions themselves.
@@ -133,7 +148,8 @@ impl TransactionCoordinator {
     }
 
     /// Ends transactions for as long as the broker runs.
-    pub async fn run(self: Arc<Self>, image: impl Fn() -> Arc<Image>) {
+    pub async fn run(self: Arc<Self>, image: impl Fn() -> Arc<Image> + Send + Sync + 'static) {
+        let image: Images = Arc::new(image);
         let decided = self.keep_ending_decided(&image);
         let unknown = self.keep_ending_unknown(&image);
         tokio::join!(self.shards.run_timers(), decided, unknown);
@@ -148,31 +164,40 @@ impl TransactionCoordinator {
         &self,
         image: &Image,
         request: &ListTransactionsRequest,
-    ) -> Result<Vec<TransactionState>, ErrorCode> {
-        let mut listed = Vec::new();
+    ) -> Result<ListTransactionsResponse, ErrorCode> {
+        let mut listed = ListTransactionsResponse::default();
+        let topic = image.topics.by_name(TRANSACTIONS_TOPIC);
         for shard in self.shards.led(image)? {
             let (found, is_partial) =
                 shard.peek(|core| (core.list(request, self.shards.now_ms()), core.is_partial()))?;
             if is_partial && !request.producer_id_filters.is_empty() {
                 return Err(ErrorCode::UNKNOWN_SERVER_ERROR);
             }
-            listed.extend(found);
+            listed.transaction_states.extend(found);
+            let partition_index = shard.partition();
+            if request.include_coverage
+                && let Some(partition) = topic.and_then(|topic| topic.partition(partition_index))
+            {
+                let leader_epoch = partition.leader_epoch;
+                listed.coverage.push(CoveredPartition { partition_index, leader_epoch });
+            }
         }
         Ok(listed)
     }
 
-    async fn keep_ending_decided(self: &Arc<Self>, image: &impl Fn() -> Arc<Image>) {
+    async fn keep_ending_decided(self: &Arc<Self>, image: &Images) {
         loop {
             let changed = self.shards.changed().await;
-            self.end_decided(&image(), &changed);
+            self.end_decided(image, &changed);
         }
     }
 
-    async fn keep_ending_unknown(&self, image: &impl Fn() -> Arc<Image>) {
+    async fn keep_ending_unknown(&self, image: &Images) {
         let mut suspects = Suspects::default();
         loop {
             tokio::time::sleep(INTERVAL).await;
-            self.end_unknown(&image(), &mut suspects).await;
+            let now_ms = self.partitions.clock().monotonic_ms();
+            self.end_unknown(&image(), &mut suspects, now_ms).await;
         }
     }
 }

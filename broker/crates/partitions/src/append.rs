@@ -120,7 +120,7 @@ impl Replica {
         let validated = validate(records, &rules, now_ms)?;
         let source = Source { origin: Origin::Client, acks_all, leader_epoch: None };
         let SilentAppend { info, leader_epoch, acknowledged, advance } =
-            self.append_quietly(&[validated.batch], source, guard, clock)?;
+            self.append_quietly(&[validated.batch], source, guard, &|| true, clock)?;
         Ok(Produced {
             info,
             leader_epoch,
@@ -167,11 +167,30 @@ impl Replica {
         waiters: &Waiters,
     ) -> Result<(AppendInfo, bool), Fault> {
         let SilentAppend { info, acknowledged, advance, .. } =
-            self.append_quietly(batches, source, guard, clock)?;
+            self.append_quietly(batches, source, guard, &|| true, clock)?;
         if let Some(advance) = advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
         }
         Ok((info, acknowledged))
+    }
+
+    /// Appends batches if `condition` holds. No other append comes between the check and this one.
+    ///
+    /// # Errors
+    /// [`Fault::Outdated`] if it does not hold, or why else nothing was appended.
+    pub fn append_if(
+        &self,
+        batches: &[EncodedBatch],
+        source: Source,
+        condition: &dyn Fn() -> bool,
+        clock: &dyn Clock,
+        waiters: &Waiters,
+    ) -> Result<AppendInfo, Fault> {
+        let appended = self.append_quietly(batches, source, None, condition, clock)?;
+        if let Some(advance) = appended.advance {
+            waiters.progressed(self, advance.progress, advance.high_watermark_moved);
+        }
+        Ok(appended.info)
     }
 
     /// Whether the transaction of a batch has records here. Later ones need no verification.
@@ -227,6 +246,7 @@ impl Replica {
         batches: &[EncodedBatch],
         source: Source,
         guard: Option<VerificationGuard>,
+        condition: &dyn Fn() -> bool,
         clock: &dyn Clock,
     ) -> Result<SilentAppend, Fault> {
         let now_ms = clock.monotonic_ms();
@@ -235,6 +255,9 @@ impl Replica {
         self.may_append(source)?;
         let appending = self.appending.lock().unpoisoned();
         let leader_epoch = self.may_append(source)?;
+        if !condition() {
+            return Err(Fault::Outdated);
+        }
         self.check_transactions(batches, source.origin, guard)?;
         self.dir().admit(bytes, self.purpose())?;
         let wall_ms = clock.wall_ms();

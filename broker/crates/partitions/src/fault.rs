@@ -34,6 +34,9 @@ pub enum Fault {
     /// The log directory failed (Kafka: `KAFKA_STORAGE_ERROR`).
     #[error("the log directory is offline")]
     Offline,
+    /// The condition of an append no longer holds.
+    #[error("the partition has changed since the append was prepared")]
+    Outdated,
     /// The offset is not (yet) in the log.
     #[error("the offset is out of range")]
     OutOfRange,
@@ -59,7 +62,7 @@ impl Fault {
             }
             Self::Log(_) | Self::NoSpace | Self::Offline => ErrorCode::KAFKA_STORAGE_ERROR,
             Self::NotEnoughReplicas(_) => ErrorCode::NOT_ENOUGH_REPLICAS,
-            Self::NotLeader => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            Self::NotLeader | Self::Outdated => ErrorCode::NOT_LEADER_OR_FOLLOWER,
             Self::Read(error) => read_code(error),
             Self::Validation(error) => validation_code(error),
         }

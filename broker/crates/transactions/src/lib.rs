@@ -4,8 +4,8 @@
 //! records for the log at once; the shell appends them, and answers a client when they are
 //! committed. A decided transaction has to be ended by a marker in each of its partitions:
 //! [`Coordinator::decided`] names the markers that are missing, and [`Coordinator::marked`] takes
-//! note of those that were written. The shell may ask again at any time, after a fail-over too,
-//! because a marker that is repeated changes nothing.
+//! note of those that were written. The shell may repeat a marker until the transaction is
+//! complete, but not later: it could end the next transaction of a producer that keeps its epoch.
 
 mod config;
 mod coordinator;

@@ -29,7 +29,8 @@ pub enum TransactionVersion {
 
 impl TransactionVersion {
     /// The number in records, 0 for the first version: its clients do not say more.
-    pub(crate) const fn level(self) -> i16 {
+    #[must_use]
+    pub const fn level(self) -> i16 {
         match self {
             Self::V1 => 0,
             Self::V2 => 2,

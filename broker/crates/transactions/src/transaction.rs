@@ -45,6 +45,8 @@ pub struct Marker {
     pub producer_epoch: i16,
     /// Whether the transaction is committed, or else aborted.
     pub is_committed: bool,
+    /// When that was decided. Tells apart the transactions of a producer that keeps its epoch.
+    pub decided_ms: i64,
     /// The version of transactions that the producer uses.
     pub transaction_version: i16,
     /// Where the marker is missing. With none, the transaction is complete.
@@ -205,6 +207,7 @@ impl Transaction {
             producer_id: self.value.producer_id,
             producer_epoch: self.value.producer_epoch,
             is_committed: self.state == State::PrepareCommit,
+            decided_ms: self.value.last_update_ms,
             transaction_version: self.value.client_transaction_version,
             partitions: self.unmarked.iter().cloned().collect(),
         })
@@ -212,7 +215,10 @@ impl Transaction {
 
     /// The partitions of a marker have it. Returns whether the transaction is complete with that.
     pub(crate) fn marked(&mut self, marker: &Marker, wall_ms: i64) -> bool {
+        let is_same_decision = self.value.last_update_ms == marker.decided_ms
+            && (self.state == State::PrepareCommit) == marker.is_committed;
         let is_same = self.state.is_decided()
+            && (is_same_decision || is_seeded(Bug::CreditLateMarkers))
             && self.value.producer_id == marker.producer_id
             && self.value.producer_epoch == marker.producer_epoch;
         if !is_same {

@@ -1,14 +1,17 @@
-//! Decided transactions: their markers go to the leaders of the partitions
+//! Sends the markers of decided transactions to the leaders of their partitions
 //! (`TransactionMarkerChannelManager`).
 //!
-//! Shards and leaders do not wait for each other. A leader that does not answer holds up the
-//! transactions with records there, and a partition that does not take a marker those with records
-//! in it. No others wait.
+//! Each producer has at most one marker in flight per partition. Nothing else waits: a leader that
+//! does not respond, or a partition that rejects a marker, delays only the transactions that have
+//! records there or share the request.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_runtime::machine;
 use barnabas_transactions::{Coordinator, Marker, TopicPartition};
@@ -17,166 +20,171 @@ use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 
-use super::errands::{Endings, Errand};
-use super::{TransactionCoordinator, TransactionShard};
+use super::in_flight::{Destination, Route};
+use super::{Images, TransactionCoordinator, TransactionShard};
 
-/// Pause before markers that could not be written are tried again.
+/// Backoff before markers that could not be written are retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Where the markers of decided transactions have to go.
-#[derive(Debug, Default)]
-struct Destinations {
-    by_leader: BTreeMap<i32, Vec<Marker>>,
-    /// Partitions that were deleted need no marker.
-    deleted: Endings,
-    /// Whether a partition has no leader at the moment.
-    is_waiting: bool,
+/// Partitions, each with the id of a producer.
+type Endings = BTreeSet<(i64, TopicPartition)>;
+
+/// Claimed markers that go to one destination.
+struct Delivery {
+    shard: Arc<TransactionShard>,
+    route: Route,
+    markers: Vec<Marker>,
+    /// The metadata by which the markers were routed.
+    image: Arc<Image>,
 }
 
 impl TransactionCoordinator {
-    /// Has the missing markers of decided transactions written, and completes the transactions that
-    /// have them all. Does not wait for that.
-    ///
-    /// Only shards that have changed are looked at. Those that cannot finish would otherwise have
-    /// each other looked at without a pause, and be looked at for each change of a busy one.
-    pub(super) fn end_decided(self: &Arc<Self>, image: &Arc<Image>, changed: &BTreeSet<i32>) {
+    /// Starts to send the missing markers of the shards that have changed.
+    pub(super) fn end_decided(self: &Arc<Self>, images: &Images, changed: &BTreeSet<i32>) {
         let shards = self.shards.all().into_iter();
         for shard in shards.filter(|shard| changed.contains(&shard.partition())) {
             let has_decided = shard.inspect(Coordinator::has_decided) == Some(true);
-            if has_decided && self.errands.begin(Errand::Look { shard: shard.partition() }) {
-                machine::spawn(Arc::clone(self).end_decided_of(shard, Arc::clone(image)));
+            if has_decided && self.in_flight.begin_scan(shard.partition()) {
+                machine::spawn(Arc::clone(self).scan(shard, Arc::clone(images)));
             }
         }
     }
 
-    async fn end_decided_of(self: Arc<Self>, shard: Arc<TransactionShard>, image: Arc<Image>) {
-        // The answer comes when the decisions are committed. It is a refusal while the shard could
-        // not take note of markers: they would be written again and again.
-        let decided = shard.change(|core, _, _| {
-            self.errands.looked(shard.partition());
-            core.decided()
+    async fn scan(self: Arc<Self>, shard: Arc<TransactionShard>, images: Images) {
+        let mut deliveries = Vec::new();
+        // Returns when the decisions are committed. Fails while the shard could not record a
+        // completion, so that markers are not written again and again.
+        let scanned = shard.change(|core, _, _| {
+            // A partition joins a transaction only if the coordinator knows it. So in an image that
+            // is read after the decision, a missing partition was deleted.
+            let image = images();
+            for (destination, markers) in destinations(&image, core.decided()) {
+                let route = Route { shard: shard.partition(), destination };
+                let markers = self.in_flight.claim(route, markers);
+                if !markers.is_empty() {
+                    let (shard, image) = (Arc::clone(&shard), Arc::clone(&image));
+                    deliveries.push(Delivery { shard, route, markers, image });
+                }
+            }
         });
-        let decided = decided.await;
-        // A loading shard needs no retry: it counts as changed when it has loaded.
-        let mut is_due = decided == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-        let markers = decided.unwrap_or_default();
-        let Destinations { by_leader, deleted, is_waiting } =
-            destinations(&image, &markers, |ending| self.errands.is_put_aside(ending));
-        let wait = Errand::Wait { shard: shard.partition() };
-        if is_waiting && self.errands.begin(wait) {
-            let coordinator = Arc::clone(&self);
-            machine::spawn(async move { coordinator.finish(wait, true).await });
-        }
-        for (leader, markers) in by_leader {
-            if self.errands.begin_write(shard.partition(), leader) {
-                let (shard, image) = (Arc::clone(&shard), Arc::clone(&image));
-                machine::spawn(Arc::clone(&self).write_at(leader, markers, shard, image));
+        let scanned = scanned.await;
+        for delivery in deliveries {
+            if scanned.is_ok() {
+                machine::spawn(Arc::clone(&self).deliver(delivery, Arc::clone(&images)));
+            } else {
+                self.in_flight.finish(delivery.route, &delivery.markers);
             }
         }
-        let needs_none = |marker: &Marker| marker.partitions.is_empty();
-        if !deleted.is_empty() || markers.iter().any(needs_none) {
-            is_due |= !self.note(&shard, None, markers, &deleted).await;
-        }
-        self.finish(Errand::Look { shard: shard.partition() }, is_due).await;
-    }
-
-    /// Has markers written by the leader of their partitions.
-    async fn write_at(
-        self: Arc<Self>,
-        leader: i32,
-        markers: Vec<Marker>,
-        shard: Arc<TransactionShard>,
-        image: Arc<Image>,
-    ) {
-        let request = request(&markers, shard.leader_epoch());
-        let response = if leader == self.leaders.node_id {
-            Some(self.write_markers(&image, request).await)
-        } else {
-            self.leaders.ask(&image, leader, request).await
-        };
-        let has_answered = response.is_some();
-        let done = response.map(written).unwrap_or_default();
-        let refused = if has_answered { missing(&markers, &done) } else { Endings::new() };
-        let refused = self.errands.put_aside(refused);
-        let is_noted = self.note(&shard, Some(leader), markers, &done).await;
-        let errand = Errand::Write { shard: shard.partition(), leader };
-        self.finish(errand, !has_answered || !is_noted).await;
-        if !refused.is_empty() {
+        // A loading shard needs no retry: it counts as changed when it has loaded.
+        let is_due = scanned == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+        if is_due {
             tokio::time::sleep(RETRY).await;
-            self.errands.retry(&refused);
+        }
+        if self.in_flight.end_scan(shard.partition()) || is_due {
             self.shards.look_again(shard.partition());
         }
     }
 
-    /// Notes in the shard which partitions have their markers from a leader, or need none. Returns
-    /// whether it could take note.
-    async fn note(
-        &self,
-        shard: &Arc<TransactionShard>,
-        leader: Option<i32>,
-        markers: Vec<Marker>,
-        done: &Endings,
-    ) -> bool {
-        let written = markers.into_iter().map(|mut marker| {
-            let producer_id = marker.producer_id;
-            marker.partitions.retain(|partition| done.contains(&(producer_id, partition.clone())));
-            marker
-        });
-        let written: Vec<Marker> = written.collect();
-        let noted = shard.change(|core, now_ms, records| {
-            if let Some(leader) = leader {
-                self.errands.noted(shard.partition(), leader);
+    /// Sends markers, records those that were written, and releases the others for a retry.
+    async fn deliver(self: Arc<Self>, delivery: Delivery, images: Images) {
+        let Delivery { shard, route, markers, .. } = &delivery;
+        let mut needs_backoff = true;
+        let (done, mut rest) = match route.destination {
+            Destination::Nowhere => (markers.clone(), Vec::new()),
+            Destination::Offline => (Vec::new(), markers.clone()),
+            Destination::Leader(leader) => {
+                let response = tokio::select! {
+                    biased;
+                    response = self.send(leader, &delivery) => response,
+                    () = self.fenced(leader, &delivery.image, &images) => {
+                        needs_backoff = false;
+                        None
+                    }
+                };
+                split(markers, &response.map(written).unwrap_or_default())
             }
-            for marker in &written {
+        };
+        if !done.is_empty() && !self.record(shard, &done).await {
+            rest.extend(done);
+        }
+        if needs_backoff && !rest.is_empty() {
+            tokio::time::sleep(RETRY).await;
+        }
+        self.in_flight.finish(*route, &rest);
+        self.shards.look_again(route.shard);
+    }
+
+    async fn send(&self, leader: i32, delivery: &Delivery) -> Option<WriteTxnMarkersResponse> {
+        let sequence = self.next_sequence.fetch_add(1, Ordering::Relaxed);
+        let request = request(delivery);
+        if leader == self.coordinators.node_id {
+            return Some(self.write_markers(&delivery.image, request).await);
+        }
+        let channel = self.channels.take(leader, sequence);
+        channel.brokers.ask(&delivery.image, leader, request).await
+    }
+
+    /// Returns when a broker that was unfenced in `before` is fenced or unregistered. Its
+    /// partitions have other leaders by then, so their markers need not wait for the timeout.
+    async fn fenced(&self, broker: i32, before: &Image, images: &Images) {
+        let is_live = |image: &Image| image.cluster.broker(broker).is_some_and(|it| !it.fenced);
+        if !is_live(before) || is_seeded(Bug::CreditLateMarkers) {
+            return std::future::pending().await;
+        }
+        loop {
+            let mut applied = pin!(self.applied.notified());
+            applied.as_mut().enable();
+            if !is_live(&images()) {
+                return;
+            }
+            applied.await;
+        }
+    }
+
+    /// Records that partitions have their markers, and releases these. Returns false, with the
+    /// markers still claimed, if the shard accepts no change.
+    async fn record(&self, shard: &Arc<TransactionShard>, done: &[Marker]) -> bool {
+        let mut is_recorded = false;
+        let recorded = shard.change(|core, now_ms, records| {
+            for marker in done {
                 if core.marked(marker, now_ms, records) {
                     self.completions.complete(&marker.transactional_id);
                 }
             }
+            self.in_flight.release(done);
+            is_recorded = true;
         });
-        noted.await != Err(ErrorCode::COORDINATOR_NOT_AVAILABLE)
-    }
-
-    /// Ends an errand, and has it repeated after a pause if something is left to do.
-    async fn finish(&self, errand: Errand, is_due: bool) {
-        if is_due {
-            tokio::time::sleep(RETRY).await;
-        }
-        if self.errands.end(errand) || is_due {
-            let (Errand::Look { shard } | Errand::Write { shard, .. } | Errand::Wait { shard }) =
-                errand;
-            self.shards.look_again(shard);
-        }
+        // If the completion is lost, the shard that loads next finds the decision again.
+        let _ = recorded.await;
+        is_recorded
     }
 }
 
-fn destinations(
-    image: &Image,
-    markers: &[Marker],
-    is_put_aside: impl Fn(&(i64, TopicPartition)) -> bool,
-) -> Destinations {
-    let mut found = Destinations::default();
-    for marker in markers {
-        let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
-        let endings = marker.partitions.iter();
-        let endings = endings.map(|partition| (marker.producer_id, partition.clone()));
-        for ending in endings.filter(|ending| !is_put_aside(ending)) {
-            let topic = image.topics.by_name(&ending.1.topic);
-            match topic.and_then(|topic| topic.partition(ending.1.partition)) {
-                Some(known) if known.leader < 0 => found.is_waiting = true,
-                Some(known) => by_leader.entry(known.leader).or_default().push(ending.1),
-                None => drop(found.deleted.insert(ending)),
-            }
+fn destinations(image: &Image, markers: Vec<Marker>) -> BTreeMap<Destination, Vec<Marker>> {
+    let mut found: BTreeMap<Destination, Vec<Marker>> = BTreeMap::new();
+    for mut marker in markers {
+        let mut routed: BTreeMap<Destination, Vec<TopicPartition>> = BTreeMap::new();
+        for partition in std::mem::take(&mut marker.partitions) {
+            let topic = image.topics.by_name(&partition.topic);
+            let destination = match topic.and_then(|topic| topic.partition(partition.partition)) {
+                Some(known) if known.leader < 0 => Destination::Offline,
+                Some(known) => Destination::Leader(known.leader),
+                None => Destination::Nowhere,
+            };
+            routed.entry(destination).or_default().push(partition);
         }
-        for (leader, partitions) in by_leader {
-            let marker = Marker { partitions, ..marker.clone() };
-            found.by_leader.entry(leader).or_default().push(marker);
+        if routed.is_empty() {
+            routed.insert(Destination::Nowhere, Vec::new());
+        }
+        for (destination, partitions) in routed {
+            found.entry(destination).or_default().push(Marker { partitions, ..marker.clone() });
         }
     }
     found
 }
 
-fn request(markers: &[Marker], coordinator_epoch: i32) -> WriteTxnMarkersRequest {
-    let markers = markers.iter().map(|marker| {
+fn request(delivery: &Delivery) -> WriteTxnMarkersRequest {
+    let markers = delivery.markers.iter().map(|marker| {
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for TopicPartition { topic, partition } in &marker.partitions {
             topics.entry(topic).or_default().push(*partition);
@@ -190,20 +198,24 @@ fn request(markers: &[Marker], coordinator_epoch: i32) -> WriteTxnMarkersRequest
             producer_epoch: marker.producer_epoch,
             transaction_result: marker.is_committed,
             topics: topics.collect(),
-            coordinator_epoch,
+            coordinator_epoch: delivery.shard.leader_epoch(),
             transaction_version: i8::try_from(marker.transaction_version).unwrap_or(i8::MAX),
         }
     });
     WriteTxnMarkersRequest { markers: markers.collect() }
 }
 
-/// The partitions of markers that do not have them.
-fn missing(markers: &[Marker], done: &Endings) -> Endings {
-    let all = markers.iter().flat_map(|marker| {
-        let of_producer = move |partition: &TopicPartition| (marker.producer_id, partition.clone());
-        marker.partitions.iter().map(of_producer)
-    });
-    all.filter(|ending| !done.contains(ending)).collect()
+/// Splits markers into those for the partitions in `done`, and the rest.
+fn split(markers: &[Marker], done: &Endings) -> (Vec<Marker>, Vec<Marker>) {
+    let select = |is_done: bool| {
+        let selected = markers.iter().cloned().filter_map(|mut marker| {
+            let producer_id = marker.producer_id;
+            marker.partitions.retain(|it| done.contains(&(producer_id, it.clone())) == is_done);
+            (!marker.partitions.is_empty()).then_some(marker)
+        });
+        selected.collect()
+    };
+    (select(true), select(false))
 }
 
 /// The partitions of a response that have the marker.

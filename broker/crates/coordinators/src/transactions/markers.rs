@@ -98,16 +98,18 @@ impl TransactionCoordinator {
             is_committed: marker.transaction_result,
             transaction_version: marker.transaction_version,
         };
-        let waiting = self.end(&replica, ending)?;
+        let waiting = self.end_if(&replica, ending, &|| true)?;
         unreplicated.0.insert(replica.key, (replica, waiting));
         Ok(())
     }
 
-    /// Appends the marker that ends a transaction. Returns what to wait for until it is replicated.
-    pub(super) fn end(
+    /// Appends the marker that ends a transaction, if `condition` holds at that moment. Returns
+    /// what to wait for until it is replicated.
+    pub(super) fn end_if(
         &self,
         replica: &Replica,
         ending: Ending,
+        condition: &dyn Fn() -> bool,
     ) -> Result<WaitingProduce<PartitionKey>, ErrorCode> {
         let leader_epoch = replica.leading_epoch().ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let clock = self.partitions.clock().as_ref();
@@ -117,8 +119,9 @@ impl TransactionCoordinator {
         let (topic, partition) = (replica.topic(), replica.key.partition);
         let Ending { producer_id, is_committed, .. } = ending;
         let marker = marker(ending, clock.wall_ms());
-        let appended = replica.append(&[marker], source, clock, &self.partitions.waiters);
-        let (info, _) = appended.map_err(|fault| {
+        let appended =
+            replica.append_if(&[marker], source, condition, clock, &self.partitions.waiters);
+        let info = appended.map_err(|fault| {
             let error = fault.to_string();
             tracing::warn!(topic, partition, producer_id, error, "cannot end a transaction");
             fault.code()

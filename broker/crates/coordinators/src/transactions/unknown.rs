@@ -1,98 +1,168 @@
-//! Transactions in partitions of this broker that no coordinator knows (`kafka-transactions.sh
-//! find-hanging`): nobody else would end them.
+//! Aborts hanging transactions: those that are open in a partition of this broker although no
+//! coordinator knows them. In Apache Kafka an operator does this, with `kafka-transactions.sh`.
+//!
+//! The abort covers only records that no commit can include. The leader reads the producer's state,
+//! then every partition of `__transaction_state` confirms that the producer has no open
+//! transaction, and the marker is appended only if the producer's state is still the same. So the
+//! epoch can stay: a bump that the coordinator does not record would fence a healthy producer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_storage::OpenTransaction;
+use barnabas_storage::{OpenTransaction, ProducerEntry};
 use barnabas_transactions::State;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::list_transactions::{ListTransactionsRequest, TransactionState};
+use barnabas_wire::api::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 
 use super::markers::Ending;
 use super::{TRANSACTIONS_TOPIC, TransactionCoordinator};
 
-/// Transactions that no coordinator knew at the last look, by their first offset. Two looks in a
-/// row have to agree about the same transaction: a coordinator may move between the answers of two
-/// brokers, and a producer may end one transaction and begin the next while they are asked.
+/// A partition, a producer id and the first offset of its transaction.
+type Key = (PartitionKey, i64, i64);
+
+/// What a leader remembers from one check to the next.
 #[derive(Debug, Default)]
-pub struct Suspects(BTreeSet<(PartitionKey, i64)>);
+pub struct Suspects {
+    /// When this leader first saw each transaction open, on the monotonic clock.
+    first_seen_ms: BTreeMap<Key, i64>,
+    /// Unknown to all coordinators at the last check. Two consecutive checks have to agree.
+    unknown: BTreeSet<Key>,
+}
+
+/// A transaction that has been open for longer than any coordinator allows.
+struct Overdue {
+    replica: Arc<Replica>,
+    open: OpenTransaction,
+    /// Read before the coordinators are asked.
+    producer: ProducerEntry,
+}
 
 impl TransactionCoordinator {
-    /// Aborts the transactions in partitions of this broker that have been open for too long, and
-    /// that no coordinator knows.
-    pub async fn end_unknown(&self, image: &Image, suspects: &mut Suspects) {
-        let before = std::mem::take(&mut suspects.0);
-        let mut open = self.open_for_long();
-        if open.is_empty() {
+    /// Runs one check for hanging transactions. `now_ms` is monotonic.
+    pub async fn end_unknown(&self, image: &Image, suspects: &mut Suspects, now_ms: i64) {
+        let before = std::mem::take(&mut suspects.unknown);
+        let mut overdue = self.overdue(&mut suspects.first_seen_ms, now_ms);
+        if overdue.is_empty() {
             return;
         }
-        let producers: BTreeSet<i64> = open.iter().map(|(_, open)| open.producer_id).collect();
-        let Some(known) = self.producers_in_transaction(image, producers).await else { return };
-        open.retain(|(_, open)| !known.contains(&open.producer_id));
-        for (replica, open) in open {
-            let suspect = (replica.key, open.first_offset);
-            if !before.contains(&suspect) {
-                suspects.0.insert(suspect);
-                continue;
+        let producers = overdue.iter().map(|it| it.open.producer_id).collect();
+        let known = match self.producers_in_transaction(image, producers).await {
+            Ok(known) => known,
+            Err(coordinator) => {
+                tracing::warn!(
+                    transactions = overdue.len(),
+                    coordinator,
+                    "transactions are open for longer than transaction.max.timeout.ms, and a \
+                     coordinator cannot confirm their state; check the leaders of \
+                     __transaction_state"
+                );
+                return;
             }
-            // It may have ended since the coordinators were asked.
-            let is_same = |now: &OpenTransaction| now.first_offset == open.first_offset;
-            if !replica.log.open_transactions().iter().any(is_same) {
-                continue;
+        };
+        overdue.retain(|it| !known.contains(&it.open.producer_id));
+        for overdue in overdue {
+            let key = key(&overdue.replica, &overdue.open);
+            if before.contains(&key) {
+                self.abort(&overdue);
             }
-            let ending = Ending {
-                producer_id: open.producer_id,
-                // A later epoch would have to be recorded for the transactional id.
-                producer_epoch: open.producer_epoch,
-                coordinator_epoch: open.coordinator_epoch.max(0),
-                is_committed: false,
-                transaction_version: 0,
-            };
-            // Not replicated by the next look, it is written once more.
-            let _ = self.end(&replica, ending);
+            suspects.unknown.insert(key);
         }
     }
 
-    fn open_for_long(&self) -> Vec<(Arc<Replica>, OpenTransaction)> {
-        let now_ms = self.partitions.clock().wall_ms();
-        // After this time, a coordinator would have ended the transaction.
+    fn overdue(&self, first_seen_ms: &mut BTreeMap<Key, i64>, now_ms: i64) -> Vec<Overdue> {
+        let before = std::mem::take(first_seen_ms);
         let timeout_max_ms = i64::from(self.settings.core.max_timeout_ms);
         let mut replicas = self.partitions.all();
         replicas.retain(|replica| replica.leading_epoch().is_some() && !replica.is_offline());
-        let open_in = |replica: Arc<Replica>| {
-            let mut open = replica.log.open_transactions();
-            open.retain(|open| now_ms.saturating_sub(open.written_ms) > timeout_max_ms);
-            open.into_iter().map(move |open| (Arc::clone(&replica), open))
-        };
-        replicas.into_iter().flat_map(open_in).collect()
+        let mut overdue = Vec::new();
+        for replica in replicas {
+            for open in replica.log.open_transactions() {
+                let key = key(&replica, &open);
+                let since_ms = before.get(&key).copied().unwrap_or(now_ms);
+                first_seen_ms.insert(key, since_ms);
+                let age_ms = if is_seeded(Bug::AbortOnEmptyList) {
+                    self.partitions.clock().wall_ms().saturating_sub(open.written_ms)
+                } else {
+                    now_ms.saturating_sub(since_ms)
+                };
+                if age_ms > timeout_max_ms
+                    && let Some(producer) = replica.log.producer(open.producer_id)
+                    && producer.txn_first_offset == Some(open.first_offset)
+                {
+                    overdue.push(Overdue { replica: Arc::clone(&replica), open, producer });
+                }
+            }
+        }
+        overdue
     }
 
-    /// Those of the producers for whom a coordinator has a transaction; `None` if not every
-    /// coordinator answers.
+    fn abort(&self, Overdue { replica, open, producer }: &Overdue) {
+        let OpenTransaction { producer_id, first_offset, .. } = *open;
+        let ending = Ending {
+            producer_id,
+            producer_epoch: producer.producer_epoch,
+            coordinator_epoch: producer.coordinator_epoch.max(0),
+            is_committed: false,
+            transaction_version: 0,
+        };
+        let is_unchanged = || {
+            replica.log.producer(producer_id).is_some_and(|now| {
+                let ignores_appends = is_seeded(Bug::AbortOnEmptyList);
+                now == *producer || (ignores_appends && now.txn_first_offset == Some(first_offset))
+            })
+        };
+        // `end_if` logs a failure, and the next check tries again.
+        if self.end_if(replica, ending, &is_unchanged).is_ok() {
+            let (topic, partition) = (replica.topic(), replica.key.partition);
+            tracing::warn!(
+                topic,
+                partition,
+                producer_id,
+                first_offset,
+                "aborted a hanging transaction that no coordinator knows"
+            );
+        }
+    }
+
+    /// Returns those of the producers that have an open transaction at their coordinator.
+    ///
+    /// # Errors
+    /// The id of a coordinator that did not respond for all of its partitions; -1 if a partition
+    /// has no leader.
     async fn producers_in_transaction(
         &self,
         image: &Image,
         producers: BTreeSet<i64>,
-    ) -> Option<BTreeSet<i64>> {
+    ) -> Result<BTreeSet<i64>, i32> {
+        // A broker that verified a transaction, or took over from one that did, knows the topic.
         let Some(topic) = image.topics.by_name(TRANSACTIONS_TOPIC) else {
-            return Some(BTreeSet::new());
+            return Ok(BTreeSet::new());
         };
         let open = [State::Ongoing, State::PrepareCommit, State::PrepareAbort];
         let request = ListTransactionsRequest {
             state_filters: open.map(|state| state.name().to_owned()).to_vec(),
             producer_id_filters: producers.into_iter().collect(),
+            include_coverage: true,
             ..ListTransactionsRequest::default()
         };
         let leaders: BTreeSet<i32> = topic.partitions.values().map(|it| it.leader).collect();
         let mut known = BTreeSet::new();
         for leader in leaders {
-            let listed = self.listed_by(image, leader, request.clone()).await?;
-            known.extend(listed.into_iter().map(|transaction| transaction.producer_id));
+            let listed = self.listed_by(image, leader, request.clone()).await.ok_or(leader)?;
+            // A broker whose metadata lags omits partitions without an error.
+            let covered = listed.coverage.iter().map(|it| (it.partition_index, it.leader_epoch));
+            let covered: BTreeMap<i32, i32> = covered.collect();
+            let mut led = topic.partitions.iter().filter(|(_, it)| it.leader == leader);
+            let is_complete = led.all(|(number, it)| covered.get(number) >= Some(&it.leader_epoch));
+            if !is_complete && !is_seeded(Bug::AbortOnEmptyList) {
+                return Err(leader);
+            }
+            known.extend(listed.transaction_states.iter().map(|it| it.producer_id));
         }
-        Some(known)
+        Ok(known)
     }
 
     async fn listed_by(
@@ -100,11 +170,15 @@ impl TransactionCoordinator {
         image: &Image,
         coordinator: i32,
         request: ListTransactionsRequest,
-    ) -> Option<Vec<TransactionState>> {
+    ) -> Option<ListTransactionsResponse> {
         if coordinator == self.coordinators.node_id {
             return self.list(image, &request).ok();
         }
         let response = self.coordinators.ask(image, coordinator, request).await?;
-        (response.error_code == ErrorCode::NONE).then_some(response.transaction_states)
+        (response.error_code == ErrorCode::NONE).then_some(response)
     }
+}
+
+fn key(replica: &Replica, open: &OpenTransaction) -> Key {
+    (replica.key, open.producer_id, open.first_offset)
 }

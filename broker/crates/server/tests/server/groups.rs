@@ -7,6 +7,8 @@ mod consumer;
 mod failures;
 mod lag;
 mod lifecycle;
+mod markers;
+mod peers;
 mod placement;
 mod producers;
 mod share;

@@ -98,13 +98,20 @@ fn a_transaction_is_complete_when_all_partitions_have_the_marker() {
 #[test]
 fn the_marker_of_an_earlier_transaction_completes_no_later_one() {
     let decided = TransactionValue { status: State::PrepareCommit.id(), ..ongoing() };
-    let mut coordinator = loaded(&decided);
-    let marker = coordinator.decided().remove(0);
-    replay(&mut coordinator, &TransactionValue { producer_epoch: 5, ..decided });
-    let mut records = Vec::new();
-    coordinator.marked(&marker, 5, &mut records);
-    assert!(records.is_empty());
-    assert_eq!(coordinator.decided()[0].partitions.len(), 2);
+    let later = [
+        TransactionValue { producer_epoch: 5, ..decided.clone() },
+        TransactionValue { last_update_ms: decided.last_update_ms + 1, ..decided.clone() },
+        TransactionValue { status: State::PrepareAbort.id(), ..decided.clone() },
+    ];
+    for later in later {
+        let mut coordinator = loaded(&decided);
+        let marker = coordinator.decided().remove(0);
+        replay(&mut coordinator, &later);
+        let mut records = Vec::new();
+        coordinator.marked(&marker, 5, &mut records);
+        assert!(records.is_empty());
+        assert_eq!(coordinator.decided()[0].partitions.len(), 2);
+    }
 }
 
 #[test]

@@ -12,6 +12,9 @@ pub struct ListTransactionsRequest {
     pub duration_filter: i64,
     #[field(versions = "2+", default = None)]
     pub transactional_id_pattern: Option<String>,
+    /// Barnabas only: asks for [`ListTransactionsResponse::coverage`].
+    #[field(versions = "0+", tag = 10000, ignorable)]
+    pub include_coverage: bool,
 }
 
 impl Request for ListTransactionsRequest {
@@ -26,6 +29,15 @@ pub struct ListTransactionsResponse {
     pub error_code: ErrorCode,
     pub unknown_state_filters: Vec<String>,
     pub transaction_states: Vec<TransactionState>,
+    /// Barnabas only: the partitions of `__transaction_state` that were searched.
+    #[field(versions = "0+", tag = 10000, ignorable)]
+    pub coverage: Vec<CoveredPartition>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct CoveredPartition {
+    pub partition_index: i32,
+    pub leader_epoch: i32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]

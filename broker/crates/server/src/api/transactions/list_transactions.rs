@@ -36,13 +36,19 @@ pub(crate) async fn handle(
         Ok(listed) => listed,
         Err(error_code) => return refused(error_code),
     };
-    let transaction_states = visible(node, ctx, pattern.as_ref(), listed).await;
+    // Brokers have to know of all, or they would end transactions that are still open.
+    let is_broker = ctx.shows(node, Operation::ClusterAction, Resource::Cluster);
+    let ListTransactionsResponse { transaction_states, coverage, .. } = listed;
+    let transaction_states =
+        visible(node, ctx, is_broker, pattern.as_ref(), transaction_states).await;
     let mut unknown_state_filters = request.state_filters;
     unknown_state_filters
         .retain(|name| State::from_name(name).is_none() && !FLEETING.contains(&name.as_str()));
     ListTransactionsResponse {
         unknown_state_filters,
         transaction_states,
+        // A list that ACLs have filtered proves nothing.
+        coverage: if is_broker { coverage } else { Vec::new() },
         ..ListTransactionsResponse::default()
     }
 }
@@ -51,11 +57,10 @@ pub(crate) async fn handle(
 async fn visible(
     node: &Node,
     ctx: &RequestContext,
+    is_broker: bool,
     pattern: Option<&TopicPattern>,
     listed: Vec<TransactionState>,
 ) -> Vec<TransactionState> {
-    // Brokers have to know of all, or they would end transactions that are still open.
-    let is_broker = ctx.shows(node, Operation::ClusterAction, Resource::Cluster);
     let is_visible = |id: &str| {
         (is_broker || ctx.shows(node, Operation::Describe, Resource::TransactionalId(id)))
             && pattern.is_none_or(|pattern| pattern.matches(id))

@@ -40,13 +40,13 @@ const STATE_PARTITIONS: i32 = 2;
 
 /// The versions of the requests of a client, before and after KIP-890.
 #[derive(Clone, Copy)]
-struct Versions {
+pub(super) struct Versions {
     produce: i16,
     end: i16,
     offsets: i16,
 }
 
-const V1: Versions = Versions { produce: 9, end: 3, offsets: 3 };
+pub(super) const V1: Versions = Versions { produce: 9, end: 3, offsets: 3 };
 const V2: Versions = Versions { produce: 12, end: 5, offsets: 5 };
 
 /// A broker that coordinates all transactions.
@@ -76,7 +76,9 @@ pub(super) async fn end_transaction(broker: &Broker, producer: Producer, committ
 }
 
 /// Asks again for as long as the broker says that this may help.
-async fn settled<T>(ask: impl AsyncFn() -> Result<T, ErrorCode>) -> Result<T, ErrorCode> {
+pub(super) async fn settled<T>(
+    ask: impl AsyncFn() -> Result<T, ErrorCode>,
+) -> Result<T, ErrorCode> {
     for _ in 0..5_000 {
         match ask().await {
             Err(error) if error.is_retriable() => {
@@ -99,7 +101,7 @@ async fn init_once(broker: &Broker, timeout_ms: i32) -> Result<Producer, ErrorCo
     if response.error_code == ErrorCode::NONE { Ok(producer) } else { Err(response.error_code) }
 }
 
-async fn init(broker: &Broker) -> Producer {
+pub(super) async fn init(broker: &Broker) -> Producer {
     settled(async || init_once(broker, TIMEOUT_MS).await).await.unwrap()
 }
 
@@ -137,7 +139,7 @@ async fn produce(
     response.responses[0].partition_responses[0].error_code
 }
 
-async fn end(
+pub(super) async fn end(
     broker: &Broker,
     versions: Versions,
     producer: Producer,
@@ -180,7 +182,7 @@ async fn stable(broker: &Broker) -> i64 {
     panic!("a transaction stays open");
 }
 
-async fn add_partition(broker: &Broker, producer: Producer, topic: &str) -> ErrorCode {
+pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &str) -> ErrorCode {
     let topic = AddPartitionsToTxnTopic { name: topic.into(), partitions: vec![0] };
     let request = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: ID.into(),
@@ -194,7 +196,7 @@ async fn add_partition(broker: &Broker, producer: Producer, topic: &str) -> Erro
 }
 
 /// The state of the transactional id, once all partitions have their markers.
-async fn ended(broker: &Broker) -> String {
+pub(super) async fn ended(broker: &Broker) -> String {
     let request = DescribeTransactionsRequest { transactional_ids: vec![ID.into()] };
     for _ in 0..5_000 {
         let described = broker.ask(0, &request).await.transaction_states.remove(0);

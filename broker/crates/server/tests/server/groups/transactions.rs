@@ -12,11 +12,14 @@ use barnabas_records::{
 };
 use barnabas_runtime::{Clock, SystemClock};
 use barnabas_storage::Origin;
-use barnabas_wire::api::list_transactions::ListTransactionsRequest;
+use barnabas_wire::api::list_transactions::{
+    CoveredPartition, ListTransactionsRequest, ListTransactionsResponse,
+};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
 use super::client::{GROUP, commit, committed, fetch_response, loaded};
+use super::peers::{Requests, THIRD_NODE, with_peers};
 use crate::support::records;
 
 const PRODUCER: i64 = 77;
@@ -24,6 +27,10 @@ const STATE: &str = "__transaction_state";
 const STATE_ID: Uuid = Uuid([6; 16]);
 const ONGOING: u8 = 1;
 const PREPARE_COMMIT: u8 = 2;
+/// The default of `transaction.max.timeout.ms`.
+const TIMEOUT_MAX_MS: i64 = 900_000;
+/// Times of checks, of which the last two find the transaction overdue.
+const OVERDUE: [i64; 3] = [0, TIMEOUT_MAX_MS + 1, TIMEOUT_MAX_MS + 2];
 
 fn options(control: bool) -> BatchOptions {
     let base_sequence = if control { -1 } else { 0 };
@@ -258,19 +265,27 @@ async fn markers_are_written_once_when_their_coordinator_can_take_note() {
     assert_eq!(offsets.log.end_offset(), open_end + 1);
 }
 
-/// No coordinator knows the transaction, and the file is as old as the simulated disk.
+/// Checks for hanging transactions at these times. Returns whether the transaction is still open.
+async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
+    let (image, mut suspects) = (broker.node.image.load_full(), Default::default());
+    for now_ms in times_ms {
+        broker.node.transactions.end_unknown(&image, &mut suspects, *now_ms).await;
+    }
+    replica(broker).log.producer(PRODUCER).unwrap().txn_first_offset.is_some()
+}
+
+/// The segment is as old as the simulated disk, which says nothing about the transaction.
 #[tokio::test]
-async fn a_transaction_that_nobody_knows_is_aborted() {
+async fn an_unknown_transaction_is_aborted_after_this_leader_saw_it_open_for_the_maximum_timeout() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
     let broker = broker.killed().await;
     loaded(&broker).await;
-    let (image, mut suspects) = (broker.node.image.load_full(), Default::default());
-    broker.node.transactions.end_unknown(&image, &mut suspects).await;
-    assert!(replica(&broker).last_stable_offset() < replica(&broker).high_watermark());
-    broker.node.transactions.end_unknown(&image, &mut suspects).await;
+    assert!(stays_open(&broker, &[0, 1, TIMEOUT_MAX_MS - 1, TIMEOUT_MAX_MS]).await);
+    assert!(stays_open(&broker, &OVERDUE[..2]).await, "two checks have to agree");
+    assert!(!stays_open(&broker, &OVERDUE).await);
     ended(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 5);
     let broker = broker.killed().await;
@@ -282,9 +297,58 @@ async fn a_transaction_that_nobody_knows_is_aborted() {
 #[tokio::test]
 async fn a_transaction_that_its_coordinator_knows_stays_open() {
     let broker = taken_over(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
-    let (image, mut suspects) = (broker.node.image.load_full(), Default::default());
-    for _ in 0..3 {
-        broker.node.transactions.end_unknown(&image, &mut suspects).await;
+    assert!(stays_open(&broker, &OVERDUE).await);
+}
+
+/// A broker with an open transaction, whose coordinator is played by the test.
+async fn with_remote_coordinator() -> (Broker, Requests) {
+    let (broker, requests) = with_peers().await;
+    let moved = PartitionChangeRecord {
+        partition_id: 0,
+        topic_id: STATE_ID,
+        leader: OTHER_NODE,
+        ..PartitionChangeRecord::default()
+    };
+    broker.apply(records::topic(STATE, STATE_ID, 1, &[THIRD_NODE, OTHER_NODE])).await;
+    broker.apply(vec![moved.into()]).await;
+    append(&broker, offset(9));
+    (broker, requests)
+}
+
+/// Responds to the two checks of [`OVERDUE`] with no transactions, after calling `meanwhile`.
+async fn list_nothing(requests: &mut Requests, leader_epoch: Option<i32>, meanwhile: impl Fn()) {
+    for _ in 0..2 {
+        let request = requests.next().await;
+        meanwhile();
+        let covered = |leader_epoch| CoveredPartition { partition_index: 0, leader_epoch };
+        let coverage = leader_epoch.map(covered).into_iter().collect();
+        request.respond(&ListTransactionsResponse { coverage, ..Default::default() });
     }
-    assert!(replica(&broker).last_stable_offset() < replica(&broker).high_watermark());
+}
+
+#[tokio::test]
+async fn an_empty_list_counts_only_from_a_broker_that_knows_that_it_coordinates() {
+    for (leader_epoch, expected) in [(None, true), (Some(0), true), (Some(1), false)] {
+        let (broker, mut requests) = with_remote_coordinator().await;
+        let coordinator = list_nothing(&mut requests, leader_epoch, || ());
+        let (is_open, ()) = tokio::join!(stays_open(&broker, &OVERDUE), coordinator);
+        assert_eq!(is_open, expected, "{leader_epoch:?}");
+    }
+}
+
+#[tokio::test]
+async fn records_that_arrive_while_the_coordinator_is_asked_are_not_aborted() {
+    let (broker, mut requests) = with_remote_coordinator().await;
+    let coordinator = list_nothing(&mut requests, Some(1), || append(&broker, offset(10)));
+    assert!(tokio::join!(stays_open(&broker, &OVERDUE), coordinator).0);
+}
+
+#[tokio::test]
+async fn a_coordinator_names_the_partitions_that_it_has_searched_if_asked() {
+    let broker = taken_over(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
+    listed(&broker).await;
+    for (include_coverage, expected) in [(false, 0), (true, 1)] {
+        let request = ListTransactionsRequest { include_coverage, ..Default::default() };
+        assert_eq!(broker.ask(2, &request).await.coverage.len(), expected);
+    }
 }

@@ -1,0 +1,134 @@
+//! The markers that this coordinator is sending, and the shards that it is scanning for more.
+//!
+//! A producer that keeps its epoch (EndTxn before version 5) has identical markers for all its
+//! transactions. So a marker is claimed under the shard's lock when it is found, and released only
+//! after its response is recorded or can no longer arrive. Its transaction cannot complete in
+//! between, so the response cannot count for a later one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_runtime::Unpoisoned;
+use barnabas_transactions::{Marker, TopicPartition};
+
+/// Where a batch of markers comes from and goes to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Route {
+    pub(super) shard: i32,
+    pub(super) destination: Destination,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Destination {
+    Leader(i32),
+    /// The partition has no leader at the moment.
+    Offline,
+    /// No marker is needed: the partition was deleted, or the transaction has no partitions.
+    Nowhere,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct InFlight {
+    /// By producer id and partition, whichever broker leads it.
+    markers: Mutex<BTreeSet<(i64, TopicPartition)>>,
+    /// Replaces `markers` under [`Bug::CreditLateMarkers`].
+    routes: Mutex<BTreeSet<Route>>,
+    /// By shard: whether it has changed again since the scan began.
+    scans: Mutex<BTreeMap<i32, bool>>,
+}
+
+impl InFlight {
+    /// Begins to scan a shard. Returns false if a scan is running; that one is then due again.
+    pub(super) fn begin_scan(&self, shard: i32) -> bool {
+        let mut scans = self.scans.lock().unpoisoned();
+        !*scans.entry(shard).and_modify(|is_due| *is_due = true).or_insert(false)
+    }
+
+    /// Ends a scan. Returns whether it is due again.
+    pub(super) fn end_scan(&self, shard: i32) -> bool {
+        self.scans.lock().unpoisoned().remove(&shard).unwrap_or(false)
+    }
+
+    /// Claims and returns the markers that are not in flight. The caller holds the shard's lock.
+    pub(super) fn claim(&self, route: Route, mut markers: Vec<Marker>) -> Vec<Marker> {
+        if is_seeded(Bug::CreditLateMarkers) {
+            let is_free = self.routes.lock().unpoisoned().insert(route);
+            return if is_free { markers } else { Vec::new() };
+        }
+        let mut claimed = self.markers.lock().unpoisoned();
+        markers.retain_mut(|Marker { producer_id, partitions, .. }| {
+            let needs_none = partitions.is_empty();
+            partitions.retain(|partition| claimed.insert((*producer_id, partition.clone())));
+            needs_none || !partitions.is_empty()
+        });
+        markers
+    }
+
+    /// Releases claimed markers, each exactly once.
+    pub(super) fn release(&self, markers: &[Marker]) {
+        let mut claimed = self.markers.lock().unpoisoned();
+        for marker in markers {
+            for partition in &marker.partitions {
+                claimed.remove(&(marker.producer_id, partition.clone()));
+            }
+        }
+    }
+
+    /// Releases the last markers of a claim.
+    pub(super) fn finish(&self, route: Route, rest: &[Marker]) {
+        self.release(rest);
+        if is_seeded(Bug::CreditLateMarkers) {
+            self.routes.lock().unpoisoned().remove(&route);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn marker(producer_id: i64, partitions: &[i32]) -> Marker {
+        let partition = |number: &i32| TopicPartition { topic: "t".into(), partition: *number };
+        Marker {
+            transactional_id: producer_id.to_string(),
+            producer_id,
+            producer_epoch: 0,
+            is_committed: true,
+            decided_ms: 0,
+            transaction_version: 1,
+            partitions: partitions.iter().map(partition).collect(),
+        }
+    }
+
+    fn to(leader: i32) -> Route {
+        Route { shard: 1, destination: Destination::Leader(leader) }
+    }
+
+    #[test]
+    fn a_shard_has_one_scan_at_a_time_and_another_for_what_changed_meanwhile() {
+        let in_flight = InFlight::default();
+        assert!(in_flight.begin_scan(1) && !in_flight.begin_scan(1) && in_flight.begin_scan(2));
+        assert!(in_flight.end_scan(1));
+        assert!(in_flight.begin_scan(1));
+        assert!(!in_flight.end_scan(1));
+    }
+
+    #[test]
+    fn a_marker_in_flight_is_not_sent_to_a_new_leader() {
+        let in_flight = InFlight::default();
+        let first = in_flight.claim(to(2), vec![marker(7, &[0])]);
+        assert_eq!(first, [marker(7, &[0])]);
+        assert_eq!(in_flight.claim(to(3), vec![marker(7, &[0, 1])]), [marker(7, &[1])]);
+        in_flight.finish(to(2), &first);
+        assert_eq!(in_flight.claim(to(3), vec![marker(7, &[0, 1])]), [marker(7, &[0])]);
+    }
+
+    #[test]
+    fn markers_of_other_producers_do_not_wait() {
+        let in_flight = InFlight::default();
+        in_flight.claim(to(2), vec![marker(7, &[0])]);
+        let all = vec![marker(7, &[0]), marker(8, &[0]), marker(9, &[])];
+        assert_eq!(in_flight.claim(to(2), all), [marker(8, &[0]), marker(9, &[])]);
+    }
+}

@@ -1,0 +1,174 @@
+//! Late markers and late responses, for producers that keep their epoch.
+
+use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
+use barnabas_transactions::Producer;
+use barnabas_wire::api::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
+};
+use barnabas_wire::api::add_partitions_to_txn::{
+    AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
+};
+use barnabas_wire::api::end_txn::EndTxnRequest;
+use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
+use barnabas_wire::api::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+};
+use barnabas_wire::api::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
+    WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
+};
+use barnabas_wire::{ErrorCode, Uuid};
+
+use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
+use super::client::{GROUP, committed};
+use super::peers::{Received, Requests, THIRD_NODE, with_peers};
+use super::producers::{COMMIT, V1, add_partition, end, ended, init, settled};
+use crate::support::records;
+
+const REMOTE: &str = "remote";
+const REMOTE_ID: Uuid = Uuid([3; 16]);
+
+/// A coordinator with one shard. Its marker for a commit is on the way to [`OTHER_NODE`].
+async fn committing() -> (Broker, Requests, Producer, Received) {
+    let (broker, mut requests) = with_peers().await;
+    broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[NODE])).await;
+    broker.apply(records::topic(REMOTE, REMOTE_ID, 1, &[OTHER_NODE, THIRD_NODE])).await;
+    let producer = init(&broker).await;
+    assert_eq!(add_partition(&broker, producer, REMOTE).await, ErrorCode::NONE);
+    end(&broker, V1, producer, COMMIT).await.unwrap();
+    let first = requests.next().await;
+    assert_eq!(first.to, OTHER_NODE);
+    (broker, requests, producer, first)
+}
+
+/// Commits a transaction of another producer in the same partition. Returns its producer id.
+async fn commit_another(broker: &Broker) -> i64 {
+    let id = || "another".to_owned();
+    let request = InitProducerIdRequest {
+        transactional_id: Some(id()),
+        transaction_timeout_ms: 60_000,
+        ..InitProducerIdRequest::default()
+    };
+    let init = async || {
+        let response = broker.ask(4, &request).await;
+        if response.error_code == ErrorCode::NONE { Ok(response) } else { Err(response.error_code) }
+    };
+    let producer_id = settled(init).await.unwrap().producer_id;
+    let topic = AddPartitionsToTxnTopic { name: REMOTE.into(), partitions: vec![0] };
+    let add = AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: id(),
+        v3_and_below_producer_id: producer_id,
+        v3_and_below_topics: vec![topic],
+        ..AddPartitionsToTxnRequest::default()
+    };
+    broker.ask(3, &add).await;
+    let end =
+        EndTxnRequest { transactional_id: id(), producer_id, producer_epoch: 0, committed: true };
+    assert_eq!(broker.ask(3, &end).await.error_code, ErrorCode::NONE);
+    producer_id
+}
+
+async fn elect(broker: &Broker, topic_id: Uuid, leader: i32) {
+    let change = PartitionChangeRecord { partition_id: 0, topic_id, leader, ..Default::default() };
+    broker.apply(vec![change.into()]).await;
+}
+
+fn only_marker(received: &Received) -> WritableTxnMarker {
+    let mut markers = received.request::<WriteTxnMarkersRequest>().markers;
+    assert_eq!(markers.len(), 1, "{markers:?}");
+    markers.remove(0)
+}
+
+fn confirm(received: Received) {
+    let partitions = vec![WritableTxnMarkerPartitionResult::default()];
+    let topics = vec![WritableTxnMarkerTopicResult { name: REMOTE.into(), partitions }];
+    let producer_id = only_marker(&received).producer_id;
+    let markers = vec![WritableTxnMarkerResult { producer_id, topics }];
+    received.respond(&WriteTxnMarkersResponse { markers });
+}
+
+#[tokio::test]
+async fn a_new_leader_gets_no_second_marker_while_the_first_awaits_its_response() {
+    let (broker, mut requests, _, first) = committing().await;
+    elect(&broker, REMOTE_ID, THIRD_NODE).await;
+    let another = commit_another(&broker).await;
+    let second = requests.next().await;
+    assert_eq!((second.to, only_marker(&second).producer_id), (THIRD_NODE, another));
+    confirm(first);
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+}
+
+#[tokio::test]
+async fn a_marker_without_a_response_does_not_hold_up_others_for_its_leader() {
+    let (broker, mut requests, _, _first) = committing().await;
+    let another = commit_another(&broker).await;
+    let second = requests.next().await;
+    assert_eq!((second.to, only_marker(&second).producer_id), (OTHER_NODE, another));
+}
+
+#[tokio::test]
+async fn the_marker_for_a_fenced_broker_is_sent_again_without_waiting_for_the_timeout() {
+    let (broker, mut requests, producer, first) = committing().await;
+    elect(&broker, REMOTE_ID, THIRD_NODE).await;
+    let fenced = RegisterBrokerRecord { fenced: true, ..records::broker(OTHER_NODE, "host", 9092) };
+    broker.apply(vec![fenced.into()]).await;
+    let second = requests.next().await;
+    let retry = only_marker(&second);
+    assert_eq!((second.to, retry.producer_id), (THIRD_NODE, producer.id));
+    drop(first);
+    confirm(second);
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+}
+
+#[tokio::test]
+async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
+    let (broker, mut requests) = with_peers().await;
+    let state_id = Uuid([4; 16]);
+    broker
+        .apply(records::topic("__transaction_state", state_id, 1, &[OTHER_NODE, THIRD_NODE]))
+        .await;
+    let commit = async |committed_offset| {
+        let partitions =
+            vec![TxnOffsetCommitRequestPartition { committed_offset, ..Default::default() }];
+        let request = TxnOffsetCommitRequest {
+            transactional_id: "app".into(),
+            group_id: GROUP.into(),
+            producer_id: 7,
+            generation_id: -1,
+            topics: vec![TxnOffsetCommitRequestTopic { name: TOPIC.into(), partitions }],
+            ..TxnOffsetCommitRequest::default()
+        };
+        assert_eq!(
+            broker.ask(3, &request).await.topics[0].partitions[0].error_code,
+            ErrorCode::NONE
+        );
+    };
+    let results_by_transaction = vec![AddPartitionsToTxnResult::default()];
+    let verified = AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() };
+    let overtake = async {
+        let late = requests.next().await;
+        elect(&broker, state_id, THIRD_NODE).await;
+        let coordinators = async {
+            // If the second request asks the new coordinator, it gets its response first.
+            let pause = std::time::Duration::from_millis(200);
+            if let Ok(second) = tokio::time::timeout(pause, requests.next()).await {
+                second.respond(&verified);
+                tokio::time::sleep(pause).await;
+            }
+            late.respond(&verified);
+        };
+        tokio::join!(commit(9), coordinators);
+    };
+    tokio::join!(commit(5), overtake);
+    let name = barnabas_coordinators::OFFSETS_TOPIC.into();
+    let topics = vec![WritableTxnMarkerTopic { name, partition_indexes: (0..4).collect() }];
+    let marker = WritableTxnMarker {
+        producer_id: 7,
+        transaction_result: true,
+        topics,
+        ..Default::default()
+    };
+    broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
+    assert_eq!(committed(&broker, GROUP).await, 9);
+}

@@ -1,0 +1,107 @@
+//! Other brokers, played by the test: it receives each request and decides when to respond.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_wire::api::ApiVersionsResponse;
+use barnabas_wire::api::api_versions::ApiVersion;
+use barnabas_wire::{ApiKey, Decoder, Frame, Message, Request, RequestHeader, encode_response};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
+use tokio::sync::{mpsc, oneshot};
+
+use super::broker::{Broker, OTHER_NODE};
+use super::client::loaded;
+use crate::support::records;
+
+pub(super) const THIRD_NODE: i32 = 3;
+const THIRD_PORT: u16 = 9093;
+
+/// The requests that the broker has sent to others.
+pub(super) struct Requests(mpsc::UnboundedReceiver<Received>);
+
+/// A request without a response. Dropping it closes its connection.
+#[derive(Debug)]
+pub(super) struct Received {
+    pub to: i32,
+    frame: Bytes,
+    response: oneshot::Sender<Frame>,
+}
+
+#[derive(Debug)]
+struct Peers(mpsc::UnboundedSender<Received>);
+
+/// A broker in a cluster with [`OTHER_NODE`] and [`THIRD_NODE`].
+pub(super) async fn with_peers() -> (Broker, Requests) {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    let broker = Broker::with_dialer(Arc::new(Peers(sender))).await;
+    broker.apply(vec![records::broker(THIRD_NODE, "host", THIRD_PORT).into()]).await;
+    loaded(&broker).await;
+    (broker, Requests(receiver))
+}
+
+impl Requests {
+    pub(super) async fn next(&mut self) -> Received {
+        // Less than the timeout of requests between brokers.
+        let next = tokio::time::timeout(Duration::from_secs(20), self.0.recv());
+        next.await.expect("a request arrives").expect("the broker runs")
+    }
+}
+
+impl Received {
+    pub(super) fn request<R: Request>(&self) -> R {
+        let (header, mut body) = self.open();
+        assert_eq!(header.api_key, R::KEY);
+        R::decode(&mut body, header.api_version).expect("a request")
+    }
+
+    pub(super) fn respond(self, response: &impl Message) {
+        let (RequestHeader { api_key, api_version, correlation_id, .. }, _) = self.open();
+        let frame = encode_response(api_key, api_version, correlation_id, response);
+        let _ = self.response.send(frame.expect("encodable"));
+    }
+
+    fn open(&self) -> (RequestHeader, Decoder) {
+        let mut decoder = Decoder::new(self.frame.clone());
+        (RequestHeader::decode(&mut decoder).expect("a header"), decoder)
+    }
+}
+
+impl Dialer for Peers {
+    fn dial(&self, _: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        let (near, far) = tokio::io::duplex(1 << 16);
+        let to = if port == THIRD_PORT { THIRD_NODE } else { OTHER_NODE };
+        tokio::spawn(serve(far, to, self.0.clone()));
+        Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
+    }
+}
+
+/// Serves one request at a time, so that responses are in order.
+async fn serve(mut client: DuplexStream, to: i32, test: mpsc::UnboundedSender<Received>) {
+    while let Ok(size) = client.read_i32().await {
+        let mut frame = vec![0; usize::try_from(size).expect("a length")];
+        client.read_exact(&mut frame).await.expect("a whole request");
+        let (response, responded) = oneshot::channel();
+        let received = Received { to, frame: frame.into(), response };
+        if received.open().0.api_key == ApiKey::ApiVersions {
+            received.respond(&versions());
+        } else {
+            let _ = test.send(received);
+        }
+        let Ok(response) = responded.await else { return };
+        let _ = client.write_all(&response.bytes).await;
+    }
+}
+
+fn versions() -> ApiVersionsResponse {
+    let served = [ApiKey::AddPartitionsToTxn, ApiKey::WriteTxnMarkers, ApiKey::ListTransactions];
+    let api_keys = served.map(|key| ApiVersion {
+        api_key: key as i16,
+        min_version: key.versions().min,
+        max_version: key.versions().max,
+    });
+    ApiVersionsResponse { api_keys: api_keys.into(), ..ApiVersionsResponse::default() }
+}
