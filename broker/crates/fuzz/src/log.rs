@@ -103,6 +103,8 @@ fn compact(log: &Log) {
         buffer_bytes: 4096,
         now_ms: NOW_MS,
         cuts: None,
+        removal_bound: i64::MAX,
+        revisits: false,
         pace: &|_| Pace::Go,
     };
     // A damaged log is refused.

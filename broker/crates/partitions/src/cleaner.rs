@@ -2,7 +2,7 @@
 
 mod settings;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub struct Cleaner {
     is_stopping: AtomicBool,
 }
 
-/// Logs that are not chosen.
+/// What the cleaners remember of logs.
 #[derive(Debug, Default)]
 pub(super) struct Logs {
     pub(super) busy: BTreeSet<PartitionKey>,
@@ -38,6 +38,10 @@ pub(super) struct Logs {
     pub(super) put_off: BTreeSet<PartitionKey>,
     /// They cannot be cleaned (Kafka: uncleanable partitions); until the next start.
     pub(super) set_aside: BTreeSet<PartitionKey>,
+    /// The first expired tombstone or marker that the last cleaning had to keep, by offset.
+    pub(super) held: BTreeMap<PartitionKey, i64>,
+    /// Their cleaned offset changed, and no fetcher has taken note.
+    pub(super) unreported: BTreeSet<PartitionKey>,
     /// The last cleaning ended for want of space, and that was logged.
     pub(super) is_starved: bool,
     pub(super) last_run_ms: i64,
@@ -71,6 +75,14 @@ impl Cleaner {
     #[must_use]
     pub fn uncleanable(&self) -> usize {
         self.logs().set_aside.len()
+    }
+
+    /// Takes the partitions of one fetcher whose cleaned offset has changed since its last call.
+    pub fn take_unreported(
+        &self,
+        is_followed: impl Fn(&PartitionKey) -> bool,
+    ) -> Vec<PartitionKey> {
+        self.logs().unreported.extract_if(.., is_followed).collect()
     }
 
     /// When logs were last looked at, on the monotonic clock, ms.

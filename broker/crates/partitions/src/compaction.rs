@@ -2,6 +2,7 @@
 //! of which the largest share is dirty first. How a log is cleaned is the log's business.
 
 mod choice;
+mod removal;
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -75,7 +76,7 @@ impl Partitions {
         dir: &LogDir,
         is_starved: &Cell<bool>,
     ) -> Result<Cleaned, CleanError> {
-        let Chosen { replica, cuts, cleaned } = chosen;
+        let Chosen { replica, cuts, cleaned, revisits } = chosen;
         let settings = self.cleaner.settings();
         let buffer_bytes = settings.buffer_bytes();
         let pace = |bytes| {
@@ -96,6 +97,8 @@ impl Partitions {
             buffer_bytes,
             now_ms: self.clock().wall_ms(),
             cuts: Some(*cuts),
+            removal_bound: removal::removal_bound(replica),
+            revisits: *revisits,
             pace: &pace,
         };
         replica.log.clean(Some(*cleaned), &options)
@@ -103,7 +106,7 @@ impl Partitions {
 
     fn note_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
-        let Cleaned { upto, cuts, bytes_before, bytes_after } = *done;
+        let Cleaned { upto, cuts, bytes_before, bytes_after, held } = *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
         self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
         self.cleaner.logs().is_starved = false;
@@ -112,6 +115,8 @@ impl Partitions {
             tracing::error!(dir = %dir.path.display(), %error, "cannot write checkpoints");
             dir.judge(&error);
         }
+        self.note_held(replica, held);
+        self.publish_cleaned_offset(replica);
     }
 
     fn note_uncleaned(&self, replica: &Replica, error: &CleanError, is_starved: bool) {

@@ -25,6 +25,8 @@ pub struct Replicated {
     pub high_watermark: i64,
     /// The start of the leader's log.
     pub log_start_offset: i64,
+    /// The leader's [`barnabas_replication::Partition::removal_bound`].
+    pub removal_bound: i64,
 }
 
 impl Replica {
@@ -64,6 +66,7 @@ impl Replica {
         }
         let mut core = self.core();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
+        core.set_leader_removal_bound(sent.removal_bound);
         let advanced = core.leader_high_watermark(sent.high_watermark);
         if advanced {
             self.log.set_high_watermark(core.high_watermark());
@@ -196,6 +199,7 @@ impl Replica {
     }
 
     fn position(&self, leader_epoch: LeaderEpoch) -> FetchPosition {
+        let cleaned_offset = self.core().cleaned_offset();
         FetchPosition {
             leader_epoch,
             offset: self.log.end_offset(),
@@ -206,6 +210,7 @@ impl Replica {
             } else {
                 i64::MAX
             },
+            cleaned_offset,
         }
     }
 }

@@ -23,7 +23,12 @@ impl Partitions {
     ) -> Result<i64, FollowerFetchError> {
         let now_ms = self.clock().monotonic_ms();
         let mut core = replica.core();
+        let removal_bound = core.removal_bound();
         let effects = core.follower_fetched(fetch, brokers, now_ms)?;
+        if core.removal_bound() != removal_bound {
+            // Other followers need the new bound even if the partition is idle for them.
+            replica.end_watches(&mut core);
+        }
         let high_watermark = core.high_watermark();
         drop(core);
         self.carry_out(replica, effects);

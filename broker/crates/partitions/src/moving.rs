@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::TopicPartition;
 use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, OpenOptions};
@@ -154,6 +155,10 @@ impl Partitions {
             let Some(path) = dir.claim_future(replica.log.partition()) else { continue };
             if replica.is_in(dir) || self.moves.held().contains_key(&replica.key) {
                 dir.discard(replica.log.partition(), &path);
+            } else if replica.settings().log.compact && !is_seeded(Bug::CleanMarkersEarly) {
+                // The log may have lost tombstones and markers that the copy still needs.
+                dir.discard(replica.log.partition(), &path);
+                self.start_move(Arc::clone(replica), Arc::clone(dir), None);
             } else {
                 self.start_move(Arc::clone(replica), Arc::clone(dir), Some(path));
             }

@@ -48,6 +48,8 @@ pub struct Read {
     pub last_stable_offset: i64,
     /// Start of the log.
     pub log_start_offset: i64,
+    /// See [`Partition::removal_bound`].
+    pub removal_bound: i64,
     /// Records, if there are any.
     pub range: Option<FileRange>,
     /// They are sent without a wait for more, as when their segment does not grow.
@@ -84,6 +86,7 @@ impl Replica {
             && core.progress() == read.progress
             && (core.end_offset(), core.high_watermark()) == (read.end_offset, read.high_watermark)
             && self.log.start_offset() == read.log_start_offset
+            && core.removal_bound() == read.removal_bound
     }
 
     fn find(&self, wanted: &Wanted) -> Result<Read, Fault> {
@@ -130,6 +133,7 @@ impl Replica {
             high_watermark: bounds.high_watermark,
             last_stable_offset: bounds.last_stable,
             log_start_offset: self.log.start_offset(),
+            removal_bound: bounds.removal_bound,
             range: None,
             is_final: false,
             aborted: None,

@@ -51,6 +51,7 @@ pub(super) struct Bounds {
     pub(super) high_watermark: i64,
     pub(super) last_stable: i64,
     pub(super) end: i64,
+    pub(super) removal_bound: i64,
     pub(super) progress: Progress,
     pub(super) leader_epoch: LeaderEpoch,
 }
@@ -205,6 +206,7 @@ impl Replica {
             high_watermark,
             last_stable: unstable.map_or(high_watermark, |offset| offset.min(high_watermark)),
             end: core.end_offset(),
+            removal_bound: core.removal_bound(),
             progress: core.progress(),
             leader_epoch: core.leader_epoch(),
         }

@@ -206,6 +206,15 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
+    /// The partition's cleaned offset changed: the next request reports it. Must not be called
+    /// while a request is in flight, whose response would no longer match the position.
+    pub fn cleaned(&mut self, key: K, cleaned_offset: i64) {
+        if let Some(followed) = self.partitions.get_mut(&key) {
+            followed.position.cleaned_offset = cleaned_offset;
+            self.dirty.insert(key);
+        }
+    }
+
     /// What was to be done about a partition failed: it is tried again after a pause.
     pub fn delay(&mut self, key: K, leader_epoch: LeaderEpoch, now_ms: i64) {
         if let Some(followed) = self.current(&key, leader_epoch) {

@@ -29,7 +29,7 @@ pub use ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 pub use partition::{
     Ack, AlterPartition, AlterPartitionAnswer, AlteredPartition, Brokers, Config, Effects,
     EpochError, Fit, FollowerFetch, FollowerFetchError, IsrChange, LogBounds, LogEpochs, Metadata,
-    NotEnoughReplicas, Partition, Progress, RecoveryState, RoleChange, truncation,
+    NotEnoughReplicas, Partition, Progress, RecoveryState, RoleChange, UNKNOWN_OFFSET, truncation,
 };
 pub use purgatory::{
     AckOutcome, Bound, FetchPurgatory, FetchWait, ProducePurgatory, ProduceWait, WaitId,

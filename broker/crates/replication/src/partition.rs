@@ -6,6 +6,7 @@ mod follower;
 mod idle;
 mod leader;
 mod reader;
+mod removal;
 mod tail;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ mod truncation;
 
 pub use alter::{AlterPartition, AlterPartitionAnswer, AlteredPartition};
 pub use error::{EpochError, FollowerFetchError, NotEnoughReplicas};
+pub use removal::UNKNOWN_OFFSET;
 pub use tail::Progress;
 pub use truncation::{Fit, LogEpochs, truncation};
 
@@ -97,6 +99,8 @@ pub struct FollowerFetch {
     pub fetch_offset: i64,
     /// The first offset that it has.
     pub log_start_offset: i64,
+    /// How far it has compacted its log, or [`UNKNOWN_OFFSET`].
+    pub cleaned_offset: i64,
     /// The leader's log end when this fetch was read.
     pub leader_end_offset: i64,
 }
@@ -170,6 +174,8 @@ pub struct Partition {
     /// Where the synced part of the log ends, if only that counts.
     synced: Option<i64>,
     leading: Option<Leader>,
+    cleaned_offset: i64,
+    leader_removal_bound: i64,
 }
 
 impl Partition {
@@ -187,6 +193,8 @@ impl Partition {
             tail: Tail::new(log),
             synced: None,
             leading: None,
+            cleaned_offset: UNKNOWN_OFFSET,
+            leader_removal_bound: UNKNOWN_OFFSET,
         }
     }
 
@@ -206,6 +214,10 @@ impl Partition {
         self.leader = metadata.leader;
         self.replicas.clone_from(&metadata.replicas);
         self.adding.clone_from(&metadata.adding);
+        if new_epoch {
+            // After an unclean election the same offsets may hold other records.
+            self.leader_removal_bound = UNKNOWN_OFFSET;
+        }
         let change = if metadata.leader != Some(self.config.node) {
             let was_leading = self.leading.take().is_some();
             if new_epoch || was_leading { RoleChange::Follower } else { RoleChange::Unchanged }
@@ -352,6 +364,7 @@ impl Partition {
     /// The log was cut at its end, as a follower has to.
     pub fn truncated(&mut self, end_offset: i64) {
         self.synced = self.synced.map(|synced| synced.min(end_offset));
+        self.cleaned_offset = self.cleaned_offset.min(end_offset);
         self.tail.truncate(end_offset);
     }
 

@@ -272,6 +272,7 @@ fn fetch_18() {
         partition_max_bytes: 1 << 20,
         replica_directory_id: Uuid::LOST_DIR,
         high_watermark: 40,
+        cleaned_offset: -1,
     };
     let topic = fetch::FetchTopic {
         topic_id: topic_id(),

@@ -13,6 +13,8 @@ pub(super) struct Chosen {
     pub(super) cuts: u64,
     /// The offset up to which it was cleaned.
     pub(super) cleaned: i64,
+    /// Tombstones or markers that an earlier cleaning had to keep can be removed now.
+    pub(super) revisits: bool,
 }
 
 impl Partitions {
@@ -27,6 +29,7 @@ impl Partitions {
         let mut dirtiest = 0.0_f64;
         let mut chosen: Option<(f64, Chosen)> = None;
         for replica in self.all().into_iter().filter(|replica| self.is_candidate(replica)) {
+            self.publish_cleaned_offset(&replica);
             let cuts = replica.log.cuts();
             let cleaned = replica.dir().checkpoints.of(replica.log.partition()).cleaned;
             let cleanable = match replica.log.cleanable(Some(cleaned), now_ms) {
@@ -39,8 +42,10 @@ impl Partitions {
             let ratio = cleanable.dirty_ratio();
             dirtiest = dirtiest.max(ratio);
             let is_dirtier = chosen.as_ref().is_none_or(|(best, _)| ratio > *best);
-            if is_dirtier && cleanable.is_due(replica.settings().min_cleanable_ratio) {
-                chosen = Some((ratio, Chosen { replica, cuts, cleaned }));
+            let revisits = self.can_remove_held(&replica);
+            let is_due = revisits || cleanable.is_due(replica.settings().min_cleanable_ratio);
+            if is_dirtier && is_due {
+                chosen = Some((ratio, Chosen { replica, cuts, cleaned, revisits }));
             }
         }
         self.metrics.cleaner.max_dirty_percent.set((dirtiest * 100.0) as i64);
@@ -55,6 +60,10 @@ impl Partitions {
         logs.last_run_ms = self.clock().monotonic_ms();
         // What is not here any more needs no cleaning.
         logs.set_aside.retain(|key| self.get(key).is_some());
+        logs.held.retain(|key, _| self.get(key).is_some());
+        // A replica that begins to follow reports its cleaned offset with its first fetch.
+        let follows = |replica: Arc<Replica>| replica.following().is_some();
+        logs.unreported.retain(|key| self.get(key).is_some_and(follows));
     }
 
     fn is_candidate(&self, replica: &Replica) -> bool {

@@ -16,6 +16,8 @@ pub struct FetchPosition {
     /// The high watermark that the follower knows, if it wants to hear at once when it moves; else
     /// `i64::MAX`.
     pub high_watermark: i64,
+    /// How far the follower has compacted its log, or [`crate::UNKNOWN_OFFSET`].
+    pub cleaned_offset: i64,
 }
 
 /// What the leader said of a partition, as far as it decides what is next.

@@ -2,7 +2,7 @@
 
 use barnabas_bugs::{Bug, is_seeded};
 
-use super::{Brokers, FollowerFetch, FollowerFetchError};
+use super::{Brokers, FollowerFetch, FollowerFetchError, UNKNOWN_OFFSET};
 use crate::ids::{BrokerEpoch, NodeId};
 
 /// A follower as its fetches show it. Unknown until its first fetch under this leader.
@@ -10,6 +10,7 @@ use crate::ids::{BrokerEpoch, NodeId};
 pub(super) struct Follower {
     end_offset: Option<i64>,
     log_start_offset: i64,
+    cleaned_offset: Option<i64>,
     last_caught_up_ms: i64,
     last_fetch_ms: i64,
     leader_end_at_last_fetch: i64,
@@ -48,6 +49,8 @@ impl Follower {
         }
         self.end_offset = Some(fetch.fetch_offset);
         self.log_start_offset = fetch.log_start_offset;
+        self.cleaned_offset =
+            Some(fetch.cleaned_offset.clamp(UNKNOWN_OFFSET, fetch.fetch_offset.max(0)));
         self.leader_end_at_last_fetch = fetch.leader_end_offset;
         self.last_fetch_ms = now_ms;
         self.broker_epoch = Some(fetch.broker_epoch);
@@ -101,6 +104,11 @@ impl Follower {
     /// The start of the follower's log, `None` before its first fetch.
     pub(super) fn log_start_offset(&self) -> Option<i64> {
         self.end_offset.map(|_| self.log_start_offset)
+    }
+
+    /// How far the follower has compacted its log, by its last fetch.
+    pub(super) fn cleaned_offset(&self) -> i64 {
+        self.cleaned_offset.unwrap_or(UNKNOWN_OFFSET)
     }
 
     pub(super) fn broker_epoch(&self) -> Option<BrokerEpoch> {

@@ -281,6 +281,11 @@ impl Leader {
             .try_fold(log_start, |low, start| Some(low.min(start?)))
     }
 
+    /// How far each assigned follower, in sync or not, has compacted its log.
+    pub(super) fn cleaned_offsets(&self) -> impl Iterator<Item = (NodeId, i64)> + '_ {
+        self.followers.iter().map(|(node, follower)| (*node, follower.cleaned_offset()))
+    }
+
     /// In-sync followers that have the offset: log end and when they were last caught up, ms.
     pub(super) fn readable_at(
         &self,

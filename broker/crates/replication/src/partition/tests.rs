@@ -51,6 +51,7 @@ fn fetch(replica: i32, fetch_offset: i64, leader_end_offset: i64) -> FollowerFet
         leader_epoch: LeaderEpoch(5),
         fetch_offset,
         log_start_offset: 0,
+        cleaned_offset: UNKNOWN_OFFSET,
         leader_end_offset,
     }
 }
@@ -628,4 +629,54 @@ fn followers_of_an_idle_partition_are_judged_by_the_last_fetch_of_their_session(
     leader.follower_fetched_idle((NodeId(3), BrokerEpoch(99)), now_ms);
     leader.appended(1, 100, now_ms);
     assert_eq!(isr_of(&leader.tick(&all, now_ms, 0).alter_partition.unwrap()), [1, 2]);
+}
+
+fn report_cleaned(leader: &mut Partition, replica: i32, cleaned_offset: i64) {
+    let leader_epoch = leader.leader_epoch();
+    let fetch = FollowerFetch { cleaned_offset, leader_epoch, ..fetch(replica, 100, 100) };
+    leader.follower_fetched(&fetch, &brokers(&[1, 2, 3, 4]), 0).unwrap();
+}
+
+#[test]
+fn the_removal_bound_waits_for_every_assigned_replica() {
+    let mut leader = leader(&[1, 2], 1);
+    leader.appended(100, 1_000, 0);
+    leader.set_cleaned_offset(80);
+    report_cleaned(&mut leader, 2, 90);
+    assert_eq!(leader.removal_bound(), UNKNOWN_OFFSET, "3 is out of sync and has not fetched");
+    report_cleaned(&mut leader, 3, UNKNOWN_OFFSET);
+    assert_eq!(leader.removal_bound(), UNKNOWN_OFFSET, "3 runs an older release");
+    report_cleaned(&mut leader, 3, 40);
+    assert_eq!(leader.removal_bound(), 40);
+    assert_eq!(leader.followers_not_cleaned_past(40), [NodeId(3)]);
+    report_cleaned(&mut leader, 3, 0);
+    assert_eq!(leader.removal_bound(), 0, "3 lost its volume");
+
+    let assigned = |replicas: &[i32], partition_epoch| Metadata {
+        replicas: replicas.iter().copied().map(NodeId).collect(),
+        ..metadata(&[1], partition_epoch)
+    };
+    leader.apply_metadata(&assigned(&[1, 2], 2), 0);
+    assert_eq!(leader.removal_bound(), 80);
+    leader.apply_metadata(&assigned(&[1, 2, 4], 3), 0);
+    assert_eq!(leader.removal_bound(), UNKNOWN_OFFSET, "4 was added");
+    leader.apply_metadata(&Metadata { leader_epoch: LeaderEpoch(6), ..assigned(&[1, 2], 4) }, 0);
+    assert_eq!(leader.removal_bound(), UNKNOWN_OFFSET, "reports of an earlier epoch");
+    leader.apply_metadata(&Metadata { leader_epoch: LeaderEpoch(7), ..assigned(&[1], 5) }, 0);
+    assert_eq!(leader.removal_bound(), 80, "a single replica");
+}
+
+#[test]
+fn a_follower_uses_the_removal_bound_of_its_current_leader_only() {
+    let mut follower = partition(1, 100);
+    let led = Metadata { leader: Some(NodeId(2)), ..metadata(&[1, 2, 3], 1) };
+    follower.apply_metadata(&led, 0);
+    follower.set_cleaned_offset(80);
+    assert_eq!(follower.removal_bound(), UNKNOWN_OFFSET);
+    follower.set_leader_removal_bound(60);
+    assert_eq!(follower.removal_bound(), 60);
+    follower.truncated(50);
+    assert_eq!((follower.cleaned_offset(), follower.removal_bound()), (50, 50));
+    follower.apply_metadata(&Metadata { leader_epoch: LeaderEpoch(6), ..led }, 0);
+    assert_eq!(follower.removal_bound(), UNKNOWN_OFFSET);
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{LinePlace, SessionRequest, SessionWatch};
+use crate::partition::UNKNOWN_OFFSET;
 
 /// A partition may become idle after so many answers without it. That costs about as much as these
 /// reads did, so a partition with rare records costs at most twice as much as it has to.
@@ -24,6 +25,8 @@ pub struct FetchPartition {
     pub log_start_offset: i64,
     /// `high_watermark` of a follower that wants to hear at once when it moves, else `i64::MAX`.
     pub high_watermark: i64,
+    /// `cleaned_offset` of a follower, else -1.
+    pub cleaned_offset: i64,
 }
 
 /// What was found out for a partition, as far as sessions care.
@@ -33,6 +36,8 @@ pub struct Answered {
     pub high_watermark: i64,
     /// The log start offset for the response.
     pub log_start_offset: i64,
+    /// The removal bound for the response; -1 for consumers.
+    pub removal_bound: i64,
     /// Whether there are records.
     pub has_records: bool,
     /// Whether there is an error.
@@ -65,6 +70,7 @@ struct Cached<K> {
     request: FetchPartition,
     sent_high_watermark: i64,
     sent_log_start_offset: i64,
+    sent_removal_bound: i64,
     /// Answers in a row that did not include it.
     quiet_answers: u8,
     /// Whether it was idle, so that it may know the watch. A report of a change does not prove
@@ -155,7 +161,9 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         let Some(place) = self.places.get(key).copied() else { return Noted::LeftOut };
         let Some(cached) = self.line.get_mut(&place) else { return Noted::LeftOut };
         let news = cached.sent_high_watermark != answered.high_watermark
-            || cached.sent_log_start_offset != answered.log_start_offset;
+            || cached.sent_log_start_offset != answered.log_start_offset
+            || cached.sent_removal_bound != answered.removal_bound;
+        cached.sent_removal_bound = answered.removal_bound;
         cached.sent_log_start_offset = answered.log_start_offset;
         // After an error the next good answer has to be sent even if nothing else is new.
         cached.sent_high_watermark = if answered.has_error { -1 } else { answered.high_watermark };
@@ -187,6 +195,10 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         if let Some(place) = self.places.get(&key)
             && let Some(cached) = self.line.get_mut(place)
         {
+            if cached.request.current_leader_epoch != request.current_leader_epoch {
+                // A follower forgets the bound with each leader epoch.
+                cached.sent_removal_bound = UNKNOWN_OFFSET;
+            }
             cached.request = request;
             self.active.insert(*place);
             return;
@@ -199,6 +211,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
             request,
             sent_high_watermark,
             sent_log_start_offset,
+            sent_removal_bound: UNKNOWN_OFFSET,
             quiet_answers: 0,
             was_idle: false,
         };

@@ -23,6 +23,7 @@ fn partition(fetch_offset: i64) -> FetchPartition {
         last_fetched_epoch: -1,
         log_start_offset: -1,
         high_watermark: i64::MAX,
+        cleaned_offset: -1,
     }
 }
 
@@ -41,6 +42,7 @@ fn quiet() -> Answered {
     Answered {
         high_watermark: 5,
         log_start_offset: 0,
+        removal_bound: -1,
         has_records: false,
         has_error: false,
         redirects: false,

@@ -7,7 +7,7 @@ use barnabas_client::{PeerAddress, PeerConnection, PeerError};
 use barnabas_partitions::follower::Source;
 use barnabas_partitions::{Fault, PartitionKey, Replica, Replicated};
 use barnabas_replication::{
-    FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetcherRequest, LeaderEpoch,
+    FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetcherRequest, LeaderEpoch, Partition,
     SessionFailure,
 };
 use barnabas_storage::{AppendError, EpochEnd};
@@ -50,6 +50,7 @@ enum Sent {
 pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
     let mut line = None;
     loop {
+        report_cleaned(&node, &source);
         let now_ms = node.clock.monotonic_ms();
         let planned = source.core().request(now_ms);
         let Some(planned) = planned else {
@@ -68,6 +69,16 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
                 let now_ms = node.clock.monotonic_ms();
                 source.core().session_failed(SessionFailure::Unreachable, now_ms);
             }
+        }
+    }
+}
+
+/// Adds the cleaner's progress to the next request, also for partitions without new records.
+fn report_cleaned(node: &Node, source: &Source) {
+    for key in node.partitions.cleaner.take_unreported(|key| source.core().follows(key)) {
+        if let Some(replica) = node.partitions.get(&key) {
+            let cleaned_offset = replica.inspect(Partition::cleaned_offset);
+            source.core().cleaned(key, cleaned_offset);
         }
     }
 }
@@ -151,6 +162,7 @@ fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest 
                 last_fetched_epoch: position.last_epoch.0,
                 log_start_offset: position.log_start_offset,
                 high_watermark: position.high_watermark,
+                cleaned_offset: position.cleaned_offset,
                 partition_max_bytes: settings.fetch_max_bytes,
                 ..FetchPartition::default()
             });
@@ -244,6 +256,7 @@ fn store(
         records,
         high_watermark: data.high_watermark,
         log_start_offset: data.log_start_offset,
+        removal_bound: data.removal_bound,
     };
     match replica.append_replicated(&sent, node.clock.as_ref(), &node.partitions.waiters) {
         Ok((position, bytes)) => {

@@ -1,6 +1,7 @@
 //! Several brokers that replicate one partition over loopback.
 
 mod cluster;
+mod compaction;
 mod consumers;
 mod failover;
 mod followers;

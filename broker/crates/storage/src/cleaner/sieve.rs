@@ -24,6 +24,10 @@ pub(crate) struct Sieve {
     pub(crate) now_ms: i64,
     /// `delete.retention.ms`.
     pub(crate) delete_retention_ms: i64,
+    /// Tombstones and markers at and above this offset stay, even after their delete horizon.
+    pub(crate) removal_bound: i64,
+    /// Offset of the first one that stayed only for that reason.
+    pub(crate) held: Option<i64>,
     /// Leader epoch of the last batch.
     pub(crate) epoch: i32,
 }
@@ -105,7 +109,7 @@ impl Sieve {
         Ok(Sifted { batch: left, unchanged, aborted })
     }
 
-    fn sift_records(&self, batch: &RecordBatch) -> Result<Filtered, BatchError> {
+    fn sift_records(&mut self, batch: &RecordBatch) -> Result<Filtered, BatchError> {
         let header = &batch.header;
         if header.base_offset >= self.covered {
             return Ok(Filtered::Unchanged);
@@ -120,7 +124,7 @@ impl Sieve {
             // Without a key it can neither replace nor be replaced.
             let Some(key) = record.key else { return false };
             let is_newest = self.newest.get(key).is_none_or(|newest| record.offset >= newest);
-            is_newest && (record.value.is_some() || !forgets_deletions)
+            is_newest && (record.value.is_some() || !forgets_deletions || self.hold(record.offset))
         })
     }
 
@@ -136,12 +140,22 @@ impl Sieve {
         let ended = self.transactions.end(header, kind);
         let ends_nothing = ended == Ended::Nothing;
         let is_over = header.delete_horizon_ms().is_some_and(|horizon| self.now_ms >= horizon);
-        if ends_nothing && is_over && !self.lasting.has_marker(header) {
+        let is_expired = ends_nothing && is_over && !self.lasting.has_marker(header);
+        if is_expired && !self.hold(header.base_offset) {
             return Ok((Filtered::Nothing, None));
         }
         let filtered = filter(header, &plain, self.horizon(ends_nothing), |_| true)?;
         let aborted = if let Ended::Records(aborted) = ended { aborted } else { None };
         Ok((filtered, aborted))
+    }
+
+    /// Whether an expired tombstone or marker must stay. Records the first that does.
+    fn hold(&mut self, offset: i64) -> bool {
+        let is_held = offset >= self.removal_bound;
+        if is_held {
+            self.held.get_or_insert(offset);
+        }
+        is_held
     }
 
     fn horizon(&self, always: bool) -> Horizon {

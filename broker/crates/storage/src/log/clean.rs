@@ -32,6 +32,12 @@ pub struct CleanOptions<'a> {
     /// The value of [`Log::cuts`] before the cleaned offset was looked up. If the value has changed
     /// since, that offset is out of date. `None` if nothing else happens to the log.
     pub cuts: Option<u64>,
+    /// Tombstones and transaction markers at and above this offset stay, even after their delete
+    /// horizon: another replica may still need them.
+    pub removal_bound: i64,
+    /// Whether to clean a log without dirty segments too, to remove what [`Cleaned::held`]
+    /// reported.
+    pub revisits: bool,
     /// Is called with the bytes that were read and written since the last call.
     pub pace: &'a dyn Fn(u64) -> Pace,
 }
@@ -58,6 +64,8 @@ pub struct Cleaned {
     pub bytes_before: u64,
     /// Bytes that are left of them.
     pub bytes_after: u64,
+    /// Offset of the first expired tombstone or marker that [`CleanOptions::removal_bound`] kept.
+    pub held: Option<i64>,
 }
 
 impl Log {

@@ -65,6 +65,10 @@ pub struct FetchPartition {
     pub replica_directory_id: Uuid,
     #[field(versions = "18+", tag = 1, default = i64::MAX, ignorable)]
     pub high_watermark: i64,
+    /// Barnabas extension: the follower has compacted its log below this offset. Apache Kafka
+    /// numbers its tags from 0 and skips unknown ones.
+    #[field(versions = "15+", tag = 20_000, default = -1, ignorable)]
+    pub cleaned_offset: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
@@ -113,6 +117,9 @@ pub struct PartitionData {
     pub current_leader: LeaderIdAndEpoch,
     #[field(versions = "12+", tag = 2)]
     pub snapshot_id: SnapshotId,
+    /// Barnabas extension, for followers: the lowest `cleaned_offset` of all assigned replicas.
+    #[field(versions = "15+", tag = 20_000, default = -1, ignorable)]
+    pub removal_bound: i64,
     pub aborted_transactions: Option<Vec<AbortedTransaction>>,
     #[field(versions = "11+", default = -1)]
     pub preferred_read_replica: i32,

@@ -220,6 +220,8 @@ async fn offsets_are_loaded_from_a_compacted_log() {
                 key_load: 0.9,
                 buffer_bytes: 4096,
                 cuts: None,
+                removal_bound: i64::MAX,
+                revisits: false,
                 now_ms: 0,
                 pace: &|_| Pace::Go,
             };

@@ -33,23 +33,31 @@ pub(super) struct Cleaning<'a> {
 impl Cleaning<'_> {
     pub(super) fn run(&self, cleanable: &Cleanable) -> Result<Cleaned, CleanError> {
         let mut done = Cleaned { upto: cleanable.upto, cuts: self.cuts, ..Cleaned::default() };
-        if cleanable.upto <= cleanable.from {
-            return Ok(done);
+        let (mut from, mut upto) = (cleanable.from, cleanable.upto);
+        if upto <= from {
+            // Only whole closed segments can be rewritten.
+            upto = self.view.segments[self.view.floor(from)].base();
+            from = upto;
+            if !self.options.revisits || upto == self.view.segments[0].base() {
+                return Ok(done);
+            }
         }
         sweep(&self.partition_dir)?;
         // An old value may go only when the new one is durable.
-        self.log.flush(cleanable.upto)?;
-        let (newest, covered) = self.newest_offsets(cleanable.from, cleanable.upto)?;
-        done.upto = covered;
+        self.log.flush(upto)?;
+        let (newest, covered) = self.newest_offsets(from, upto)?;
+        done.upto = covered.max(cleanable.from);
         let segments = &self.view.segments[..=self.view.floor(covered - 1)];
         let start = segments[0].base();
         let mut sieve = Sieve {
             newest: Arc::new(newest),
             covered,
-            transactions: Transactions::new(self.view.aborted(start, cleanable.upto)?),
+            transactions: Transactions::new(self.view.aborted(start, upto)?),
             lasting: Arc::new(Lasting::new(self.log.producers.lock().unpoisoned().entries())),
             now_ms: self.options.now_ms,
             delete_retention_ms: self.config.delete_retention_ms,
+            removal_bound: self.options.removal_bound,
+            held: None,
             epoch: -1,
         };
         let grouped = |(index, segment): (usize, &Arc<Segment>)| Grouped {
@@ -67,7 +75,7 @@ impl Cleaning<'_> {
             done.bytes_before += before;
             done.bytes_after += after.unwrap_or(before);
         }
-        Ok(done)
+        Ok(Cleaned { held: sieve.held, ..done })
     }
 
     /// The newest offset of each key in `from..upto`, or up to where there was no memory for more

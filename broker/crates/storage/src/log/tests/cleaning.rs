@@ -48,7 +48,16 @@ pub(super) fn compacted(config: &mut LogConfig) {
 
 pub(super) fn clean_options(now_ms: i64) -> CleanOptions<'static> {
     let pace = &|_| Pace::Go;
-    CleanOptions { key_bytes: 1 << 20, key_load: 0.9, buffer_bytes: 700, now_ms, cuts: None, pace }
+    CleanOptions {
+        key_bytes: 1 << 20,
+        key_load: 0.9,
+        buffer_bytes: 700,
+        now_ms,
+        cuts: None,
+        removal_bound: i64::MAX,
+        revisits: false,
+        pace,
+    }
 }
 
 fn open_options() -> OpenOptions {
@@ -336,6 +345,39 @@ fn readers_of_committed_records_learn_what_was_aborted_as_long_as_it_is_there() 
         left += found.iter().filter(|batch| batch.header.is_control()).count();
     }
     assert!(left < written, "markers go after their records: {left} of {written} are left");
+}
+
+#[test]
+fn the_removal_bound_keeps_tombstones_and_markers_until_a_later_cleaning() {
+    let mut holds = 0;
+    for seed in 0..10 {
+        let (mut free, mut bound) = (Bench::new(seed), Bench::new(seed));
+        let mut cleaned = None;
+        for bench in [&mut free, &mut bound] {
+            bench.fill(150);
+            bench.log.roll(0).unwrap();
+            cleaned = Some(bench.log.clean(None, &clean_options(20_000)).unwrap().upto);
+        }
+        let (removal_bound, before) = (bound.log.end_offset() / 2, batches(&bound.log));
+        let revisit = CleanOptions { revisits: true, ..clean_options(40_000) };
+        let done = bound.log.clean(cleaned, &CleanOptions { removal_bound, ..revisit }).unwrap();
+        assert_eq!(Some(done.upto), cleaned, "seed {seed}");
+        assert!(done.held.is_none_or(|held| held >= removal_bound), "seed {seed}");
+        holds += usize::from(done.held.is_some());
+        let above = |batches: &[RecordBatch]| {
+            let above = batches.iter().filter(|batch| batch.header.base_offset >= removal_bound);
+            let counts = above.map(|batch| (batch.header.base_offset, batch.header.records_count));
+            counts.filter(|(_, count)| *count > 0).collect::<Vec<_>>()
+        };
+        assert_eq!(above(&batches(&bound.log)), above(&before), "seed {seed}");
+
+        assert_eq!(bound.log.clean(cleaned, &revisit).unwrap().held, None, "seed {seed}");
+        free.log.clean(None, &clean_options(40_000)).unwrap();
+        let (left, expected) = (batches(&bound.log), batches(&free.log));
+        assert_eq!(records(&left), records(&expected), "seed {seed}");
+        assert_eq!(above(&left), above(&expected), "seed {seed}");
+    }
+    assert!(holds > 0);
 }
 
 /// A log of `count` records of three keys, in segments of a few.

@@ -184,6 +184,8 @@ fn no_cleaning_begins_in_the_middle_of_a_cut() {
                 buffer_bytes: 100,
                 now_ms: 1_000,
                 cuts: None,
+                removal_bound: i64::MAX,
+                revisits: false,
                 pace: &|_| {
                     // The cut may be over, and nobody listens.
                     let _ = sender.send(());

@@ -80,7 +80,7 @@ fn partition_data(
     outcome: FetchedPartition,
     sources: &mut Sources,
 ) -> PartitionData {
-    let bytes = outcome.bytes() as u64;
+    let (bytes, removal_bound) = (outcome.bytes() as u64, outcome.removal_bound());
     let FetchedPartition { key, result, counters, .. } = outcome;
     let result = result.and_then(|mut read| {
         let range = read.range.take();
@@ -100,6 +100,7 @@ fn partition_data(
             high_watermark: read.high_watermark,
             last_stable_offset: read.last_stable_offset,
             log_start_offset: read.log_start_offset,
+            removal_bound,
             diverging_epoch: read.diverging.map_or_else(EpochEndOffset::default, |end| {
                 EpochEndOffset { epoch: end.epoch, end_offset: end.end_offset }
             }),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_metrics::TopicCounters;
 use barnabas_partitions::{PartitionKey, Read};
-use barnabas_replication::Answered;
+use barnabas_replication::{Answered, UNKNOWN_OFFSET};
 use barnabas_wire::ErrorCode;
 
 /// What was found for one partition.
@@ -17,6 +17,7 @@ pub(super) struct FetchedPartition {
     pub(super) held_back: bool,
     /// The high watermark that a follower knows, if it wants to hear when it moves.
     pub(super) known_high_watermark: i64,
+    pub(super) is_for_follower: bool,
 }
 
 impl FetchedPartition {
@@ -34,11 +35,18 @@ impl FetchedPartition {
         read.and_then(|read| read.range.as_ref()).map_or(0, barnabas_storage::FileRange::len)
     }
 
+    /// The removal bound for the response. Only followers get it.
+    pub(super) fn removal_bound(&self) -> i64 {
+        let read = self.result.as_ref().ok().filter(|_| self.is_for_follower);
+        read.map_or(UNKNOWN_OFFSET, |read| read.removal_bound)
+    }
+
     pub(super) fn answered(&self) -> Answered {
         match &self.result {
             Ok(read) => Answered {
                 high_watermark: read.high_watermark,
                 log_start_offset: read.log_start_offset,
+                removal_bound: self.removal_bound(),
                 has_records: self.bytes() > 0,
                 has_error: false,
                 redirects: read.diverging.is_some() || read.preferred.is_some(),
@@ -46,6 +54,7 @@ impl FetchedPartition {
             Err(_) => Answered {
                 high_watermark: -1,
                 log_start_offset: -1,
+                removal_bound: UNKNOWN_OFFSET,
                 has_records: false,
                 has_error: true,
                 redirects: false,

@@ -43,6 +43,7 @@ pub(super) fn session_request(
                 last_fetched_epoch: partition.last_fetched_epoch,
                 log_start_offset: partition.log_start_offset,
                 high_watermark: partition.high_watermark,
+                cleaned_offset: partition.cleaned_offset,
             };
             (key, asked)
         }));

@@ -236,7 +236,8 @@ impl<'a> Fetch<'a> {
             Some(_) => asked.high_watermark,
             None => i64::MAX,
         };
-        FetchedPartition { key: found.ok(), result, counters, held_back, known_high_watermark }
+        let (key, is_for_follower) = (found.ok(), self.follower.is_some());
+        FetchedPartition { key, result, counters, held_back, known_high_watermark, is_for_follower }
     }
 
     /// Whether `leader.replication.throttled.rate` counts what the follower is sent: not where
@@ -264,6 +265,7 @@ impl<'a> Fetch<'a> {
             leader_epoch: read.leader_epoch,
             fetch_offset: asked.fetch_offset,
             log_start_offset: asked.log_start_offset,
+            cleaned_offset: asked.cleaned_offset,
             leader_end_offset: read.end_offset,
         };
         let brokers = ImageBrokers(image);

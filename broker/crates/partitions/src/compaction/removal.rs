@@ -1,0 +1,77 @@
+//! The cleaner's part in agreeing on when tombstones and markers may go: see
+//! [`barnabas_replication::Partition::removal_bound`].
+
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_replication::{NodeId, UNKNOWN_OFFSET};
+use barnabas_runtime::Unpoisoned;
+
+use crate::{Partitions, Replica};
+
+impl Partitions {
+    /// Copies the cleaner's checkpoint into the replication state, where other replicas learn it.
+    pub(super) fn publish_cleaned_offset(&self, replica: &Replica) {
+        if self.cleaned_offset(replica) == replica.core().cleaned_offset() {
+            return;
+        }
+        // A truncation holds this lock until it has lowered the checkpoint.
+        let appending = replica.appending.lock().unpoisoned();
+        let offset = self.cleaned_offset(replica);
+        replica.core_to_change().set_cleaned_offset(offset);
+        drop(appending);
+        self.cleaner.logs().unreported.insert(replica.key);
+    }
+
+    /// Remembers which expired tombstones and markers a cleaning had to keep, and logs why.
+    pub(super) fn note_held(&self, replica: &Replica, held: Option<i64>) {
+        let Some(offset) = held else {
+            self.cleaner.logs().held.remove(&replica.key);
+            return;
+        };
+        self.cleaner.logs().held.insert(replica.key, offset);
+        let (topic, partition) = (replica.topic(), replica.key.partition);
+        let (behind, isr) =
+            replica.inspect(|core| (core.followers_not_cleaned_past(offset), core.isr()));
+        let out_of_sync = behind.iter().filter(|node| !isr.contains(node));
+        let replicas: Vec<i32> = out_of_sync.map(|NodeId(id)| *id).collect();
+        if replicas.is_empty() {
+            tracing::info!(
+                topic,
+                partition,
+                offset,
+                "keeping expired tombstones and transaction markers until every replica has \
+                 compacted past them"
+            );
+        } else {
+            tracing::warn!(
+                topic,
+                partition,
+                offset,
+                ?replicas,
+                "out-of-sync replicas block the removal of expired tombstones and transaction \
+                 markers; bring these brokers back or reassign the partition"
+            );
+        }
+    }
+
+    /// Whether the removal bound has passed something that the last cleaning had to keep.
+    pub(super) fn can_remove_held(&self, replica: &Replica) -> bool {
+        let held = self.cleaner.logs().held.get(&replica.key).copied();
+        held.is_some_and(|offset| offset < removal_bound(replica))
+    }
+
+    fn cleaned_offset(&self, replica: &Replica) -> i64 {
+        let log = &replica.log;
+        let checkpoint = replica.dir().checkpoints.of(log.partition()).cleaned;
+        // A copy in another log directory may hold records that the log has lost to compaction.
+        if self.moves.held().contains_key(&replica.key) {
+            return UNKNOWN_OFFSET;
+        }
+        let start = log.start_offset();
+        if (start..=log.end_offset()).contains(&checkpoint) { checkpoint } else { start }
+    }
+}
+
+/// The offset below which a cleaning that starts now may remove tombstones and markers.
+pub(super) fn removal_bound(replica: &Replica) -> i64 {
+    if is_seeded(Bug::CleanMarkersEarly) { i64::MAX } else { replica.core().removal_bound() }
+}

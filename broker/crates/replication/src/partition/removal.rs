@@ -1,0 +1,52 @@
+//! The removal bound: the offset below which compaction may remove tombstones and transaction
+//! markers.
+//!
+//! A tombstone or marker is needed as long as any replica holds records that it deletes or aborts,
+//! because a new replica can copy those records from one leader and continue at the next. The bound
+//! is therefore the lowest offset up to which the assigned replicas have compacted their logs. A
+//! replica compacts only committed records and syncs them first, so neither a divergent tail nor a
+//! power failure invalidates its report.
+
+use super::Partition;
+use crate::ids::NodeId;
+
+/// A cleaned offset or removal bound that is not known. No record lies below it.
+pub const UNKNOWN_OFFSET: i64 = -1;
+
+impl Partition {
+    /// The offset below which this replica has compacted its log, or [`UNKNOWN_OFFSET`].
+    #[must_use]
+    pub fn cleaned_offset(&self) -> i64 {
+        self.cleaned_offset
+    }
+
+    /// Records how far this replica has compacted its log. The offset may decrease.
+    pub fn set_cleaned_offset(&mut self, offset: i64) {
+        self.cleaned_offset = offset.min(self.end_offset());
+    }
+
+    /// Records the bound that the leader of the current epoch sent to this follower.
+    pub fn set_leader_removal_bound(&mut self, offset: i64) {
+        self.leader_removal_bound = offset;
+    }
+
+    /// Tombstones and markers below this offset may be removed. [`UNKNOWN_OFFSET`] until every
+    /// assigned replica has reported in the current leader epoch.
+    #[must_use]
+    pub fn removal_bound(&self) -> i64 {
+        if self.cleaned_offset == UNKNOWN_OFFSET {
+            return UNKNOWN_OFFSET;
+        }
+        let Some(leading) = &self.leading else {
+            return self.cleaned_offset.min(self.leader_removal_bound);
+        };
+        leading.cleaned_offsets().map(|(_, offset)| offset).fold(self.cleaned_offset, i64::min)
+    }
+
+    /// The followers that keep the bound from passing `offset`. Empty unless this replica leads.
+    #[must_use]
+    pub fn followers_not_cleaned_past(&self, offset: i64) -> Vec<NodeId> {
+        let followers = self.leading.iter().flat_map(|leading| leading.cleaned_offsets());
+        followers.filter(|(_, cleaned)| *cleaned <= offset).map(|(node, _)| node).collect()
+    }
+}
