@@ -42,7 +42,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-controller", &["wire", "metadata", "bugs", "security"]),
     ("barnabas-runtime", &["bugs", "storage"]),
     ("barnabas-metrics", &["bugs", "metadata", "wire"]),
-    ("barnabas-client", &["runtime", "security", "wire"]),
+    ("barnabas-client", &["bugs", "runtime", "security", "wire"]),
     ("barnabas-tls", &["runtime", "security"]),
     ("barnabas-net", &["bugs", "quotas", "runtime", "security", "tls", "wire"]),
     (

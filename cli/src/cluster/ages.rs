@@ -99,8 +99,10 @@ impl Cluster {
         while has_advanced && !unread.is_empty() {
             // With a limit of its own, a request that is late does not hold up the next ones.
             let left = deadline.duration_since(Instant::now());
-            let answer = self.peers.call_in(&leader, VERSIONS, request(&unread), left).await;
-            let Ok(answer) = answer else { return (ages, Some(leader.id)) };
+            let answer = self.peers.call_in(&leader, VERSIONS, request(&unread), left);
+            let Ok(Ok(answer)) = tokio::time::timeout_at(deadline, answer).await else {
+                return (ages, Some(leader.id));
+            };
             has_advanced = false;
             for topic in answer.responses {
                 for data in topic.partitions {

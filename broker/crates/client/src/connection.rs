@@ -7,24 +7,23 @@ use barnabas_runtime::machine;
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::{Decoder, Message, Request, ResponseHeader, VersionRange};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::backoff::Backoff;
 use crate::job::{Job, ResponseFrame};
-use crate::link::Link;
+use crate::progress::{Progress, Timeout};
+use crate::setup::{SETUP, Setup};
 use crate::{PeerAddress, PeerError};
 
 /// Requests that may wait to be sent; senders wait beyond.
 const QUEUE: usize = 64;
-/// Longest time for a connection to another node to come about, versions included. Kafka's
-/// `socket.connection.setup.timeout.ms` is 10 s, longer than a fail-over may take.
-pub(crate) const SETUP: Duration = Duration::from_secs(2);
 
 /// A pipelined connection to one peer. Its task ends when this is dropped.
 #[derive(Debug)]
 pub struct PeerConnection {
     jobs: mpsc::Sender<Job>,
     client_id: String,
+    progress: Arc<Progress>,
 }
 
 impl PeerConnection {
@@ -49,11 +48,20 @@ impl PeerConnection {
         setup: Duration,
     ) -> Self {
         let (jobs, queue) = mpsc::channel(QUEUE);
-        machine::spawn(run(dialer, to, max_frame, setup, queue));
-        Self { jobs, client_id }
+        let progress = Arc::default();
+        machine::spawn(run(Setup::new(dialer, to, max_frame, setup), queue, Arc::clone(&progress)));
+        Self { jobs, client_id, progress }
     }
 
-    /// Sends a request in the highest version that both sides know, and waits for the answer.
+    /// Whether a response has begun to arrive and is not complete.
+    #[must_use]
+    pub fn is_receiving(&self) -> bool {
+        self.progress.is_receiving()
+    }
+
+    /// Sends a request in the highest version that both sides know, and waits for the response.
+    /// `limit` is the longest time in which the connection may make no progress, sending or
+    /// receiving. It does not bound the whole transfer.
     ///
     /// # Errors
     /// [`PeerError`]. While the pause after a failed attempt to connect lasts, at once with that
@@ -79,55 +87,50 @@ impl PeerConnection {
         limit: Duration,
     ) -> Result<R::Response, PeerError> {
         let (reply, answer) = oneshot::channel();
-        let deadline = Instant::now() + limit;
-        let job = Job::new(request, versions, self.client_id.clone(), deadline, reply);
+        let timeout = Timeout { since: Instant::now(), limit };
+        let job = Job::new(request, versions, self.client_id.clone(), timeout, reply);
         let answered = async {
             self.jobs.send(job).await.map_err(|_| PeerError::Disconnected)?;
             answer.await.map_err(|_| PeerError::Disconnected)?
         };
-        let Ok(answer) = timeout(limit, answered).await else {
-            return Err(PeerError::Timeout(limit));
+        let ResponseFrame { version, frame } = tokio::select! {
+            biased;
+            answer = answered => answer?,
+            () = self.progress.expired(timeout) => return Err(PeerError::Timeout(limit)),
         };
-        let ResponseFrame { version, frame } = answer?;
         let mut body = Decoder::new(frame);
         ResponseHeader::decode(&mut body, R::KEY, version)?;
         Ok(R::Response::decode(&mut body, version)?)
     }
 }
 
-async fn run(
-    dialer: Arc<dyn Dialer>,
-    to: PeerAddress,
-    max_frame: usize,
-    setup: Duration,
-    mut jobs: mpsc::Receiver<Job>,
-) {
+async fn run(mut setup: Setup, mut jobs: mpsc::Receiver<Job>, progress: Arc<Progress>) {
     let mut backoff = Backoff::default();
-    while let Some(job) = jobs.recv().await {
-        if let Some(error) = backoff.refusal() {
-            job.fail(error);
-            continue;
-        }
-        let opened = timeout(setup, open(dialer.as_ref(), &to, max_frame)).await;
-        match opened.unwrap_or(Err(PeerError::Timeout(setup))) {
-            Ok(link) => {
-                backoff.succeeded();
-                match link.serve(job, &mut jobs).await {
-                    Some(error) => tracing::debug!(peer = %to, %error, "connection lost"),
-                    None => return,
+    loop {
+        let (link, first) = tokio::select! {
+            biased;
+            link = setup.opened_late() => (link, None),
+            job = jobs.recv() => {
+                let Some(job) = job else { return };
+                if let Some(error) = backoff.refusal() {
+                    job.fail(error);
+                    continue;
+                }
+                match setup.open().await {
+                    Ok(link) => (link, Some(job)),
+                    Err(error) => {
+                        tracing::debug!(peer = %setup.peer(), %error, "cannot connect");
+                        backoff.failed(error);
+                        job.fail(error);
+                        continue;
+                    }
                 }
             }
-            Err(error) => {
-                tracing::debug!(peer = %to, %error, "cannot connect");
-                backoff.failed(error);
-                job.fail(error);
-            }
-        }
+        };
+        backoff.succeeded();
+        progress.record();
+        let Some(error) = link.serve(first, &mut jobs, &progress).await else { return };
+        progress.set_receiving(false);
+        tracing::debug!(peer = %setup.peer(), %error, "connection lost");
     }
-}
-
-async fn open(dialer: &dyn Dialer, to: &PeerAddress, max_frame: usize) -> Result<Link, PeerError> {
-    let dialed = dialer.dial(&to.host, to.port).await;
-    let stream = dialed.map_err(|error| PeerError::Unreachable(error.kind()))?;
-    Link::negotiate(stream, max_frame).await
 }

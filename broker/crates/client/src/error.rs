@@ -16,7 +16,7 @@ pub enum PeerError {
     /// The connection broke before the answer.
     #[error("the connection broke")]
     Disconnected,
-    /// No answer in time; the connection is closed with all that waits on it.
+    /// No progress for this long; the connection is closed with all that waits on it.
     #[error("no answer within {0:?}")]
     Timeout(Duration),
     /// The peer does not know the API, or no version of it that this node knows too.

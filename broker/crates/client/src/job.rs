@@ -5,9 +5,9 @@ use std::fmt;
 use barnabas_wire::{ApiKey, EncodeError, Request, VersionRange, encode_request};
 use bytes::Bytes;
 use tokio::sync::oneshot;
-use tokio::time::Instant;
 
 use crate::PeerError;
+use crate::progress::Timeout;
 
 /// Encodes the request for a version and correlation id.
 type Encode = Box<dyn Fn(i16, i32) -> Result<Bytes, EncodeError> + Send>;
@@ -24,7 +24,7 @@ pub(super) struct Job {
     /// The versions that this node can use.
     pub(super) versions: VersionRange,
     pub(super) encode: Encode,
-    pub(super) deadline: Instant,
+    pub(super) timeout: Timeout,
     pub(super) reply: oneshot::Sender<Result<ResponseFrame, PeerError>>,
 }
 
@@ -33,14 +33,14 @@ impl Job {
         request: R,
         versions: VersionRange,
         client_id: String,
-        deadline: Instant,
+        timeout: Timeout,
         reply: oneshot::Sender<Result<ResponseFrame, PeerError>>,
     ) -> Self {
         let encode = move |version, correlation_id| {
             let frame = encode_request(version, correlation_id, Some(&client_id), &request)?;
             Ok(frame.bytes)
         };
-        Self { key: R::KEY, versions, encode: Box::new(encode), deadline, reply }
+        Self { key: R::KEY, versions, encode: Box::new(encode), timeout, reply }
     }
 
     pub(super) fn fail(self, error: PeerError) {

@@ -16,6 +16,8 @@ mod job;
 mod link;
 mod peers;
 mod probe;
+mod progress;
+mod setup;
 mod versions;
 
 #[cfg(test)]

@@ -12,12 +12,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::PeerError;
 use crate::job::{Job, ResponseFrame};
+use crate::progress::{Progress, Timeout};
 use crate::versions::{self, Advertised, Versions};
 
 /// Requests without an answer; further ones wait in the queue.
 const IN_FLIGHT_MAX: usize = 64;
-/// How far ahead a silent connection's deadline is.
-const FAR: Duration = Duration::from_secs(3600);
 /// How long a peer may take for each step of a renewal, beside the requests before it.
 const RENEWAL_STEP: Duration = Duration::from_secs(2);
 
@@ -25,7 +24,7 @@ const RENEWAL_STEP: Duration = Duration::from_secs(2);
 struct Sent {
     version: i16,
     correlation_id: i32,
-    deadline: Instant,
+    timeout: Timeout,
     /// None for a step of a renewal.
     reply: Option<oneshot::Sender<Result<ResponseFrame, PeerError>>>,
 }
@@ -49,7 +48,7 @@ enum Turn {
     Job(Option<Job>),
     Read,
     Written,
-    Late,
+    Late(Timeout),
     /// The renewal has to begin.
     Due,
     Broken(PeerError),
@@ -133,43 +132,73 @@ impl Link {
     /// Works until the connection breaks or nobody has anything to ask any more (`None`).
     pub(super) async fn serve(
         mut self,
-        first: Job,
+        first: Option<Job>,
         jobs: &mut mpsc::Receiver<Job>,
+        progress: &Progress,
     ) -> Option<PeerError> {
-        self.send(first);
+        if let Some(first) = first {
+            self.send(first);
+        }
+        let mut was_blocked = false;
         loop {
-            let error = match self.turn(jobs).await {
+            let error = match self.turn(jobs, progress).await {
                 Turn::Job(Some(job)) => {
                     self.send(job);
                     continue;
                 }
                 Turn::Job(None) if self.in_flight.is_empty() => return None,
-                Turn::Job(None) | Turn::Written => continue,
-                Turn::Read => match self.answer() {
-                    Ok(()) => continue,
-                    Err(error) => error,
-                },
+                Turn::Job(None) => continue,
+                Turn::Written => {
+                    // A request that fits into the socket's buffer proves nothing about the peer.
+                    if std::mem::replace(&mut was_blocked, !self.output.is_empty()) {
+                        progress.record();
+                    }
+                    continue;
+                }
+                Turn::Read => {
+                    progress.record();
+                    let answered = self.answer();
+                    progress.set_receiving(self.input.is_partial());
+                    match answered {
+                        // Nobody waits for the rest of this response.
+                        Ok(()) if jobs.is_closed() && self.input.is_partial() => return None,
+                        Ok(()) => continue,
+                        Err(error) => error,
+                    }
+                }
                 Turn::Due => match self.renew(None) {
                     Ok(()) => continue,
                     Err(error) => error,
                 },
-                Turn::Late => PeerError::Timeout(Duration::ZERO),
+                Turn::Late(timeout) => PeerError::Timeout(timeout.limit),
                 Turn::Broken(error) => error,
             };
-            for reply in self.in_flight.drain(..).filter_map(|sent| sent.reply) {
-                // Whoever asked may have given up.
-                let _ = reply.send(Err(PeerError::Disconnected));
-            }
+            self.fail_in_flight(progress);
             return Some(error);
         }
     }
 
-    async fn turn(&mut self, jobs: &mut mpsc::Receiver<Job>) -> Turn {
+    fn fail_in_flight(&mut self, progress: &Progress) {
+        for Sent { timeout, reply, .. } in self.in_flight.drain(..) {
+            let is_late = progress.deadline(timeout) <= Instant::now();
+            let error =
+                if is_late { PeerError::Timeout(timeout.limit) } else { PeerError::Disconnected };
+            // The caller may have given up.
+            let _ = reply.map(|reply| reply.send(Err(error)));
+        }
+    }
+
+    async fn turn(&mut self, jobs: &mut mpsc::Receiver<Job>, progress: &Progress) -> Turn {
         let may_send =
             self.in_flight.len() < IN_FLIGHT_MAX && self.output.is_empty() && !self.is_renewing;
         let open = may_send && !(jobs.is_closed() && jobs.is_empty() && !self.in_flight.is_empty());
-        let deadline = self.in_flight.iter().map(|sent| sent.deadline).min();
-        let deadline = deadline.unwrap_or_else(|| Instant::now() + FAR);
+        let timeouts = self.in_flight.iter().map(|sent| sent.timeout);
+        let first = timeouts.min_by_key(|timeout| progress.deadline(*timeout));
+        let late = async {
+            let Some(timeout) = first else { return std::future::pending().await };
+            progress.expired(timeout).await;
+            timeout
+        };
         let renewal = self.renewal.as_ref().filter(|_| !self.is_renewing);
         let due = renewal.and_then(|renewal| renewal.due());
         let Self { reader, writer, input, output, .. } = self;
@@ -185,8 +214,8 @@ impl Link {
                 Ok(_) | Err(_) => Turn::Broken(PeerError::Disconnected),
             },
             // Before jobs: nothing more is sent to a peer that is late.
-            () = sleep_until(deadline) => Turn::Late,
-            () = sleep_until(due.unwrap_or(deadline)), if due.is_some() => Turn::Due,
+            timeout = late => Turn::Late(timeout),
+            () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => Turn::Due,
             job = jobs.recv(), if open => Turn::Job(job),
         }
     }
@@ -204,8 +233,8 @@ impl Link {
             Ok(frame) => self.output.extend_from_slice(&frame),
             Err(error) => return job.fail(error.into()),
         }
-        let Job { deadline, reply, .. } = job;
-        self.in_flight.push_back(Sent { version, correlation_id, deadline, reply: Some(reply) });
+        let Job { timeout, reply, .. } = job;
+        self.in_flight.push_back(Sent { version, correlation_id, timeout, reply: Some(reply) });
     }
 
     /// Takes the next step of a renewal, given the answer to the last one.
@@ -217,9 +246,10 @@ impl Link {
         self.is_renewing = request.is_some();
         if let Some(request) = request {
             self.output.extend_from_slice(&request);
-            let before = self.in_flight.iter().map(|sent| sent.deadline).max();
-            let deadline = before.unwrap_or_else(Instant::now) + RENEWAL_STEP;
-            self.in_flight.push_back(Sent { version: 0, correlation_id, deadline, reply: None });
+            let before = self.in_flight.iter().map(|sent| sent.timeout.limit).max();
+            let limit = before.unwrap_or_default() + RENEWAL_STEP;
+            let timeout = Timeout { since: Instant::now(), limit };
+            self.in_flight.push_back(Sent { version: 0, correlation_id, timeout, reply: None });
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::{Request, VersionRange};
 
-use crate::connection::SETUP;
+use crate::setup::SETUP;
 use crate::{PeerAddress, PeerConnection, PeerError};
 
 /// Largest response that a peer may send: more than `replica.fetch.response.max.bytes` and

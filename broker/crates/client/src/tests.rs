@@ -8,7 +8,7 @@ use std::time::Duration;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_security::sasl::{Login, Mechanism, Secret};
 use barnabas_wire::api::api_versions::ApiVersion;
-use barnabas_wire::api::fetch::{FetchableTopicResponse, PartitionData};
+use barnabas_wire::api::fetch::{FetchTopic, FetchableTopicResponse, PartitionData};
 use barnabas_wire::api::{
     ApiVersionsResponse, FetchRequest, FetchResponse, SaslAuthenticateRequest,
     SaslAuthenticateResponse, SaslHandshakeResponse, VoteRequest,
@@ -18,6 +18,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
+use crate::setup::SETUP;
 use crate::{Credentials, IssuedToken, PeerAddress, PeerError, Peers, Probe, SaslDialer};
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -171,7 +172,7 @@ async fn a_silent_peer_is_given_up_with_its_connection() {
         others[0].request().await;
     };
     let (late, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), silent);
-    assert!(matches!(late, Err(PeerError::Timeout(_) | PeerError::Disconnected)), "{late:?}");
+    assert_eq!(late, Err(PeerError::Timeout(LIMIT)));
     let serve = async {
         let other = &mut others[1];
         other.negotiate(18).await;
@@ -181,6 +182,111 @@ async fn a_silent_peer_is_given_up_with_its_connection() {
     let (again, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
     assert!(again.is_ok(), "{again:?}");
     assert_eq!(*dialer.1.lock().unwrap(), 2);
+}
+
+/// Sends the first `pieces` tenths of a response, with a pause just short of the timeout before each.
+async fn trickle(other: &mut Other, header: &RequestHeader, pieces: usize) {
+    let frame = encode_response(header.api_key, 18, header.correlation_id, &fetched(&[7; 1000]));
+    let frame = frame.unwrap().bytes;
+    for piece in frame.chunks(frame.len().div_ceil(10)).take(pieces) {
+        tokio::time::sleep(LIMIT * 9 / 10).await;
+        other.0.write_all(piece).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_response_times_out_neither_itself_nor_the_request_behind_it() {
+    let (peers, _, mut others) = peers(1);
+    let to = address();
+    let serve = async {
+        let other = &mut others[0];
+        other.negotiate(18).await;
+        for _ in 0..2 {
+            let (header, _) = other.request().await;
+            trickle(other, &header, 10).await;
+        }
+    };
+    let call = || peers.call(&to, FetchRequest::default(), LIMIT);
+    let (first, second, ()) = tokio::join!(call(), call(), serve);
+    assert_eq!((first, second), (Ok(fetched(&[7; 1000])), Ok(fetched(&[7; 1000]))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_response_that_stops_times_out_after_its_last_byte() {
+    let (peers, _, mut others) = peers(1);
+    let to = address();
+    let serve = async {
+        let other = &mut others[0];
+        other.negotiate(18).await;
+        let (header, _) = other.request().await;
+        trickle(other, &header, 5).await;
+        assert!(peers.connection(&to).is_receiving());
+        tokio::time::Instant::now()
+    };
+    let (late, stopped) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert_eq!((late, stopped.elapsed()), (Err(PeerError::Timeout(LIMIT)), LIMIT));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_request_is_sent_over_a_slow_link() {
+    let (peers, _, mut others) = peers(1);
+    let to = address();
+    let serve = async {
+        let other = &mut others[0];
+        other.negotiate(18).await;
+        let mut frame = vec![0; usize::try_from(other.0.read_i32().await.unwrap()).unwrap()];
+        for piece in frame.chunks_mut(1 << 16) {
+            tokio::time::sleep(LIMIT / 3).await;
+            other.0.read_exact(piece).await.unwrap();
+        }
+        let header = RequestHeader::decode(&mut Decoder::new(frame.into())).unwrap();
+        other.answer(&header, 18, &fetched(b"")).await;
+    };
+    let topic = FetchTopic { partitions: vec![Default::default(); 20_000], ..Default::default() };
+    let request = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
+    let begun = tokio::time::Instant::now();
+    let (answer, ()) = tokio::join!(peers.call(&to, request, LIMIT), serve);
+    assert_eq!(answer, Ok(fetched(b"")));
+    assert!(begun.elapsed() > LIMIT * 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn further_requests_do_not_hide_that_a_peer_is_silent() {
+    let (peers, _, mut others) = peers(1);
+    let to = address();
+    let call = || peers.call(&to, FetchRequest::default(), LIMIT);
+    let later = async {
+        others[0].negotiate(18).await;
+        tokio::time::sleep(LIMIT / 2).await;
+        call().await
+    };
+    let begun = tokio::time::Instant::now();
+    let (first, second) = tokio::join!(call(), later);
+    assert_eq!((first, second), (Err(PeerError::Timeout(LIMIT)), Err(PeerError::Disconnected)));
+    assert_eq!(begun.elapsed(), LIMIT);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_connection_setup_fails_its_request_and_serves_a_later_one() {
+    let (peers, _, mut others) = peers(3);
+    let to = address();
+    let serve = async {
+        let other = &mut others[0];
+        tokio::time::sleep(SETUP * 5 / 2).await;
+        other.negotiate(18).await;
+        let (header, _) = other.request().await;
+        other.answer(&header, 18, &fetched(b"")).await;
+    };
+    let ask = async {
+        let call = || peers.call(&to, FetchRequest::default(), LIMIT);
+        for _ in 0..2 {
+            assert_eq!(call().await, Err(PeerError::Timeout(SETUP)));
+            tokio::time::sleep(SETUP / 8).await;
+        }
+        call().await
+    };
+    let (answer, ()) = tokio::join!(ask, serve);
+    assert_eq!(answer, Ok(fetched(b"")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -11,11 +11,13 @@ mod partition;
 mod session;
 #[cfg(test)]
 mod tests;
+mod timeout;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use partition::{FetchAnswer, FetchFailure, FetchPosition, FetchTask};
 pub use session::{FetcherRequest, SessionFailure};
+pub use timeout::FetchTimeout;
 
 use crate::deadlines::Deadlines;
 use crate::ids::LeaderEpoch;
@@ -37,6 +39,8 @@ pub struct Fetcher<K> {
     backoff: Backoff,
     partitions: BTreeMap<K, Followed>,
     delayed: Deadlines<K>,
+    /// Partitions that wait for the follower throttle, the longest waiting first.
+    held: BTreeMap<u64, K>,
     session: Session<K>,
     /// Partitions whose place in the session is no longer what the leader knows.
     dirty: BTreeSet<K>,
@@ -54,6 +58,7 @@ impl<K: Copy + Ord> Fetcher<K> {
             backoff,
             partitions: BTreeMap::new(),
             delayed: Deadlines::default(),
+            held: BTreeMap::new(),
             session: Session::default(),
             dirty: BTreeSet::new(),
             ready: 0,
@@ -144,8 +149,9 @@ impl<K: Copy + Ord> Fetcher<K> {
     pub fn session_failed(&mut self, failure: SessionFailure, now_ms: i64) {
         match failure {
             SessionFailure::NotFound => self.session.forget(),
-            SessionFailure::Refused => self.session.abandon(),
-            SessionFailure::Unreachable => {
+            SessionFailure::Refused if self.session.is_open() => self.session.abandon(),
+            // A new session does not help against the rejection of a full request.
+            SessionFailure::Refused | SessionFailure::Unreachable => {
                 self.session.abandon();
                 self.paused_until_ms = now_ms + self.backoff.after(self.failures);
                 self.failures += 1;
@@ -222,13 +228,28 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// The partition is not fetched before a time: it has taken as much as it may.
-    pub fn hold(&mut self, key: K, leader_epoch: LeaderEpoch, until_ms: i64) {
+    /// The follower throttle is exceeded: the partition is not fetched until it is released.
+    pub fn hold(&mut self, key: K, leader_epoch: LeaderEpoch) {
         if let Some(mut followed) = self.current(&key, leader_epoch)
             && followed.is_ready()
         {
-            followed.state = FetchState::Delayed { until_ms };
+            let turn = self.held.last_key_value().map_or(0, |(last, _)| last + 1);
+            followed.state = FetchState::Held { turn };
             self.set(key, followed);
+        }
+    }
+
+    /// The partitions that are held, the longest waiting first.
+    pub fn held(&self) -> impl Iterator<Item = K> + '_ {
+        self.held.values().copied()
+    }
+
+    /// Fetches the partition again, if it is held.
+    pub fn release(&mut self, key: K) {
+        if let Some(followed) = self.partitions.get(&key).copied()
+            && matches!(followed.state, FetchState::Held { .. })
+        {
+            self.set(key, Followed { state: FetchState::Fetching, ..followed });
         }
     }
 
@@ -257,6 +278,12 @@ impl<K: Copy + Ord> Fetcher<K> {
         (self.partitions.len(), failed.count())
     }
 
+    /// How often in a row the partition was delayed after a failure.
+    #[must_use]
+    pub fn failures(&self, key: &K) -> u32 {
+        self.partitions.get(key).map_or(0, |followed| followed.failures)
+    }
+
     /// Whether the partition is followed here.
     #[must_use]
     pub fn follows(&self, key: &K) -> bool {
@@ -282,6 +309,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         match followed.state {
             FetchState::Fetching => self.ready += 1,
             FetchState::Delayed { until_ms } => self.delayed.insert(until_ms, key),
+            FetchState::Held { turn } => drop(self.held.insert(turn, key)),
             FetchState::Busy | FetchState::Failed => {}
         }
         self.dirty.insert(key);
@@ -293,6 +321,7 @@ impl<K: Copy + Ord> Fetcher<K> {
             FetchState::Delayed { until_ms } => {
                 self.delayed.remove(until_ms, key);
             }
+            FetchState::Held { turn } => drop(self.held.remove(&turn)),
             FetchState::Busy | FetchState::Failed => {}
         }
     }

@@ -21,8 +21,8 @@ pub use directory_choice::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, UnplacedPartition, choose_directory,
 };
 pub use fetcher::{
-    Backoff, FetchAnswer, FetchFailure, FetchPosition, FetchTask, Fetcher, FetcherRequest,
-    SessionFailure,
+    Backoff, FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher,
+    FetcherRequest, SessionFailure,
 };
 pub use follower_checks::{FollowerCheck, FollowerChecks};
 pub use ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};

@@ -47,6 +47,14 @@ impl Throttle {
         i64::try_from(wait).unwrap_or(i64::MAX)
     }
 
+    /// Bytes that may go now; `i64::MAX` without a limit.
+    pub fn available(&mut self, now_ms: i64) -> i64 {
+        if self.rate < i64::MAX {
+            self.refill(now_ms);
+        }
+        self.left.max(0)
+    }
+
     fn refill(&mut self, now_ms: i64) {
         let passed = i128::from((now_ms - self.refilled_ms).max(0));
         let earned = i128::from(self.rate) * passed / 1000;

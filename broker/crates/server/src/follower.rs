@@ -5,6 +5,8 @@ mod failure;
 mod fetch;
 mod reset;
 mod run;
+mod stall;
+mod throttle;
 mod watch;
 
 use std::sync::Arc;

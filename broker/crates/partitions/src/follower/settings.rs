@@ -1,7 +1,6 @@
 //! What an operator can set about replication.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use barnabas_metadata::config::{Layers, Value};
 use barnabas_metadata::image::{BrokerImage, ResourceConfigs};
@@ -28,8 +27,8 @@ pub struct ReplicaSettings {
     pub fetch_wait_max_ms: i32,
     /// `replica.fetch.backoff.ms`: the longest pause after a failure.
     pub backoff_ms: i64,
-    /// `replica.socket.timeout.ms`, on top of the wait.
-    pub socket_timeout: Duration,
+    /// `replica.socket.timeout.ms`, if it is set: see `barnabas_replication::FetchTimeout`.
+    pub socket_timeout_ms: Option<i64>,
     /// Whether `replica.selector.class` sends consumers to replicas of their rack.
     pub rack_aware: bool,
     /// `inter.broker.listener.name`.
@@ -47,7 +46,7 @@ impl ReplicaSettings {
             _ => 0,
         };
         let int = |name| i32::try_from(number(name)).unwrap_or(i32::MAX);
-        let timeout_ms = number("replica.socket.timeout.ms").max(1).unsigned_abs();
+        let explicit = |name| properties.contains_key(name).then(|| number(name).max(1));
         Self {
             fetchers: usize::try_from(number("num.replica.fetchers")).unwrap_or(1).max(1),
             fetch_max_bytes: int("replica.fetch.max.bytes"),
@@ -55,7 +54,7 @@ impl ReplicaSettings {
             fetch_min_bytes: int("replica.fetch.min.bytes"),
             fetch_wait_max_ms: int("replica.fetch.wait.max.ms"),
             backoff_ms: number("replica.fetch.backoff.ms"),
-            socket_timeout: Duration::from_millis(timeout_ms),
+            socket_timeout_ms: explicit("replica.socket.timeout.ms"),
             rack_aware: properties.get("replica.selector.class").is_some_and(|c| c == RACK_AWARE),
             listener: properties.get("inter.broker.listener.name").cloned(),
         }

@@ -39,14 +39,22 @@ impl Throttles {
         lock(&self.leader).record(bytes, self.clock.monotonic_ms());
     }
 
-    /// A throttled follower took bytes. Returns when it may ask for more, monotonic ms; `None` for
-    /// at once.
-    pub fn taken(&self, bytes: u64) -> Option<i64> {
-        let now_ms = self.clock.monotonic_ms();
-        let mut follower = lock(&self.follower);
-        follower.record(bytes, now_ms);
-        let wait_ms = follower.wait_ms(now_ms);
-        (wait_ms > 0).then(|| now_ms.saturating_add(wait_ms))
+    /// Counts bytes that a throttled follower took. Returns whether the limit is exceeded.
+    pub fn taken(&self, bytes: u64) -> bool {
+        lock(&self.follower).record(bytes, self.clock.monotonic_ms());
+        self.follower_bytes() == 0
+    }
+
+    /// Bytes that throttled followers may take now.
+    #[must_use]
+    pub fn follower_bytes(&self) -> i64 {
+        lock(&self.follower).available(self.clock.monotonic_ms())
+    }
+
+    /// How long throttled followers have to wait at the current rate, ms.
+    #[must_use]
+    pub fn follower_wait_ms(&self) -> i64 {
+        lock(&self.follower).wait_ms(self.clock.monotonic_ms())
     }
 }
 

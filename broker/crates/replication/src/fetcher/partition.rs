@@ -70,6 +70,10 @@ pub(super) enum FetchState {
     Delayed {
         until_ms: i64,
     },
+    /// Waits for the follower throttle, at this place in the queue.
+    Held {
+        turn: u64,
+    },
     /// The shell cuts or resets the log.
     Busy,
     Failed,

@@ -200,3 +200,28 @@ fn a_follower_out_of_range_fits_its_log_to_the_leader_s() {
     assert_eq!(Fit::new(10, 12, 20), Fit::StartAt(12));
     assert_eq!(Fit::new(10, 10, 20), Fit::Stay);
 }
+
+#[test]
+fn held_partitions_wait_in_order_until_they_are_released() {
+    let mut fetcher = in_session();
+    fetcher.hold(2, LeaderEpoch(5));
+    fetcher.hold(1, LeaderEpoch(5));
+    assert_eq!(fetcher.held().collect::<Vec<_>>(), [2, 1]);
+    assert_eq!(fetcher.request(i64::MAX), None);
+    fetcher.release(2);
+    assert_eq!(fetcher.request(1).unwrap().partitions, [(2, at(5, 20))]);
+    fetcher.hold(2, LeaderEpoch(5));
+    assert_eq!(fetcher.held().collect::<Vec<_>>(), [1, 2]);
+    fetcher.follow(1, at(6, 10));
+    fetcher.unfollow(&2);
+    assert_eq!(fetcher.held().count(), 0);
+}
+
+#[test]
+fn a_rejected_full_request_is_not_repeated_at_once() {
+    let mut fetcher = fetcher();
+    fetcher.follow(1, at(5, 10));
+    fetcher.request(0).unwrap();
+    fetcher.session_failed(SessionFailure::Refused, 0);
+    assert_eq!((fetcher.request(0), fetcher.next_deadline()), (None, Some(20)));
+}

@@ -8,6 +8,7 @@
 //! power failure invalidates its report.
 
 use super::Partition;
+use super::leader::Leader;
 use crate::ids::NodeId;
 
 /// A cleaned offset or removal bound that is not known. No record lies below it.
@@ -46,7 +47,7 @@ impl Partition {
     /// The followers that keep the bound from passing `offset`. Empty unless this replica leads.
     #[must_use]
     pub fn followers_not_cleaned_past(&self, offset: i64) -> Vec<NodeId> {
-        let followers = self.leading.iter().flat_map(|leading| leading.cleaned_offsets());
+        let followers = self.leading.iter().flat_map(Leader::cleaned_offsets);
         followers.filter(|(_, cleaned)| *cleaned <= offset).map(|(node, _)| node).collect()
     }
 }

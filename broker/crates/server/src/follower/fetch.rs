@@ -7,8 +7,8 @@ use barnabas_client::{PeerAddress, PeerConnection, PeerError};
 use barnabas_partitions::follower::Source;
 use barnabas_partitions::{Fault, PartitionKey, Replica, Replicated};
 use barnabas_replication::{
-    FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetcherRequest, LeaderEpoch, Partition,
-    SessionFailure,
+    FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch,
+    Partition, SessionFailure,
 };
 use barnabas_storage::{AppendError, EpochEnd};
 use barnabas_wire::api::fetch::{
@@ -19,14 +19,12 @@ use barnabas_wire::{ErrorCode, Records, VersionRange};
 
 use super::failure::failed;
 use super::reset;
+use super::stall::Stall;
+use super::throttle::{Holds, is_throttled};
 use crate::node::Node;
 
 /// Versions with topic ids, broker epochs and diverging epochs: what a follower relies on.
 const VERSIONS: VersionRange = VersionRange { min: 15, max: 18 };
-/// The longest that an answer may take beyond the wait that it was asked for. Shorter than
-/// `replica.socket.timeout.ms`: a leader whose machine is gone does not reset the connection, and
-/// must not keep its followers from those that took over its address.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Largest response in bytes, beyond `replica.fetch.response.max.bytes`: one batch may exceed it.
 const FRAME_MARGIN: usize = 100 << 20;
 
@@ -41,34 +39,80 @@ struct Line {
 /// How a request ended.
 enum Sent {
     Answered(FetchResponse),
-    Failed(Option<PeerError>),
+    Failed(Failure),
     /// Given up for partitions that came in the meantime.
     Superseded,
+}
+
+/// Why a fetch failed as a whole.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error("the leader has no registered inter-broker listener; check inter.broker.listener.name")]
+    NoEndpoint,
+    #[error("the leader sent nothing for {0:?}; check its disk and replica.socket.timeout.ms")]
+    Silent(Duration),
+    #[error(transparent)]
+    Peer(PeerError),
+    #[error("the leader rejected the fetch with {0}")]
+    Rejected(ErrorCode),
 }
 
 /// Fetches for as long as it is polled.
 pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
     let mut line = None;
+    let mut timeout = FetchTimeout::new(node.replication.socket_timeout_ms);
+    let (mut holds, mut stall) = (Holds::default(), Stall::default());
     loop {
         report_cleaned(&node, &source);
-        let now_ms = node.clock.monotonic_ms();
-        let planned = source.core().request(now_ms);
+        let sent_ms = node.clock.monotonic_ms();
+        let release_ms = holds.release(&node, &source, sent_ms);
+        let planned = source.core().request(sent_ms);
         let Some(planned) = planned else {
-            wait(&node, &source).await;
+            let deadline = source.core().next_deadline().into_iter().chain(release_ms).min();
+            if deadline.is_none() {
+                stall.end();
+            }
+            wait(&node, &source, deadline).await;
             continue;
         };
         let request = request(&node, &planned);
-        match send(&node, &source, &mut line, request).await {
-            Sent::Answered(response) => answered(&node, &source, response),
+        let wait_ms = i64::from(request.max_wait_ms.max(0));
+        let limit = Duration::from_millis((wait_ms + timeout.ms()).unsigned_abs());
+        let sent = send(&node, &source, &mut line, request, limit).await;
+        let now_ms = node.clock.monotonic_ms();
+        match sent {
+            Sent::Answered(response) => {
+                timeout.succeeded(now_ms - sent_ms - wait_ms);
+                stall.end();
+                answered(&node, &source, response, &mut stall);
+            }
             Sent::Superseded => line = None,
             Sent::Failed(error) => {
-                if let Some(error) = error {
-                    tracing::debug!(broker = source.broker, %error, "cannot fetch");
+                let broker = source.broker;
+                match stall.failed(sent_ms, now_ms) {
+                    Some(stalled_ms) => {
+                        tracing::warn!(broker, stalled_ms, %error, "cannot fetch from a leader");
+                    }
+                    None => tracing::debug!(broker, %error, "cannot fetch from a leader"),
                 }
-                line = None;
-                let now_ms = node.clock.monotonic_ms();
-                source.core().session_failed(SessionFailure::Unreachable, now_ms);
+                source.core().session_failed(error.of_session(), now_ms);
+                match error {
+                    // A slow connection setup continues in the background.
+                    Failure::Peer(PeerError::Timeout(_)) | Failure::Rejected(_) => {}
+                    Failure::Silent(_) => timeout.expired(),
+                    Failure::NoEndpoint | Failure::Peer(_) => line = None,
+                }
             }
+        }
+    }
+}
+
+impl Failure {
+    fn of_session(&self) -> SessionFailure {
+        match self {
+            Self::Rejected(ErrorCode::FETCH_SESSION_ID_NOT_FOUND) => SessionFailure::NotFound,
+            Self::Rejected(_) => SessionFailure::Refused,
+            Self::NoEndpoint | Self::Silent(_) | Self::Peer(_) => SessionFailure::Unreachable,
         }
     }
 }
@@ -83,8 +127,7 @@ fn report_cleaned(node: &Node, source: &Source) {
     }
 }
 
-async fn wait(node: &Node, source: &Source) {
-    let deadline = source.core().next_deadline();
+async fn wait(node: &Node, source: &Source, deadline: Option<i64>) {
     let Some(deadline) = deadline else { return source.changed.notified().await };
     let left_ms = deadline.saturating_sub(node.clock.monotonic_ms());
     let left = Duration::from_millis(u64::try_from(left_ms).unwrap_or(0));
@@ -100,27 +143,30 @@ async fn send(
     source: &Source,
     line: &mut Option<Line>,
     request: FetchRequest,
+    limit: Duration,
 ) -> Sent {
-    if !connect(node, source, line) {
-        return Sent::Failed(None);
-    }
-    let Some(Line { connection, epoch, .. }) = line else { return Sent::Failed(None) };
-    let settings = &node.replication;
-    let held_back = Duration::from_millis(settings.fetch_wait_max_ms.unsigned_abs().into());
-    let limit = held_back + settings.socket_timeout.min(ANSWER_MAX);
+    let Some(Line { connection, epoch, .. }) = connect(node, source, line) else {
+        return Sent::Failed(Failure::NoEndpoint);
+    };
     let mut call = std::pin::pin!(connection.call_in(VERSIONS, request, limit));
     loop {
         tokio::select! {
             biased;
-            answer = &mut call => {
-                return answer.map_or_else(|error| Sent::Failed(Some(error)), Sent::Answered);
-            }
+            answer = &mut call => return match answer {
+                Ok(response) if response.error_code == ErrorCode::NONE => Sent::Answered(response),
+                Ok(response) => Sent::Failed(Failure::Rejected(response.error_code)),
+                Err(PeerError::Timeout(after)) if after == limit => {
+                    Sent::Failed(Failure::Silent(limit))
+                }
+                Err(error) => Sent::Failed(Failure::Peer(error)),
+            },
             () = source.changed.notified() => {
                 let image = node.image.load();
                 let registered = image.cluster.broker(source.broker);
                 let is_same = registered.is_some_and(|broker| broker.epoch == *epoch);
                 let mut core = source.core();
-                if !is_same || core.has_new() {
+                // On a slow link, frequent metadata changes would discard every response.
+                if !is_same || core.has_new() && !connection.is_receiving() {
                     core.supersede();
                     return Sent::Superseded;
                 }
@@ -130,10 +176,10 @@ async fn send(
 }
 
 /// Makes sure that the line leads to the broker as it is registered now.
-fn connect(node: &Node, source: &Source, line: &mut Option<Line>) -> bool {
+fn connect<'a>(node: &Node, source: &Source, line: &'a mut Option<Line>) -> Option<&'a Line> {
     let image = node.image.load();
-    let Some(broker) = image.cluster.broker(source.broker) else { return false };
-    let Some(endpoint) = node.replication.endpoint(broker) else { return false };
+    let broker = image.cluster.broker(source.broker)?;
+    let endpoint = node.replication.endpoint(broker)?;
     let (id, host, port) = (source.broker, endpoint.host.clone(), endpoint.port);
     let address = PeerAddress { id, host, port };
     if line.as_ref().is_none_or(|line| line.epoch != broker.epoch || line.address != address) {
@@ -144,7 +190,7 @@ fn connect(node: &Node, source: &Source, line: &mut Option<Line>) -> bool {
         let connection = PeerConnection::new(dialer, to, client_id, most + FRAME_MARGIN);
         *line = Some(Line { address, epoch: broker.epoch, connection });
     }
-    true
+    line.as_ref()
 }
 
 fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest {
@@ -193,23 +239,20 @@ fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest 
     }
 }
 
-fn answered(node: &Arc<Node>, source: &Arc<Source>, response: FetchResponse) {
+fn answered(node: &Arc<Node>, source: &Arc<Source>, response: FetchResponse, stall: &mut Stall) {
     let now_ms = node.clock.monotonic_ms();
-    match response.error_code {
-        ErrorCode::NONE => source.core().session_answered(response.session_id),
-        ErrorCode::FETCH_SESSION_ID_NOT_FOUND => {
-            return source.core().session_failed(SessionFailure::NotFound, now_ms);
-        }
-        code => {
-            tracing::debug!(broker = source.broker, ?code, "a fetch was refused");
-            return source.core().session_failed(SessionFailure::Refused, now_ms);
-        }
-    }
+    source.core().session_answered(response.session_id);
     for topic in response.responses {
         for data in topic.partitions {
             let key = PartitionKey { topic: topic.topic_id, partition: data.partition_index };
             let answer = answer(&key, &data);
             let decided = source.core().answered(key, answer, now_ms);
+            if matches!(answer, FetchAnswer::Failed(_))
+                && stall.partition_failed(source.core().failures(&key), now_ms)
+            {
+                let (broker, error) = (source.broker, data.error_code);
+                tracing::warn!(broker, partition = %key, %error, "a leader keeps rejecting fetches");
+            }
             if let Some((asked, task)) = decided
                 && let Some(replica) = node.partitions.get(&key)
             {
@@ -268,10 +311,10 @@ fn store(
             core.moved(replica.key, position);
             // At the high watermark it is about to join the ISR, and appends would wait for it.
             if is_throttled(node, replica)
-                && let Some(until_ms) = node.throttles.taken(bytes)
+                && node.throttles.taken(bytes)
                 && position.offset < sent.high_watermark
             {
-                core.hold(replica.key, leader_epoch, until_ms);
+                core.hold(replica.key, leader_epoch);
             }
         }
         Err(Fault::Append(AppendError::OffsetOutOfOrder { end, .. })) if end != asked.offset => {
@@ -282,19 +325,6 @@ fn store(
         }
         Err(fault) => failed(node, source, replica, leader_epoch, &fault),
     }
-}
-
-/// Whether `follower.replication.throttled.rate` counts the replica: not where it is in sync.
-fn is_throttled(node: &Node, replica: &Replica) -> bool {
-    let me = node.identity.node_id;
-    let key = replica.key;
-    if !replica.settings().follower_throttled.contains(key.partition, me) {
-        return false;
-    }
-    let image = node.image.load();
-    let topic = image.topics.by_id(key.topic);
-    let partition = topic.and_then(|topic| topic.partition(key.partition));
-    partition.is_some_and(|partition| !partition.isr.contains(&me))
 }
 
 fn answer(key: &PartitionKey, data: &PartitionData) -> FetchAnswer {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_client::PeerAddress;
 use barnabas_partitions::follower::Source;
 use barnabas_partitions::{Fault, Replica};
-use barnabas_replication::{FetchPosition, Fit, LeaderEpoch};
+use barnabas_replication::{FetchPosition, FetchTimeout, Fit, LeaderEpoch};
 use barnabas_runtime::machine;
 use barnabas_storage::EpochEnd;
 use barnabas_wire::ErrorCode;
@@ -21,8 +21,6 @@ use crate::node::Node;
 const LATEST: i64 = -1;
 /// `ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP`.
 const EARLIEST_LOCAL: i64 = -4;
-/// How long a leader may take to answer with an offset of its log.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// Cuts the log as its leader's answer asks for.
 pub(super) fn truncate(
@@ -108,7 +106,9 @@ async fn ask(
         }],
         ..ListOffsetsRequest::default()
     };
-    let response = node.peers.call(&to, request, ANSWER_MAX).await;
+    let timeout_ms = FetchTimeout::new(node.replication.socket_timeout_ms).ms();
+    let limit = Duration::from_millis(timeout_ms.unsigned_abs());
+    let response = node.peers.call(&to, request, limit).await;
     let response = response.inspect_err(|error| {
         tracing::debug!(broker = source.broker, %error, "cannot ask a leader for its offsets");
     });

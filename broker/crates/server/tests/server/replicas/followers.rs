@@ -8,8 +8,11 @@ use barnabas_wire::api::delete_records::{
 };
 use barnabas_wire::api::fetch::FetchRequest;
 use barnabas_wire::{ErrorCode, Records};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch, fetch};
+use crate::support::records;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_acknowledged_by_all_is_in_every_log() {
@@ -166,6 +169,74 @@ async fn catching_up_is_throttled_on_either_side() {
         let answer = cluster.produce(0, -1, batch(&[7; 5000])).await;
         assert_eq!(answer.error_code, ErrorCode::NONE);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_changed_follower_throttle_releases_the_partitions_that_it_holds() {
+    const REPLICAS: &str = "follower.replication.throttled.replicas";
+    for rate in [Some(i64::MAX), Some(1 << 20), None] {
+        let small = [("replica.fetch.max.bytes", "6000")];
+        let cluster = Cluster::start_with(&[(REPLICAS, "*")], &small).await;
+        cluster.suspend(2).await;
+        cluster.elect(0, &[0, 1]).await;
+        for _ in 0..3 {
+            cluster.produce(0, 1, batch(&[7; 5000])).await;
+        }
+        cluster.until("committed", |cluster| cluster.replica(0).high_watermark() == 3).await;
+        // The first batch alone takes the allowance of more than an hour.
+        let throttles = &cluster.node(2).throttles;
+        throttles.set_rates(i64::MAX, 1);
+        cluster.resume(2);
+        cluster.until("held", |_| throttles.follower_wait_ms() > 3_600_000).await;
+        assert_eq!(cluster.replica(2).log.end_offset(), 1);
+        match rate {
+            Some(rate) => throttles.set_rates(i64::MAX, rate),
+            None => {
+                let unthrottled: Vec<_> = records::configs(TOPIC, &[(REPLICAS, "")]).collect();
+                cluster.publish(&unthrottled).await;
+            }
+        }
+        cluster.until_isr(&[0, 1, 2]).await;
+    }
+}
+
+/// Forwards connections to a port. Responses pass in small pieces, with a pause before each.
+async fn narrow_link(to: u16, piece_bytes: usize, pause: Duration) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        while let Ok((near, _)) = listener.accept().await {
+            let far = TcpStream::connect(("127.0.0.1", to)).await.unwrap();
+            let ((mut requests, mut back), (mut responses, mut forth)) =
+                (near.into_split(), far.into_split());
+            tokio::spawn(async move { tokio::io::copy(&mut requests, &mut forth).await });
+            tokio::spawn(async move {
+                let mut piece = vec![0; piece_bytes];
+                while let Ok(count @ 1..) = responses.read(&mut piece).await {
+                    tokio::time::sleep(pause).await;
+                    if back.write_all(&piece[..count]).await.is_err() {
+                        break;
+                    }
+                }
+            });
+        }
+    });
+    port
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_catches_up_although_a_response_takes_longer_than_the_timeout() {
+    let settings = [("replica.socket.timeout.ms", "600"), ("replica.fetch.wait.max.ms", "10")];
+    let cluster = Cluster::start_with(&[], &settings).await;
+    for id in [1, 2] {
+        cluster.suspend(id).await;
+    }
+    // The batch takes at least a second on this link.
+    cluster.produce(0, 1, batch(&[7; 100_000])).await;
+    let port = narrow_link(cluster.address(0).port, 1_000, Duration::from_millis(10)).await;
+    cluster.publish(&[records::broker(0, "127.0.0.1", port).into()]).await;
+    cluster.resume(2);
+    cluster.until("caught up", |cluster| cluster.replica(2).log.end_offset() == 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

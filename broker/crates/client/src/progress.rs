@@ -1,0 +1,59 @@
+//! When a connection last made progress. Request timeouts count from then, so that a transfer of
+//! any size completes on a slow link while a silent peer is still detected in time.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
+use tokio::time::Instant;
+
+/// The timeout of one request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeout {
+    /// When the request was made.
+    pub(crate) since: Instant,
+    /// The longest time without progress.
+    pub(crate) limit: Duration,
+}
+
+/// Shared by a connection's task and its callers.
+#[derive(Debug, Default)]
+pub(crate) struct Progress {
+    last: Mutex<Option<Instant>>,
+    is_receiving: AtomicBool,
+}
+
+impl Progress {
+    /// The peer has sent or accepted bytes.
+    pub(crate) fn record(&self) {
+        if !is_seeded(Bug::LimitWholeFetch) {
+            *self.last.lock().unpoisoned() = Some(Instant::now());
+        }
+    }
+
+    /// When the timeout expires unless there is more progress.
+    pub(crate) fn deadline(&self, timeout: Timeout) -> Instant {
+        let last = *self.last.lock().unpoisoned();
+        last.map_or(timeout.since, |last| last.max(timeout.since)) + timeout.limit
+    }
+
+    /// Completes when the timeout has expired.
+    pub(crate) async fn expired(&self, timeout: Timeout) {
+        loop {
+            tokio::time::sleep_until(self.deadline(timeout)).await;
+            if self.deadline(timeout) <= Instant::now() {
+                return;
+            }
+        }
+    }
+
+    pub(crate) fn set_receiving(&self, is_receiving: bool) {
+        self.is_receiving.store(is_receiving, Ordering::Relaxed);
+    }
+
+    /// Whether a part of a response has arrived.
+    pub(crate) fn is_receiving(&self) -> bool {
+        self.is_receiving.load(Ordering::Relaxed) && !is_seeded(Bug::LimitWholeFetch)
+    }
+}

@@ -1,0 +1,51 @@
+//! `follower.replication.throttled.rate` (KIP-73): which partitions wait, and until when.
+
+use barnabas_partitions::follower::Source;
+use barnabas_partitions::{PartitionKey, Replica};
+
+use crate::node::Node;
+
+/// How soon a change of the rate or of the throttled replicas takes effect, ms.
+const RECHECK_MS: i64 = 1_000;
+
+/// Releases the partitions that one fetcher holds for the throttle.
+#[derive(Debug, Default)]
+pub(super) struct Holds {
+    recheck_at_ms: i64,
+}
+
+impl Holds {
+    /// Releases as many partitions as the throttle has room for, in turn, and all that it no longer
+    /// covers. Returns when to call again, if any are still held.
+    pub(super) fn release(&mut self, node: &Node, source: &Source, now_ms: i64) -> Option<i64> {
+        source.core().held().next()?;
+        let each = node.replication.fetch_max_bytes.max(1).unsigned_abs();
+        let room = node.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
+        let room = usize::try_from(room).unwrap_or(usize::MAX);
+        let mut released: Vec<PartitionKey> = source.core().held().take(room).collect();
+        if now_ms >= self.recheck_at_ms {
+            self.recheck_at_ms = now_ms + RECHECK_MS;
+            let held: Vec<PartitionKey> = source.core().held().collect();
+            released.extend(held.into_iter().filter(|key| {
+                node.partitions.get(key).is_none_or(|replica| !is_throttled(node, &replica))
+            }));
+        }
+        let wait_ms = node.throttles.follower_wait_ms();
+        let mut core = source.core();
+        released.into_iter().for_each(|key| core.release(key));
+        core.held().next().map(|_| now_ms.saturating_add(wait_ms).min(self.recheck_at_ms))
+    }
+}
+
+/// Whether the throttle covers the replica: not where it is in sync.
+pub(super) fn is_throttled(node: &Node, replica: &Replica) -> bool {
+    let me = node.identity.node_id;
+    let key = replica.key;
+    if !replica.settings().follower_throttled.contains(key.partition, me) {
+        return false;
+    }
+    let image = node.image.load();
+    let topic = image.topics.by_id(key.topic);
+    let partition = topic.and_then(|topic| topic.partition(key.partition));
+    partition.is_some_and(|partition| !partition.isr.contains(&me))
+}
