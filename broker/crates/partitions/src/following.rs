@@ -86,20 +86,23 @@ impl Replica {
     }
 
     /// Cuts the log so that it agrees with its leader, whose log knows `leader_end`. Blocks on the
-    /// disk. Returns where the log stands then.
+    /// disk. Returns where the log stands then. A log that has grown since the fetch from `asked`
+    /// stays as it is.
     ///
     /// # Errors
     /// `NotLeader` if this broker no longer follows in that epoch, or those of the disk.
     pub fn agree_with(
         &self,
-        leader_epoch: LeaderEpoch,
+        asked: FetchPosition,
         leader_end: EpochEnd,
         clock: &dyn Clock,
     ) -> Result<FetchPosition, Fault> {
-        let _appending = self.follow(leader_epoch)?;
-        let answer = (LeaderEpoch(leader_end.epoch), leader_end.end_offset);
-        self.cut_at(truncation(answer, &Epochs(&self.log)), clock)?;
-        Ok(self.position(leader_epoch))
+        let _appending = self.follow(asked.leader_epoch)?;
+        if !self.has_grown_since(asked) {
+            let answer = (LeaderEpoch(leader_end.epoch), leader_end.end_offset);
+            self.cut_at(truncation(answer, &Epochs(&self.log)), clock)?;
+        }
+        Ok(self.position(asked.leader_epoch))
     }
 
     /// Makes the log fit one of the leader's that it has left, as [`Fit`] says. Blocks on the disk.
@@ -109,17 +112,25 @@ impl Replica {
     /// As [`Replica::agree_with`].
     pub fn fit(
         &self,
-        leader_epoch: LeaderEpoch,
+        asked: FetchPosition,
         fit: Fit,
         clock: &dyn Clock,
     ) -> Result<FetchPosition, Fault> {
-        let _appending = self.follow(leader_epoch)?;
+        let _appending = self.follow(asked.leader_epoch)?;
         match fit {
+            _ if self.has_grown_since(asked) => {}
             Fit::Cut(end) => self.cut_at(end, clock)?,
             Fit::StartAt(start) => self.restart_at(start, clock)?,
             Fit::Stay => {}
         }
-        Ok(self.position(leader_epoch))
+        Ok(self.position(asked.leader_epoch))
+    }
+
+    /// Whether another fetcher has appended since, as after a change of `num.replica.fetchers`. The
+    /// leader counts on those records, so a late response must not remove them.
+    fn has_grown_since(&self, asked: FetchPosition) -> bool {
+        let now = self.position(asked.leader_epoch);
+        now.offset > asked.offset || now.last_epoch > asked.last_epoch
     }
 
     /// Keeps leaders and other followers out, as long as this broker follows in that epoch.

@@ -251,7 +251,7 @@ fn answered(node: &Arc<Node>, source: &Arc<Source>, response: FetchResponse, sta
                 && stall.partition_failed(source.core().failures(&key), now_ms)
             {
                 let (broker, error) = (source.broker, data.error_code);
-                tracing::warn!(broker, partition = %key, %error, "a leader keeps rejecting fetches");
+                tracing::warn!(broker, partition = %key, %error, "a leader rejects fetches");
             }
             if let Some((asked, task)) = decided
                 && let Some(replica) = node.partitions.get(&key)
@@ -269,12 +269,11 @@ fn carry_out(
     asked: FetchPosition,
     (task, data): (FetchTask, PartitionData),
 ) {
-    let leader_epoch = asked.leader_epoch;
     match task {
         FetchTask::Store => store(node, source, replica, asked, data),
         FetchTask::Truncate(epoch, end_offset) => {
             let end = EpochEnd { epoch: epoch.0, end_offset };
-            reset::truncate(node, source, Arc::clone(replica), leader_epoch, end);
+            reset::truncate(node, source, Arc::clone(replica), asked, end);
         }
         FetchTask::Reset => reset::reset(node, source, Arc::clone(replica), asked),
         FetchTask::Nothing => {}

@@ -27,14 +27,14 @@ pub(super) fn truncate(
     node: &Arc<Node>,
     source: &Arc<Source>,
     replica: Arc<Replica>,
-    leader_epoch: LeaderEpoch,
+    asked: FetchPosition,
     leader_end: EpochEnd,
 ) {
     let clock = Arc::clone(&node.clock);
-    let cut = move |replica: &Replica| replica.agree_with(leader_epoch, leader_end, clock.as_ref());
+    let cut = move |replica: &Replica| replica.agree_with(asked, leader_end, clock.as_ref());
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
-        change(&node, &source, replica, leader_epoch, cut).await;
+        change(&node, &source, replica, asked.leader_epoch, cut).await;
     });
 }
 
@@ -50,13 +50,14 @@ pub(super) fn reset(
         let FetchPosition { leader_epoch, offset, .. } = asked;
         let end = ask(&node, &source, &replica, leader_epoch, LATEST).await;
         let start = ask(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
-        let (Some(end), Some(start)) = (end, start) else {
+        let fit = start.zip(end).map(|(start, end)| Fit::new(offset, start, end));
+        // An unchanged log may be rejected again: without a pause that would be a busy loop.
+        let Some(fit) = fit.filter(|fit| *fit != Fit::Stay) else {
             source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms());
             return source.changed.notify_one();
         };
-        let fit = Fit::new(offset, start, end);
         let clock = Arc::clone(&node.clock);
-        let fitting = move |replica: &Replica| replica.fit(leader_epoch, fit, clock.as_ref());
+        let fitting = move |replica: &Replica| replica.fit(asked, fit, clock.as_ref());
         change(&node, &source, replica, leader_epoch, fitting).await;
     });
 }

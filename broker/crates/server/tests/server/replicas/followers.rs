@@ -3,6 +3,8 @@
 use std::time::{Duration, Instant};
 
 use barnabas_metadata::record::PartitionChangeRecord;
+use barnabas_replication::Fit;
+use barnabas_storage::EpochEnd;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -287,4 +289,19 @@ async fn the_number_of_fetchers_changes_while_they_fetch() {
         assert_eq!((fetchers.in_use(), fetchers.failed()), (1, 0));
     }
     assert_eq!(cluster.partition().await.isr, [0, 1, 2]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_late_truncation_spares_records_that_were_acknowledged_since() {
+    let cluster = Cluster::start(&[]).await;
+    cluster.produce(0, -1, batch(b"before")).await;
+    let (follower, node) = (cluster.replica(2), cluster.node(2));
+    let (_, asked) = follower.following().unwrap();
+    cluster.produce(0, -1, batch(b"since")).await;
+    cluster.suspend(2).await;
+    let (leader_end, clock) = (EpochEnd { epoch: 0, end_offset: 0 }, node.clock.as_ref());
+    assert_eq!(follower.agree_with(asked, leader_end, clock).unwrap().offset, 2);
+    for fit in [Fit::Cut(0), Fit::StartAt(1)] {
+        assert_eq!(follower.fit(asked, fit, clock).unwrap().offset, 2);
+    }
 }
