@@ -14,6 +14,9 @@ use crate::{LogDir, PartitionKey, Replica};
 
 /// Directories remembered for replicas that are not here yet.
 const PREFERRED_MAX: usize = 10_000;
+/// About how long a pause for `replica.alter.log.dirs.io.max.bytes.per.second` lasts before a new
+/// rate or the end of the move takes effect.
+const PACE_MAX: Duration = Duration::from_secs(5);
 
 /// The moves under way.
 #[derive(Debug)]
@@ -75,15 +78,15 @@ impl Moves {
         }
     }
 
-    /// How long to wait after so many bytes.
-    pub(super) fn pace(&self, bytes: u64) -> Duration {
+    /// The next pause after so many bytes at the current rate, and the bytes that it leaves unpaid.
+    pub(super) fn pace(&self, bytes: u64) -> (Duration, u64) {
         let rate = self.rate.load(Ordering::Relaxed);
         if rate == i64::MAX {
-            return Duration::ZERO;
+            return (Duration::ZERO, 0);
         }
-        let others = self.held().len().max(1);
-        let seconds = bytes as f64 * others as f64 / rate.max(1) as f64;
-        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
+        let share = rate.max(1) as f64 / self.held().len().max(1) as f64;
+        let paid = bytes.min((share * PACE_MAX.as_secs_f64()).ceil() as u64);
+        (Duration::from_secs_f64(paid as f64 / share), bytes - paid)
     }
 
     pub(super) fn held(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, Arc<Move>>> {
@@ -106,5 +109,21 @@ impl Move {
 
     pub(super) fn is_cancelled(&self) -> bool {
         self.is_cancelled.load(Ordering::SeqCst)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_rate_applies_to_the_rest_of_a_pause() {
+        let moves = Moves::default();
+        moves.set_rate(1_000);
+        assert_eq!(moves.pace(1_005_000), (PACE_MAX, 1_000_000));
+        moves.set_rate(1_000_000);
+        assert_eq!(moves.pace(1_000_000), (Duration::from_secs(1), 0));
+        moves.set_rate(i64::MAX);
+        assert_eq!(moves.pace(1_000_000), (Duration::ZERO, 0));
     }
 }

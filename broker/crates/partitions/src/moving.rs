@@ -26,9 +26,6 @@ use crate::{LogDir, Partitions, Purpose, Replica};
 const CHUNK_BYTES: usize = 1 << 20;
 /// Pause before something is tried again that had no space or no thread.
 const RETRY: Duration = Duration::from_millis(500);
-/// How long a pause for `replica.alter.log.dirs.io.max.bytes.per.second` goes on before it is
-/// looked whether the move is to end.
-const PACE_MAX: Duration = Duration::from_secs(5);
 /// Longest name of a directory.
 const NAME_MAX: usize = 255;
 
@@ -285,11 +282,13 @@ impl Move {
 
     /// Waits as long as the throttle asks for, unless the move ends meanwhile.
     async fn rest(&self, partitions: &Partitions, bytes: u64) {
-        let mut left = partitions.moves.pace(bytes);
-        while !left.is_zero() && !self.is_interrupted(partitions) {
-            let part = left.min(PACE_MAX);
-            tokio::time::sleep(part).await;
-            left -= part;
+        let mut left = bytes;
+        while left > 0 && !self.is_interrupted(partitions) {
+            let (pause, unpaid) = partitions.moves.pace(left);
+            if !pause.is_zero() {
+                tokio::time::sleep(pause).await;
+            }
+            left = unpaid;
         }
     }
 
