@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_client::SaslDialer;
+use barnabas_client::{ConfiguredDialer, SaslDialer};
 use barnabas_net::{Bound, Encryption, ListenerConfig, ListenerRole, Listening, bind};
 use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, expire_waiters, maintain};
 use barnabas_runtime::Machine;
@@ -310,8 +310,10 @@ fn node(
     }
     let cluster_id = dirs.first().map(|dir| dir.meta.cluster_id.as_str()).unwrap_or_default();
     // SASL is spoken inside of TLS.
-    let dialer =
-        |listener: &str, login| SaslDialer::over(tls.dialer(listener, &machine.dialer), login);
+    let dialer = |listener: &str, login| {
+        let dialer = SaslDialer::over(tls.dialer(listener, &machine.dialer), login);
+        ConfiguredDialer::over(dialer, &config.file())
+    };
     let node = Node::new(NodeParts {
         identity: Identity { node_id: config.node_id, cluster_id: Arc::from(cluster_id) },
         clock: Arc::clone(&machine.clock),

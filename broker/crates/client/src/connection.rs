@@ -35,7 +35,8 @@ impl PeerConnection {
         client_id: String,
         max_frame: usize,
     ) -> Self {
-        Self::with_setup_limit(dialer, to, client_id, max_frame, SETUP)
+        let setup = dialer.timeouts().setup.unwrap_or(SETUP);
+        Self::with_setup_limit(dialer, to, client_id, max_frame, setup)
     }
 
     /// The same with another limit on the time that a connection takes to come about.

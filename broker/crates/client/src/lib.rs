@@ -18,6 +18,7 @@ mod peers;
 mod probe;
 mod progress;
 mod setup;
+mod timeouts;
 mod versions;
 
 #[cfg(test)]
@@ -30,3 +31,4 @@ pub use credentials::{Credentials, IssuedToken, read_token};
 pub use error::PeerError;
 pub use peers::Peers;
 pub use probe::Probe;
+pub use timeouts::ConfiguredDialer;

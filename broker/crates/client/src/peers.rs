@@ -29,7 +29,14 @@ impl Peers {
     /// No connections yet. The client id says who asks and what for.
     #[must_use]
     pub fn new(dialer: Arc<dyn Dialer>, client_id: String) -> Self {
-        Self { dialer, client_id, setup: SETUP, open: Mutex::default() }
+        let setup = dialer.timeouts().setup.unwrap_or(SETUP);
+        Self { dialer, client_id, setup, open: Mutex::default() }
+    }
+
+    /// `request.timeout.ms` if it is set, else `default`.
+    #[must_use]
+    pub fn request_timeout_or(&self, default: Duration) -> Duration {
+        self.dialer.timeouts().request.unwrap_or(default)
     }
 
     /// Waits so long for a connection to come about, versions included. The default suits nodes

@@ -15,10 +15,10 @@ use tokio::time::{sleep, timeout};
 use crate::link::Link;
 use crate::{PeerAddress, PeerError};
 
-/// How long a request waits for a connection. Kafka's `socket.connection.setup.timeout.ms` is
-/// 10 s, longer than a fail-over may take.
+/// How long a request waits for a connection unless `socket.connection.setup.timeout.ms` is set.
+/// Kafka's default of 10 s is longer than a fail-over may take.
 pub(crate) const SETUP: Duration = Duration::from_secs(2);
-/// How long an attempt may take in total: Kafka's `socket.connection.setup.timeout.max.ms`.
+/// How long an attempt may take in total unless `socket.connection.setup.timeout.max.ms` is set.
 const SETUP_MAX: Duration = Duration::from_secs(30);
 
 type Attempt = BoxFuture<'static, Result<Link, PeerError>>;
@@ -80,7 +80,7 @@ impl Setup {
 
     fn attempt(&self) -> Attempt {
         let (dialer, to, max_frame) = (Arc::clone(&self.dialer), self.to.clone(), self.max_frame);
-        let longest = self.limit.max(SETUP_MAX);
+        let longest = self.limit.max(dialer.timeouts().setup_max.unwrap_or(SETUP_MAX));
         let open = async move {
             let dialed = dialer.dial(&to.host, to.port).await;
             let stream = dialed.map_err(|error| PeerError::Unreachable(error.kind()))?;

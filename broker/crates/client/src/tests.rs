@@ -19,7 +19,9 @@ use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use crate::setup::SETUP;
-use crate::{Credentials, IssuedToken, PeerAddress, PeerError, Peers, Probe, SaslDialer};
+use crate::{
+    ConfiguredDialer, Credentials, IssuedToken, PeerAddress, PeerError, Peers, Probe, SaslDialer,
+};
 
 const LIMIT: Duration = Duration::from_secs(5);
 
@@ -184,7 +186,7 @@ async fn a_silent_peer_is_given_up_with_its_connection() {
     assert_eq!(*dialer.1.lock().unwrap(), 2);
 }
 
-/// Sends the first `pieces` tenths of a response, with a pause just short of the timeout before each.
+/// Sends the first `pieces` tenths of a response, each after a pause just short of the timeout.
 async fn trickle(other: &mut Other, header: &RequestHeader, pieces: usize) {
     let frame = encode_response(header.api_key, 18, header.correlation_id, &fetched(&[7; 1000]));
     let frame = frame.unwrap().bytes;
@@ -287,6 +289,20 @@ async fn a_slow_connection_setup_fails_its_request_and_serves_a_later_one() {
     };
     let (answer, ()) = tokio::join!(ask, serve);
     assert_eq!(answer, Ok(fetched(b"")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn configured_timeouts_replace_the_defaults() {
+    let (unset, dialer, _silent) = peers(1);
+    assert_eq!(unset.request_timeout_or(LIMIT), LIMIT);
+    let properties =
+        [("socket.connection.setup.timeout.ms", "45000"), ("request.timeout.ms", "90000")];
+    let properties = properties.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    let peers = Peers::new(ConfiguredDialer::over(dialer, &properties), "test".to_owned());
+    let limit = peers.request_timeout_or(LIMIT);
+    assert_eq!(limit, Duration::from_secs(90));
+    let late = peers.call(&address(), FetchRequest::default(), limit).await;
+    assert_eq!(late, Err(PeerError::Timeout(Duration::from_secs(45))));
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,7 +7,8 @@ use barnabas_metadata::Image;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_wire::Request;
 
-/// How long a broker may take to answer: longer than it waits for replicas.
+/// How long a broker may be silent: longer than it waits for replicas. `request.timeout.ms` can
+/// only raise it, or a marker would be sent again while the first is still being written.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
@@ -29,7 +30,8 @@ impl Brokers {
         let endpoint = self.settings.endpoint(image.cluster.broker(broker)?)?;
         let (host, port) = (endpoint.host.clone(), endpoint.port);
         let to = PeerAddress { id: broker, host, port };
-        let answer = self.peers.call(&to, request, ANSWER_MAX).await;
+        let limit = self.peers.request_timeout_or(ANSWER_MAX).max(ANSWER_MAX);
+        let answer = self.peers.call(&to, request, limit).await;
         answer
             .inspect_err(|error| {
                 tracing::debug!(broker, %error, api = %R::KEY, "a broker does not answer");

@@ -7,6 +7,6 @@ mod file;
 mod stream;
 
 pub use accept::{Acceptor, Claim, Network, SocketBuffers, TcpNetwork};
-pub use dial::{Dialer, PeerStream, Renewal, TcpDialer};
+pub use dial::{Dialer, PeerStream, PeerTimeouts, Renewal, TcpDialer};
 pub use file::FileSlice;
 pub use stream::Stream;

@@ -97,7 +97,7 @@ pub(super) mod reason {
         "a node gets its token with a client id and secret, or from a file";
     pub(in super::super) const TOKENS: &str =
         "requests for tokens take at most 10 s, and come after 80 % of the life of the last token";
-    pub(in super::super) const PEERS: &str = "connections between nodes have fixed limits";
+    pub(in super::super) const PEERS: &str = "request.timeout.ms applies instead";
     pub(in super::super) const KERBEROS: &str = "Kerberos (GSSAPI) is not supported";
     pub(in super::super) const JVM_CHOICE: &str = "it chooses among the parts of a JVM";
     pub(in super::super) const LINGER: &str = "records are written as they come";

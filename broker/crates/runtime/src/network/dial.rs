@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 use std::io;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -35,6 +36,17 @@ pub trait Renewal: Send {
     fn next(&mut self, correlation_id: i32, answer: Option<Bytes>) -> io::Result<Option<Bytes>>;
 }
 
+/// The timeouts between nodes that are configured explicitly. Each user has its own default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PeerTimeouts {
+    /// `socket.connection.setup.timeout.ms`.
+    pub setup: Option<Duration>,
+    /// `socket.connection.setup.timeout.max.ms`.
+    pub setup_max: Option<Duration>,
+    /// `request.timeout.ms`.
+    pub request: Option<Duration>,
+}
+
 /// Opens connections to other nodes.
 pub trait Dialer: Debug + Send + Sync {
     /// Connects; whoever calls bounds the time.
@@ -47,6 +59,11 @@ pub trait Dialer: Debug + Send + Sync {
         port: u16,
     ) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         self.dial(host, port)
+    }
+
+    /// The configured timeouts for these connections.
+    fn timeouts(&self) -> PeerTimeouts {
+        PeerTimeouts::default()
     }
 }
 

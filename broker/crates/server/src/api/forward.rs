@@ -23,7 +23,8 @@ use crate::controller_link::Delivery;
 use crate::node::Node;
 use repeat::Repeat;
 
-/// How long a request is tried, over elections and broken connections (`request.timeout.ms`).
+/// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
+/// is set.
 const TRY: Duration = Duration::from_secs(30);
 
 /// Serves an API, rights included.
@@ -42,7 +43,7 @@ pub(super) async fn forward<R: Repeat>(
         Some(link) if ctx.connection.role == ListenerRole::Broker => link,
         _ => return handle(node, ctx, request).await,
     };
-    let deadline = Instant::now() + TRY;
+    let deadline = Instant::now() + node.controller_dialer.timeouts().request.unwrap_or(TRY);
     let before = node.image.load_full();
     let mut sent = request.clone();
     // Whether an earlier attempt may have done what is asked.

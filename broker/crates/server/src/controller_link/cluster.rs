@@ -23,7 +23,8 @@ use super::{
 };
 use crate::metadata_log::{MetadataLink, MetadataThread};
 
-/// How long a request is tried, over elections and broken connections (`request.timeout.ms`).
+/// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
+/// is set.
 const ASK: Duration = Duration::from_secs(30);
 /// Pause after an attempt that failed, if no other leader becomes known before.
 const RETRY: Duration = Duration::from_millis(20);
@@ -87,7 +88,7 @@ impl ClusterController {
     }
 
     async fn ask_anywhere(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        let deadline = Instant::now() + ASK;
+        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
         let mut leadership = self.leadership.clone();
         let before = self.image.load_full();
         // Whether an earlier attempt may have done what is asked.
@@ -189,7 +190,7 @@ impl ClusterController {
         &self,
         change: VoterChange,
     ) -> Result<VoterChanged, ControllerUnavailable> {
-        let deadline = Instant::now() + ASK;
+        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
         let mut leadership = self.leadership.clone();
         let peers = &self.remote.others;
         while Instant::now() < deadline {
@@ -214,7 +215,7 @@ impl ClusterController {
     }
 
     async fn describe_anywhere(&self) -> Result<QuorumView, ControllerUnavailable> {
-        let deadline = Instant::now() + ASK;
+        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
         let mut leadership = self.leadership.clone();
         while Instant::now() < deadline {
             let now = leadership.borrow_and_update().clone();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use barnabas_metrics::ChannelMetrics;
-use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
+use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Renewal};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -25,6 +25,10 @@ impl Dialer for CountingDialer {
             let counted = Counted { stream, metrics: self.metrics.clone() };
             Ok(Box::new(counted) as Box<dyn PeerStream>)
         })
+    }
+
+    fn timeouts(&self) -> PeerTimeouts {
+        self.dialer.timeouts()
     }
 }
 

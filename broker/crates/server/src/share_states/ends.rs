@@ -16,7 +16,7 @@ use futures::future::join_all;
 use super::Results;
 use crate::node::Node;
 
-/// How long a leader may take to answer.
+/// How long a leader may be silent, unless `request.timeout.ms` is set.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
 /// The timestamp that asks for the end of a log.
@@ -74,7 +74,7 @@ async fn ask(
 ) -> Option<ListOffsetsResponse> {
     let endpoint = node.replication.endpoint(image.cluster.broker(leader)?)?;
     let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
-    let answer = node.peers.call(&to, request, ANSWER_MAX).await;
+    let answer = node.peers.call(&to, request, node.peers.request_timeout_or(ANSWER_MAX)).await;
     answer
         .inspect_err(|error| {
             tracing::debug!(broker = leader, %error, "a leader does not report the ends of logs");

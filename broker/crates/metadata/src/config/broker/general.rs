@@ -90,10 +90,10 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "request.timeout.ms",
         ConfigType::Int,
         "30000",
-        "How long an admin request may wait for other brokers, ms.",
+        "How long a broker waits for the controller or another broker, ms. Requests of \
+         coordinators wait at least 30000.",
     )
-    .high()
-    .inert(reason::PEERS),
+    .high(),
     def(
         "server.max.startup.time.ms",
         ConfigType::Long,

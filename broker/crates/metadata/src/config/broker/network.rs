@@ -137,16 +137,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "socket.connection.setup.timeout.max.ms",
         ConfigType::Long,
         "30000",
-        "Longest time to open a connection to a broker, ms.",
-    )
-    .inert(reason::PEERS),
+        "Longest time for one attempt to connect to another node, ms.",
+    ),
     def(
         "socket.connection.setup.timeout.ms",
         ConfigType::Long,
         "10000",
-        "First time limit to open a connection to a broker, ms.",
-    )
-    .inert(reason::PEERS),
+        "How long a request waits for a connection to another node, ms. 2000 unless set.",
+    ),
     def(
         "socket.listen.backlog.size",
         ConfigType::Int,

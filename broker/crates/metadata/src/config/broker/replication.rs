@@ -131,7 +131,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "replica.socket.timeout.ms",
         ConfigType::Int,
         "30000",
-        "Socket timeout of connections between brokers, ms.",
+        "How long a follower waits for a silent leader, ms. Unless set, 5000 at first and twice as \
+         long after each timeout.",
     )
     .high(),
     def(
