@@ -23,7 +23,7 @@ use barnabas_wire::api::offset_commit::{
 };
 use barnabas_wire::api::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
-use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
+use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 use bytes::Bytes;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -32,12 +32,18 @@ const TOPIC: &str = "t";
 /// Longer than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(30);
 
+/// The latest version of a request that the broker accepts.
+fn version<R: Request>() -> i16 {
+    // Version 6 is for two-phase commit.
+    if R::KEY == ApiKey::InitProducerId { 5 } else { R::VERSIONS.max }
+}
+
 /// A client's connection.
 struct Connection(TcpStream);
 
 impl Connection {
     fn send<R: Request>(&self, request: &R) {
-        let version = R::VERSIONS.max;
+        let version = version::<R>();
         let frame = encode_request(version, 1, Some("app"), request).expect("encodable");
         (&self.0).write_all(&frame.bytes).expect("sent");
     }
@@ -47,7 +53,7 @@ impl Connection {
         (&self.0).read_exact(&mut size).expect("an answer");
         let mut body = vec![0; u32::from_be_bytes(size) as usize];
         (&self.0).read_exact(&mut body).expect("a whole answer");
-        let version = R::VERSIONS.max;
+        let version = version::<R>();
         let mut decoder = Decoder::new(Bytes::from(body));
         ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
         R::Response::decode(&mut decoder, version).expect("an answer of that version")

@@ -1,14 +1,16 @@
-//! What earlier releases stored is there, and goes on.
+//! This release opens the data directories of earlier releases.
 //!
 //! To add the data of another release, run its `barnabas-broker dev --dir data`. Write with any
 //! client what the test looks for, end the broker with SIGTERM, and pack the folder:
 //! `tar czf release-COMMIT.tar.gz data`.
 
+mod v0_2_0;
+
 use std::path::Path;
 
 use barnabas_records::Batches;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponseTopic};
 use barnabas_wire::api::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use barnabas_wire::{ErrorCode, Records};
@@ -31,39 +33,55 @@ fn unpack(archive: &[u8], dir: &Path) {
     tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(dir).expect("an archive");
 }
 
-fn topic(broker: &Broker) -> MetadataResponseTopic {
+fn topic(broker: &Broker, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
     let topics = broker.ask(&request).topics.into_iter();
-    let is_it = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(TOPIC);
+    let is_it = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(name);
     topics.into_iter().find(is_it).expect("the topic is there")
 }
 
-fn values(broker: &Broker, partition: i32) -> Vec<String> {
+/// One `read_committed` Fetch from `offset`.
+fn fetch(broker: &Broker, name: &str, partition: i32, offset: i64) -> PartitionData {
     let partitions = vec![FetchPartition {
         partition,
+        fetch_offset: offset,
         partition_max_bytes: i32::MAX,
         ..FetchPartition::default()
     }];
-    let topic_id = topic(broker).topic_id;
+    let topic_id = topic(broker, name).topic_id;
     let request = FetchRequest {
         max_wait_ms: i32::try_from(PATIENCE.as_millis()).expect("small"),
         min_bytes: 1,
+        isolation_level: 1,
         topics: vec![FetchTopic { topic_id, partitions, ..FetchTopic::default() }],
         ..FetchRequest::default()
     };
-    let mut fetched = broker.ask(&request).responses.remove(0).partitions.remove(0);
+    let fetched = broker.ask(&request).responses.remove(0).partitions.remove(0);
     assert_eq!(fetched.error_code, ErrorCode::NONE);
-    let Some(Records::Inline(bytes)) = fetched.records.take() else { panic!("no records") };
-    let mut values = Vec::new();
-    for batch in Batches::new(bytes) {
-        let batch = batch.expect("a batch");
-        let payload = batch.decompress(1 << 20).expect("a known codec");
-        values.extend(batch.records(&payload).map(|record| {
-            let value = record.expect("a record").value.expect("a value");
-            String::from_utf8_lossy(value).into_owned()
-        }));
+    fetched
+}
+
+/// The values of a partition up to its last stable offset, aborted ones included. A tombstone is
+/// `null`.
+fn values(broker: &Broker, name: &str, partition: i32) -> Vec<String> {
+    let (mut values, mut offset) = (Vec::new(), 0);
+    loop {
+        let fetched = fetch(broker, name, partition, offset);
+        let Some(Records::Inline(bytes)) = fetched.records else { panic!("no records") };
+        for batch in Batches::new(bytes) {
+            let batch = batch.expect("a batch");
+            offset = batch.header.next_offset();
+            let payload = batch.decompress(1 << 20).expect("a known codec");
+            let records = batch.records(&payload).filter(|_| !batch.header.is_control());
+            values.extend(records.map(|record| {
+                let value = record.expect("a record").value.unwrap_or(b"null");
+                String::from_utf8_lossy(value).into_owned()
+            }));
+        }
+        if offset >= fetched.last_stable_offset {
+            return values;
+        }
     }
-    values
 }
 
 fn retention(broker: &Broker) -> Option<String> {
@@ -91,6 +109,18 @@ fn committed(broker: &Broker, group: &str) -> Vec<i64> {
     topics.flat_map(|topic| &topic.partitions).map(|it| it.committed_offset).collect()
 }
 
+/// Checks what the archives of all releases contain.
+fn assert_orders_and_offsets(broker: &Broker, topic_id: &str) {
+    let topic = topic(broker, TOPIC);
+    assert_eq!((topic.topic_id.to_string().as_str(), topic.partitions.len()), (topic_id, 2));
+    assert_eq!(retention(broker).as_deref(), Some("-1"));
+    assert_eq!(values(broker, TOPIC, 0), ["zero", "one", "two"]);
+    assert_eq!(values(broker, TOPIC, 1), ["packed"; 20]);
+    for group in GROUPS {
+        assert_eq!(committed(broker, group), [2], "{group}");
+    }
+}
+
 #[test]
 fn the_data_of_the_first_release_is_whole() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -99,14 +129,7 @@ fn the_data_of_the_first_release_is_whole() {
     for _ in 0..2 {
         let mut broker =
             Broker::start_with(&dir.path().join("data"), &["--override", KEEP_OFFSETS]);
-        let topic = topic(&broker);
-        assert_eq!((topic.topic_id.to_string().as_str(), topic.partitions.len()), (TOPIC_ID, 2));
-        assert_eq!(retention(&broker).as_deref(), Some("-1"));
-        assert_eq!(values(&broker, 0), ["zero", "one", "two"]);
-        assert_eq!(values(&broker, 1), ["packed"; 20]);
-        for group in GROUPS {
-            assert_eq!(committed(&broker, group), [2], "{group}");
-        }
+        assert_orders_and_offsets(&broker, TOPIC_ID);
         assert_eq!(broker.terminate(), Some(0));
     }
 }

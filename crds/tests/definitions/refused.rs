@@ -14,8 +14,9 @@ use serde_json::Value;
 
 use crate::support;
 
-/// The first release.
-const FIRST: &str = "c0544891e4f86477130f96183547974ec6920500";
+/// The commits of 0.1.0 and 0.2.0.
+const RELEASES: [&str; 2] =
+    ["c0544891e4f86477130f96183547974ec6920500", "52bb32eba238251ec10320d81f4d1fa125578438"];
 
 #[test]
 fn bad_manifests_are_refused() {
@@ -57,13 +58,17 @@ fn samples_are_accepted() {
 
 #[test]
 #[ignore = "needs git and the history of the repository"]
-fn what_the_first_release_accepted_is_accepted_still() {
+fn what_earlier_releases_accepted_is_still_accepted() {
+    RELEASES.into_iter().for_each(accepts_manifests_of);
+}
+
+fn accepts_manifests_of(release: &str) {
     let crds = barnabas_crds::definitions();
     let folders = ["crds/tests/good/", "crds/tests/bad/", "manifests/samples/"];
-    let files = git(&[&["ls-tree", "--name-only", FIRST][..], &folders].concat());
+    let files = git(&[&["ls-tree", "--name-only", release][..], &folders].concat());
     let mut accepted = 0;
     for file in files.lines() {
-        let mut documents = documents(&git(&["show", &format!("{FIRST}:{file}")]));
+        let mut documents = documents(&git(&["show", &format!("{release}:{file}")]));
         if file.contains("/bad/") {
             // It was refused; what it was an update of was not.
             documents.pop();
