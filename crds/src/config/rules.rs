@@ -1,8 +1,4 @@
 //! CEL rules over a map of Kafka configs, made from the tables of names, types and bounds.
-//!
-//! They are most of a definition, whose size is limited. YAML doubles every single quote of a text
-//! that it has to quote as a whole. So none begins with `[` or `!`, or has a colon before a space,
-//! and lists have no spaces.
 
 use std::collections::BTreeMap;
 

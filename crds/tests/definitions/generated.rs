@@ -11,11 +11,13 @@ fn generated_files_are_up_to_date() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 
+/// Client-side `kubectl apply` stores a CRD as compact JSON in an annotation of at most 262,144
+/// bytes.
 #[test]
-fn definitions_are_small() {
+fn definitions_fit_into_the_annotation_of_kubectl_apply() {
     for crd in barnabas_crds::definitions() {
-        let size = serde_yaml::to_string(&crd).unwrap().len();
-        assert!(size < 100_000, "{} has {size} bytes", crd.name_any());
+        let size = serde_json::to_string(&crd).unwrap().len();
+        assert!(size <= 200_000, "{} has {size} bytes", crd.name_any());
     }
 }
 
