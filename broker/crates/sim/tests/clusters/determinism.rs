@@ -1,5 +1,5 @@
-//! The same seed is the same simulation. Without `--cfg tokio_unstable` the order of waiters is
-//! tokio's secret; the stage of `make test` that simulates has it, and compares its seeds, too.
+//! The same seed is the same simulation. Only with `--cfg tokio_unstable` can the seed decide the
+//! order in which tokio wakes waiters.
 
 use barnabas_sim::scenario::Scale;
 use barnabas_sim::{Outcome, Scenario, simulate};
@@ -10,6 +10,7 @@ fn run(seed: u64, nodes: i32) -> Outcome {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs --cfg tokio_unstable, as in `make test`")]
 fn the_same_seed_is_the_same_simulation() {
     for nodes in [1, 3] {
         let (once, again) = (run(0, nodes), run(0, nodes));

@@ -3,7 +3,6 @@
 
 #![allow(unexpected_cfgs, reason = "tokio_unstable is tokio's")]
 
-#[cfg(tokio_unstable)]
 mod determinism;
 mod shares;
 mod smoke;

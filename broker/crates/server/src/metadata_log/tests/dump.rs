@@ -4,9 +4,8 @@ use std::process::Command;
 
 use super::*;
 
-/// The jars of Apache Kafka 4.3.1, when the machine has them: `KAFKA_LIBS`.
-fn dump(file: &Path) -> Option<String> {
-    let libs = std::env::var("KAFKA_LIBS").ok()?;
+fn dump(file: &Path) -> String {
+    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS is the directory of Kafka's jars");
     let output = Command::new("java")
         .args(["-cp", &format!("{libs}/*"), "org.apache.kafka.tools.DumpLogSegments"])
         .args(["--cluster-metadata-decoder", "--files"])
@@ -15,10 +14,11 @@ fn dump(file: &Path) -> Option<String> {
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
-    Some(text)
+    text
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Java and the jars of Apache Kafka"]
 async fn kafka_reads_our_log_and_our_snapshots() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
@@ -31,10 +31,7 @@ async fn kafka_reads_our_log_and_our_snapshots() {
     }
     running.stop().await;
     let metadata = path.join(METADATA_DIR);
-    let Some(log) = dump(&metadata.join("00000000000000000000.log")) else {
-        eprintln!("KAFKA_LIBS is not set: Kafka's own tools were not asked");
-        return;
-    };
+    let log = dump(&metadata.join("00000000000000000000.log"));
     for expected in [
         "LeaderChange",
         "\"type\":\"BEGIN_TRANSACTION_RECORD\"",
@@ -48,14 +45,16 @@ async fn kafka_reads_our_log_and_our_snapshots() {
         assert!(log.contains(expected), "{expected} is not in\n{log}");
     }
     assert!(!log.to_lowercase().contains("error"), "{log}");
-    let bootstrap = dump(&path.join("bootstrap.checkpoint")).unwrap();
+    let bootstrap = dump(&path.join("bootstrap.checkpoint"));
     assert!(bootstrap.contains("metadata.version"), "{bootstrap}");
     let snapshots = std::fs::read_dir(&metadata).unwrap().filter_map(|entry| {
         let path = entry.unwrap().path();
         (path.extension()? == "checkpoint").then_some(path)
     });
+    let snapshots: Vec<_> = snapshots.collect();
+    assert!(!snapshots.is_empty(), "no snapshot was written");
     for snapshot in snapshots {
-        let text = dump(&snapshot).unwrap();
+        let text = dump(&snapshot);
         assert!(text.contains("SnapshotHeader") && text.contains("SnapshotFooter"), "{text}");
         assert!(text.contains("\"type\":\"TOPIC_RECORD\""), "{text}");
     }
