@@ -62,27 +62,31 @@ release: musl ## Make and try a release (REGISTRY=HOST/PATH; ARM64=0: only amd64
 		$(if $(FILES_ONLY),--files-only)
 
 .PHONY: test
-test: musl ## Every check: format, lints, tests, clients, scenarios on a real Kubernetes
+test: musl ## The gate of CI: format, lints, tests, a simulation, clients, core Kubernetes scenarios
 	@$(E2E) test
+
+.PHONY: qualify
+qualify: musl ## All slower checks (SHARD=name: only that shard; an unknown name lists them)
+	@$(E2E) qualify $(SHARD)
 
 .PHONY: check
 check: musl ## Before a commit: format, lints and the tests that take seconds
 	@$(E2E) test format lints quick
 
 .PHONY: clients
-clients: musl ## Only the client matrix of `make test`
+clients: musl ## The client matrix
 	@$(E2E) test clients
 
 .PHONY: scenarios
-scenarios: musl ## Only the scenarios on a real Kubernetes of `make test`
+scenarios: musl ## All scenarios on a real Kubernetes
 	@$(E2E) test scenarios installations
 
 .PHONY: upgrade
-upgrade: musl ## An upgrade from the first release under load; the first run builds that release
+upgrade: musl ## Upgrades from earlier releases under load; the first run builds those releases
 	@$(E2E) upgrade
 
 .PHONY: cluster
-cluster: musl ## Only the faults and Java's tools on three brokers of `make test`
+cluster: musl ## Faults and Kafka's tools on three brokers
 	@$(E2E) test cluster tools
 
 RELEASED = $(CARGO_TARGET_DIR)/$(MUSL)/release/barnabas-broker

@@ -69,19 +69,19 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     CLIENTS.iter().map(|client| client.name)
 }
 
-/// Runs the clients whose name contains `only` and prints a verdict for each. Only a broker that is
-/// started here has security.
+/// Runs the clients whose name contains one of `only`, or all if it is empty, and prints a verdict
+/// for each. Only a broker that is started here has security.
 ///
 /// # Errors
 /// When the broker with security does not start, or no client has such a name.
-pub fn run(target: &Target<'_>, only: Option<&str>) -> Result<Tally> {
+pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
     let with_own_broker: &[&str] = match target {
         Target::Binary(_) => &[metrics::NAME, SECURITY],
         Target::Bootstrap(_) => &[],
     };
     let mut known = names().chain(with_own_broker.iter().copied());
-    let is_known = only.is_none_or(|only| known.any(|name| name.contains(only)));
-    ensure!(is_known, "no client has such a name");
+    let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
+    ensure!(known.any(is_chosen), "no client has such a name");
     let folder = tempfile::tempdir()?;
     let matrix = Matrix {
         sources: crate::repository().join("e2e/clients"),
@@ -97,12 +97,12 @@ pub fn run(target: &Target<'_>, only: Option<&str>) -> Result<Tally> {
         tally.check(SECURITY, || secured.administer(&matrix.sources, &folder));
     }
     if let Target::Binary(binary) = target
-        && only.is_none_or(|only| metrics::NAME.contains(only))
+        && is_chosen(metrics::NAME)
     {
         let folder = folder.path().join("metrics");
         tally.check(metrics::NAME, || metrics::run(&matrix.sources, binary, &folder));
     }
-    for client in CLIENTS.iter().filter(|c| only.is_none_or(|only| c.name.contains(only))) {
+    for client in CLIENTS.iter().filter(|client| is_chosen(client.name)) {
         let folder = folder.path().join(client.name);
         tally.check(client.name, || matrix.one(client, &folder));
     }

@@ -99,6 +99,17 @@ pub fn run(setting: Setting<'_>, names: &[String], json: Option<&Path>) -> Resul
     Ok(tally)
 }
 
+/// Kills leaders under load and checks that every send succeeds and no record is lost. Failover
+/// times are only printed, so this suits a build with assertions on a busy machine.
+///
+/// # Errors
+/// When the cluster does not recover, or records are lost, duplicated or reordered.
+pub fn kill_leaders_untimed(setting: Setting<'_>) -> Result<()> {
+    let mut figures = leaders::kill(setting)?;
+    figures.iter_mut().filter(|figure| figure.unit == "s").for_each(|time| time.goal = None);
+    judge(setting, &figures)
+}
+
 fn one(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     println!("  {} …", fault.name);
     let begun = Instant::now();

@@ -59,13 +59,19 @@ enum Command {
         #[arg(long)]
         files_only: bool,
     },
-    /// Every check of the repository.
+    /// The gate that every change must pass, or single stages.
     Test {
-        /// The stages to run; all if none is named.
+        /// The stages to run, of the gate or of any shard; the gate if none is named.
         stages: Vec<String>,
         /// Where the summary is written instead of being printed.
         #[arg(long, value_name = "FILE", hide = true)]
         report: Option<PathBuf>,
+    },
+    /// The checks that are too slow for the gate, in independent shards.
+    Qualify {
+        /// The shards to run; all if none is named.
+        #[arg(value_delimiter = ',')]
+        shards: Vec<String>,
     },
     /// Scenarios on real pods.
     Scenarios {
@@ -75,7 +81,7 @@ enum Command {
         #[arg(long)]
         keep: bool,
     },
-    /// Upgrades from the first release under load, on test beds of their own.
+    /// Upgrades from earlier releases under load, on test beds of their own.
     Upgrade,
     /// Unmodified clients of the field against one broker.
     Clients(ClientsArguments),
@@ -327,7 +333,8 @@ fn run(command: Command) -> Result<()> {
         Command::Release { registry, arm64, macos, files_only } => {
             make_release(&registry, arm64, macos, files_only)
         }
-        Command::Test { stages, report } => checks::run(&stages, report.as_deref()),
+        Command::Test { stages, report } => checks::test(&stages, report.as_deref()),
+        Command::Qualify { shards } => checks::qualify(&shards),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
         Command::Upgrade => scenario::upgrade()?.conclude(),
         Command::Bench(arguments) => bench(arguments),
@@ -411,7 +418,7 @@ fn load(arguments: &LoadArguments) -> Result<()> {
 
 fn scenarios(names: &[String], keep: bool) -> Result<()> {
     let bed = Bed::up(&scenario::bed_name())?;
-    let outcome = scenario::run(&bed, names, &mut || {});
+    let outcome = scenario::run(&bed, names);
     if !keep {
         bed.down();
     }
@@ -423,7 +430,7 @@ fn clients(arguments: &ClientsArguments) -> Result<()> {
         ClientsTarget { broker: Some(binary), .. } => Target::Binary(binary),
         ClientsTarget { bootstrap, .. } => Target::Bootstrap(bootstrap.as_deref().unwrap_or("")),
     };
-    barnabas_e2e::clients::run(&target, arguments.only.as_deref())?.conclude()
+    barnabas_e2e::clients::run(&target, arguments.only.as_deref().as_slice())?.conclude()
 }
 
 fn found(name: &str) -> Result<Bed> {

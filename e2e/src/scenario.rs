@@ -42,7 +42,7 @@ mod survive_the_kill_of_all;
 mod survive_the_loss_of_a_zone;
 mod turn_security_on;
 mod upgrade_and_uninstall_the_chart;
-mod upgrade_from_the_first_release;
+mod upgrade_from_earlier_releases;
 mod use_service_accounts;
 mod use_the_images;
 mod user;
@@ -59,8 +59,8 @@ use crate::bed::Bed;
 use crate::cache;
 use crate::checkout::Binaries;
 use crate::deployment;
+use crate::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
 use crate::failure::{Failure, Result};
-use crate::first_release::FirstRelease;
 use crate::kubernetes::Kubernetes;
 use crate::progress::step;
 use crate::tally::Tally;
@@ -155,8 +155,7 @@ const LONG: &[Scenario] = &[Scenario {
     run: serve_thousands_of_users::run,
 }];
 
-/// These compare times or hold them to limits, when all of [`QUEUE`] and all other work have ended.
-/// Niceness does not protect them: it counts only within a cgroup, and pods have their own.
+/// These compare times or hold them to limits, so they run alone, after all of [`QUEUE`].
 const LAST: &[Scenario] = &[
     Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: keep_tenants_apart::run },
     Scenario { name: "reach-the-figures", company: Company::ALONE, run: reach_the_figures::run },
@@ -172,13 +171,22 @@ const INSTALLATIONS: &[Scenario] = &[
     Scenario { name: "install-a-release", company: Company::ALONE, run: install_a_release::run },
 ];
 
-/// These begin with the operator of the first release, which would be in the way of all others.
+/// These begin with the operator of an earlier release, so each needs its own test cluster.
 const UPGRADES: &[Scenario] = &[
-    Scenario { name: "upgrade", company: Company::ALONE, run: upgrade_from_the_first_release::run },
+    Scenario {
+        name: "upgrade",
+        company: Company::ALONE,
+        run: upgrade_from_earlier_releases::from_0_1_0,
+    },
     Scenario {
         name: "upgrade-and-turn-security-on",
         company: Company::ALONE,
-        run: upgrade_from_the_first_release::run_with_security,
+        run: upgrade_from_earlier_releases::from_0_1_0_with_security,
+    },
+    Scenario {
+        name: "upgrade-from-0-2-0",
+        company: Company::ALONE,
+        run: upgrade_from_earlier_releases::from_0_2_0,
     },
 ];
 
@@ -198,11 +206,10 @@ pub fn parts() -> [Vec<String>; 2] {
 }
 
 /// Installs the operator on a bed and runs the scenarios of these names, or all but the long ones.
-/// `be_alone` ends or awaits what else runs on this machine, before something is measured.
 ///
 /// # Errors
 /// When there is no scenario of a name, or the operator cannot be installed.
-pub fn run(bed: &Bed, names: &[String], be_alone: &mut dyn FnMut()) -> Result<Tally> {
+pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
     let all = [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten();
     let known: Vec<&str> = all.map(|one| one.name).collect();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
@@ -222,15 +229,10 @@ pub fn run(bed: &Bed, names: &[String], be_alone: &mut dyn FnMut()) -> Result<Ta
     tally.check("removal of their namespaces", || {
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
-    let mut alone = |scenario: &Scenario| {
+    for scenario in LAST.iter().chain(INSTALLATIONS).filter(is_chosen) {
         tally.add(one(bed, &kubernetes, scenario, false));
         tally.check("removal of its namespace", || await_removal(&kubernetes, scenario.name));
-    };
-    for scenario in LAST.iter().filter(is_chosen) {
-        be_alone();
-        alone(scenario);
     }
-    INSTALLATIONS.iter().filter(is_chosen).for_each(alone);
     Ok(tally)
 }
 
@@ -265,13 +267,14 @@ fn side_by_side(bed: &Bed, kubernetes: &Kubernetes, mut waiting: Vec<&'static Sc
     tally
 }
 
-/// Upgrades from the first release, each time on a new bed.
+/// Upgrades from earlier releases, each time on a new bed.
 ///
 /// # Errors
 /// When a release cannot be built, or a bed does not come up.
 pub fn upgrade() -> Result<Tally> {
     // A bed does not have to share the machine with builds.
-    FirstRelease::build()?;
+    EarlierRelease::build(V0_1_0)?;
+    EarlierRelease::build(V0_2_0)?;
     Binaries::build()?;
     let name = format!("upgrade-{}", bed_name());
     let mut tally = Tally::default();

@@ -16,13 +16,15 @@ pub struct Tally {
     pub passed: usize,
     /// Those that did not.
     pub failed: usize,
-    /// What those are called and why they failed, in one line or more each.
+    /// Tests that did not run because they need another tool.
+    pub skipped: usize,
+    /// What the failed ones are called and why they failed, in one line or more each.
     pub causes: Vec<String>,
 }
 
 impl Tally {
     /// One check that held.
-    pub const ONE: Self = Self { passed: 1, failed: 0, causes: Vec::new() };
+    pub const ONE: Self = Self { passed: 1, failed: 0, skipped: 0, causes: Vec::new() };
 
     /// One check that did not, and why.
     pub fn failure(cause: &str) -> Self {
@@ -40,6 +42,7 @@ impl Tally {
     pub fn add(&mut self, other: Self) {
         self.passed += other.passed;
         self.failed += other.failed;
+        self.skipped += other.skipped;
         self.causes.extend(other.causes);
     }
 
@@ -67,7 +70,11 @@ impl Tally {
     /// # Errors
     /// When a check failed.
     pub fn conclude(&self) -> Result<()> {
-        println!("{} passed, {} failed", self.passed, self.failed);
+        let Self { passed, failed, skipped, .. } = self;
+        match skipped {
+            0 => println!("{passed} passed, {failed} failed"),
+            _ => println!("{passed} passed, {failed} failed, {skipped} skipped"),
+        }
         if self.failed == 0 {
             return Ok(());
         }

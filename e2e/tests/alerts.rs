@@ -1,4 +1,4 @@
-//! The alerts of the chart: each says what to do. `make test` also has them fire.
+//! The alerts of the chart: each says what to do. `make qualify` also has them fire.
 
 use std::collections::BTreeSet;
 

@@ -38,12 +38,6 @@ impl Beside {
         Ok(Self { names: names.join(", "), process, folder })
     }
 
-    /// Waits until the last one has ended.
-    pub(super) fn wait(&mut self) {
-        // Whoever asks for the report hears of a failure.
-        let _status = self.process.0.wait();
-    }
-
     /// Waits for the end, shows what was printed, and says what came of it.
     ///
     /// # Errors

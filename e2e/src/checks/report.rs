@@ -86,7 +86,7 @@ impl Report {
             println!("{}", stage.line());
             total.add(stage.tally.clone());
         }
-        print!("{spent}: ");
+        println!("{spent}");
         total.conclude()
     }
 }

@@ -45,7 +45,7 @@ const PAGES: &[(&str, &[Row])] = &[
         &[
             (
                 "make test",
-                LeftOut("it would start itself: `installations` does what `make up` does"),
+                LeftOut("it would start itself: the stage `up` does what `make up` does"),
             ),
             ("helm install", Typed(Release)),
             ("-p barnabas-broker -- dev", Typed(Commands)),

@@ -1,7 +1,7 @@
 //! Apache Kafka reads what we write and the other way round.
 //!
 //! Needs Java and the jars of Apache Kafka 4.3: `KAFKA_LIBS=<folder> cargo test -p
-//! barnabas-storage --test kafka -- --ignored`, as `make test` does.
+//! barnabas-storage --test kafka -- --ignored`, as `make qualify` does.
 
 #![expect(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 

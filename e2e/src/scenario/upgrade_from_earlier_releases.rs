@@ -1,5 +1,5 @@
-//! The operator and the brokers of the first release are upgraded under the load of a default
-//! client, and nobody who sends or reads notices more than a wait.
+//! The operator and the brokers of an earlier release are upgraded under the load of a default
+//! client, which sees delays but no errors.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::checkout::Binaries;
+use crate::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
 use crate::failure::{Context, Result};
-use crate::first_release::FirstRelease;
 use crate::image::Image;
 use crate::scenario::brokers::{Brokers, Patience, THREE};
 use crate::scenario::release_files;
@@ -20,58 +20,81 @@ use crate::scenario::watch::{Pods, Watch, always_ready};
 use crate::{deployment, ensure, release};
 
 const CLUSTER: &str = "veteran";
-/// The images of the first release: those of this one are named as its chart expects.
-const BROKER: &str = "localhost/barnabas/broker:first";
-const OPERATOR: &str = "localhost/barnabas/operator:first";
+/// The images of the earlier release. Those of this one have the names that its chart expects.
+const BROKER: &str = "localhost/barnabas/broker:earlier";
+const OPERATOR: &str = "localhost/barnabas/operator:earlier";
 /// helm goes on with the values of the release before, unless it is given some: these are those of
 /// the chart.
 const DEFAULTS: &[&str] = &["image.tag=", "brokerImage="];
 /// How long all nodes may take, each up to four times.
 const ROLLED_MAX: Duration = Duration::from_secs(480);
 
-/// How often each node restarts: for the new image, which understands TLS, then to speak it, then
-/// to speak nothing else.
-const ROLLS: usize = 3;
+/// Restarts of each 0.1.0 node: for the new image, to start using TLS, and to require it.
+const ROLLS_FROM_0_1_0: usize = 3;
+const RECORD: &str = "a record";
 
-/// Nodes of the first release, which know no TLS, meet others on their way to it. What the first
-/// release accepted is accepted still.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    upgrade(stage, ROLLS..=ROLLS, || Ok(()))?;
-    for file in FirstRelease::build()?.manifests()? {
+/// Nodes of 0.1.0 have no TLS, and must replicate with upgraded nodes until all use it.
+pub(super) fn from_0_1_0(stage: &Stage<'_>) -> Result<()> {
+    let release = install_earlier(stage, V0_1_0)?;
+    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0, || Ok(()))?;
+    accepts_manifests_of(stage, &release)
+}
+
+/// Security is enabled during the upgrade, which restarts already upgraded nodes once more.
+pub(super) fn from_0_1_0_with_security(stage: &Stage<'_>) -> Result<()> {
+    install_earlier(stage, V0_1_0)?;
+    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(stage))?;
+    reads_its_record(&user_with_a_record(stage)?)
+}
+
+/// The credentials, ACLs and certificates that 0.2.0 created still work after one rolling restart.
+pub(super) fn from_0_2_0(stage: &Stage<'_>) -> Result<()> {
+    install_earlier(stage, V0_2_0)?;
+    enable_security(stage)?;
+    stage.settled(CLUSTER, ROLLED_MAX)?;
+    let user = user_with_a_record(stage)?;
+    upgrade(stage, 1..=1, || Ok(()))?;
+    reads_its_record(&user)
+}
+
+fn accepts_manifests_of(stage: &Stage<'_>, release: &EarlierRelease) -> Result<()> {
+    for file in release.manifests()? {
         let file = file.display().to_string();
         stage.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
     }
     Ok(())
 }
 
-/// Somebody does not wait for the end of the upgrade to ask for security. That takes one more
-/// restart of nodes that were upgraded before.
-pub(super) fn run_with_security(stage: &Stage<'_>) -> Result<()> {
+fn enable_security(stage: &Stage<'_>) -> Result<()> {
     let authentication = json!({"type": "scram-sha-512"});
     let listeners = json!([
         {"name": "clients", "port": 9092},
         {"name": "users", "port": 9093, "tls": true, "authentication": authentication},
     ]);
-    upgrade(stage, ROLLS..=ROLLS + 1, || stage.change(CLUSTER, &json!({"listeners": listeners})))?;
+    stage.change(CLUSTER, &json!({"listeners": listeners}))
+}
+
+fn user_with_a_record<'a>(stage: &'a Stage<'a>) -> Result<User<'a>> {
     stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
     stage.ready("kafkatopic/orders")?;
     let user = User::create(stage, (CLUSTER, "app"), "scram-sha-512", "orders")?;
-    user.send("orders", "a record\n")?;
+    user.send("orders", &format!("{RECORD}\n"))?;
+    Ok(user)
+}
+
+fn reads_its_record(user: &User<'_>) -> Result<()> {
     let read = user.receive("orders")?;
-    ensure!(read.trim() == "a record", "{read:?} came back");
+    ensure!(read.trim() == RECORD, "{read:?} came back");
     Ok(())
 }
 
-/// Upgrades a cluster of three nodes that are brokers and controllers, and does something
-/// `meanwhile`. Says how often each node may restart.
+/// Upgrades the operator, and with it the cluster, under load. `meanwhile` runs once the rolling
+/// update has begun. `restarts` is how often each node may restart.
 fn upgrade(
     stage: &Stage<'_>,
     restarts: RangeInclusive<usize>,
     meanwhile: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
-    install_first(stage)?;
-    stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
 
@@ -107,11 +130,15 @@ fn install_next(stage: &Stage<'_>) -> Result<String> {
     release_files::images(&folder)?.into_iter().next().context("a release without images")
 }
 
-fn install_first(stage: &Stage<'_>) -> Result<()> {
-    let first = FirstRelease::build()?;
-    let Binaries { broker, operator } = first.binaries();
+/// Installs the release of `commit`, and a cluster of three combined nodes.
+fn install_earlier(stage: &Stage<'_>, commit: &str) -> Result<EarlierRelease> {
+    let release = EarlierRelease::build(commit)?;
+    let Binaries { broker, operator } = release.binaries();
     stage.bed.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
     stage.bed.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
-    let broker = format!("brokerImage={BROKER}");
-    deployment::install_chart(&stage.kubernetes, &first.chart(), &["image.tag=first", &broker])
+    let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
+    deployment::install_chart(&stage.kubernetes, &release.chart(), &values)?;
+    stage.apply(&cluster_of(CLUSTER, THREE))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    Ok(release)
 }

@@ -1,4 +1,4 @@
-//! The first release, to upgrade from: built once from the history of the repository, and kept.
+//! Earlier releases to upgrade from, built once from git history and cached.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,28 +8,32 @@ use crate::checkout::{self, Binaries};
 use crate::failure::{Context, Result};
 use crate::{cache, program, progress};
 
-const COMMIT: &str = "c0544891e4f86477130f96183547974ec6920500";
-/// Its programs, which are named like their packages.
+/// The commit of release 0.1.0.
+pub const V0_1_0: &str = "c0544891e4f86477130f96183547974ec6920500";
+/// The commit of release 0.2.0.
+pub const V0_2_0: &str = "52bb32eba238251ec10320d81f4d1fa125578438";
+/// The programs of a release, which are named like their packages.
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
 /// The folder with its files as git has them.
 const SOURCES: &str = "sources";
 /// Its folders with manifests that it accepted.
 const MANIFESTS: [&str; 2] = ["crds/tests/good", "manifests/samples"];
 
-/// The first release.
+/// The programs and sources of an earlier release.
 #[derive(Debug)]
-pub struct FirstRelease {
+pub struct EarlierRelease {
     folder: PathBuf,
 }
 
-impl FirstRelease {
-    /// Finds it in the cache, or builds it.
+impl EarlierRelease {
+    /// Finds the release of `commit` in the cache, or builds it.
     ///
     /// # Errors
     /// When git does not have it, or the build fails.
-    pub fn build() -> Result<Self> {
-        let folder = cache::folder("first-release", &[COMMIT.as_bytes()], |folder| {
-            progress::step("build the first release (once, many minutes)", || make(folder))
+    pub fn build(commit: &str) -> Result<Self> {
+        let folder = cache::folder("release", &[commit.as_bytes()], |folder| {
+            let what = format!("build the release {commit:.7} (once, many minutes)");
+            progress::step(&what, || make(commit, folder))
         })?;
         Ok(Self { folder })
     }
@@ -62,12 +66,12 @@ impl FirstRelease {
     }
 }
 
-fn make(folder: &Path) -> Result<()> {
+fn make(commit: &str, folder: &Path) -> Result<()> {
     let (sources, archive) = (folder.join(SOURCES), folder.join("sources.tar"));
     let mut git = Command::new("git");
-    git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(COMMIT);
+    git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
     program::output(&mut git)
-        .context("the commit of the first release (a shallow clone lacks it)")?;
+        .context(format!("commit {commit} is missing: run `git fetch --unshallow`"))?;
     tar::Archive::new(File::open(&archive)?).unpack(&sources)?;
     fs::remove_file(&archive)?;
     let target = folder.join("target");

@@ -1,0 +1,90 @@
+//! Which [stages](super::stages) belong to the gate and to each shard, and which run concurrently.
+
+/// Niceness of stages that mostly wait for other processes and tolerate a busy machine.
+const IO_BOUND: u8 = 10;
+/// Niceness of stages that only compute.
+const CPU_BOUND: u8 = 19;
+
+/// Stages that run at the same time. The next phase starts when all have ended.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Phase<'a> {
+    /// Run in order, at normal priority: tests of timeouts and Kubernetes need the CPU promptly.
+    pub(super) foreground: &'a [&'a str],
+    /// Each list runs in order in a process of its own, with the given niceness.
+    pub(super) background: &'a [(&'a [&'a str], u8)],
+}
+
+impl<'a> Phase<'a> {
+    const fn alone(foreground: &'a [&'a str]) -> Self {
+        Self { foreground, background: &[] }
+    }
+
+    /// The names of all stages of the phase.
+    pub(super) fn stages(&self) -> impl Iterator<Item = &'a str> {
+        let background = self.background.iter().flat_map(|(names, _)| *names);
+        self.foreground.iter().chain(background).copied()
+    }
+}
+
+/// A part of `make qualify`. It builds what it needs and depends on no other shard.
+pub(super) struct Shard {
+    pub(super) name: &'static str,
+    pub(super) phases: &'static [Phase<'static>],
+}
+
+/// `make test`: at most 20 minutes with warm caches on two cores, and no release build.
+pub(super) const GATE: &[Phase<'static>] = &[
+    Phase::alone(&["format", "lints", "dependencies"]),
+    Phase {
+        foreground: &["unit", "up"],
+        background: &[
+            (&["smoke-clients", "rights", "leader-kill"], IO_BOUND),
+            (&["smoke-simulation"], CPU_BOUND),
+        ],
+    },
+    Phase::alone(&["smoke-scenarios"]),
+];
+
+/// `make qualify`: at most 45 minutes each on two cores.
+pub(super) const SHARDS: &[Shard] = &[
+    Shard { name: "simulation", phases: &[Phase::alone(&["simulation", "bugs"])] },
+    Shard {
+        name: "ecosystem",
+        phases: &[
+            // Compiles everything first: the other stages would wait for cargo's lock.
+            Phase::alone(&["external"]),
+            Phase {
+                foreground: &["takeover", "alerts", "frameworks"],
+                background: &[(&["clients", "commands", "page", "manifests", "tools"], 0)],
+            },
+        ],
+    },
+    Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
+    Shard { name: "installation", phases: &[Phase::alone(&["installations"])] },
+    Shard { name: "upgrade", phases: &[Phase::alone(&["upgrade"])] },
+    // These stages compare times or hold them to limits, so nothing runs beside them.
+    Shard {
+        name: "performance",
+        phases: &[Phase::alone(&["build", "growth", "partitions", "hostile", "cluster"])],
+    },
+    Shard { name: "suites", phases: &[Phase::alone(&["suites"])] },
+    Shard { name: "workspace", phases: &[Phase::alone(&["workspace"])] },
+];
+
+#[cfg(test)]
+mod tests {
+    use super::super::stages;
+    use super::*;
+
+    #[test]
+    fn every_stage_is_in_the_gate_or_in_exactly_one_shard() {
+        let phases = GATE.iter().chain(SHARDS.iter().flat_map(|shard| shard.phases));
+        let mut planned: Vec<&str> = phases.flat_map(Phase::stages).collect();
+        // These only repeat tests of `unit` and `external`.
+        planned.extend(["quick", "tests"]);
+        planned.sort_unstable();
+        let mut known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
+        known.sort_unstable();
+        assert_eq!(planned, known);
+    }
+}
