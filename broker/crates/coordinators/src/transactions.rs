@@ -7,6 +7,7 @@ mod decided;
 mod in_flight;
 mod markers;
 mod participants;
+mod sequences;
 mod settings;
 mod state_machine;
 mod topic;
@@ -37,6 +38,7 @@ use tokio::sync::Notify;
 use self::channels::Channels;
 use self::completions::Completions;
 use self::in_flight::InFlight;
+use self::sequences::Sequences;
 use crate::brokers::Brokers;
 use crate::shards::Shards;
 use crate::{GroupCoordinator, Shard};
@@ -64,6 +66,8 @@ pub struct TransactionCoordinator {
     /// The number of the next WriteTxnMarkers request that this broker sends. It restarts at 0 with
     /// the broker, which then coordinates in higher epochs.
     next_sequence: AtomicI64,
+    /// The numbers of the requests that this broker has received.
+    sequences: Sequences,
     /// Notified after each new image.
     applied: Notify,
     completions: Completions,
@@ -98,6 +102,7 @@ impl TransactionCoordinator {
             coordinators: brokers("add-partitions-to-txn"),
             in_flight: InFlight::default(),
             next_sequence: AtomicI64::new(0),
+            sequences: Sequences::default(),
             applied: Notify::new(),
             completions: Completions::default(),
             verifies: AtomicBool::new(true),

@@ -14,10 +14,11 @@ use std::time::Duration;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_runtime::machine;
-use barnabas_transactions::{Coordinator, Marker, TopicPartition};
+use barnabas_transactions::{Coordinator, Marker, TopicPartition, TransactionVersion};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+    MarkerTarget, WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
 };
 
 use super::in_flight::{Destination, Route};
@@ -116,7 +117,7 @@ impl TransactionCoordinator {
 
     async fn send(&self, leader: i32, delivery: &Delivery) -> Option<WriteTxnMarkersResponse> {
         let sequence = self.next_sequence.fetch_add(1, Ordering::Relaxed);
-        let request = request(delivery);
+        let request = request(delivery, sequence);
         if leader == self.coordinators.node_id {
             return Some(self.write_markers(&delivery.image, request).await);
         }
@@ -183,7 +184,7 @@ fn destinations(image: &Image, markers: Vec<Marker>) -> BTreeMap<Destination, Ve
     found
 }
 
-fn request(delivery: &Delivery) -> WriteTxnMarkersRequest {
+fn request(delivery: &Delivery, sequence: i64) -> WriteTxnMarkersRequest {
     let markers = delivery.markers.iter().map(|marker| {
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for TopicPartition { topic, partition } in &marker.partitions {
@@ -193,16 +194,32 @@ fn request(delivery: &Delivery) -> WriteTxnMarkersRequest {
             let name = name.to_owned();
             WritableTxnMarkerTopic { name, partition_indexes }
         });
-        WritableTxnMarker {
+        let plain = WritableTxnMarker {
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
             transaction_result: marker.is_committed,
             topics: topics.collect(),
             coordinator_epoch: delivery.shard.leader_epoch(),
             transaction_version: i8::try_from(marker.transaction_version).unwrap_or(i8::MAX),
+            ..WritableTxnMarker::default()
+        };
+        // With an epoch per transaction, the producer epoch already fences a late marker.
+        let has_own_epoch = marker.transaction_version >= TransactionVersion::V2.level();
+        if has_own_epoch || is_seeded(Bug::CreditLateMarkers) {
+            return plain;
         }
+        WritableTxnMarker { sequence, targets: targets(&delivery.image, marker), ..plain }
     });
     WriteTxnMarkersRequest { markers: markers.collect() }
+}
+
+fn targets(image: &Image, marker: &Marker) -> Vec<MarkerTarget> {
+    let targets = marker.partitions.iter().filter_map(|TopicPartition { topic, partition }| {
+        let topic = image.topics.by_name(topic)?;
+        let leader_epoch = topic.partition(*partition)?.leader_epoch;
+        Some(MarkerTarget { topic_id: topic.id, partition_index: *partition, leader_epoch })
+    });
+    targets.collect()
 }
 
 /// Splits markers into those for the partitions in `done`, and the rest.

@@ -9,7 +9,7 @@ use barnabas_partitions::{PartitionKey, Replica, Source};
 use barnabas_records::{
     BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
-use barnabas_replication::{AckOutcome, WaitingProduce};
+use barnabas_replication::{AckOutcome, LeaderEpoch, WaitingProduce};
 use barnabas_storage::Origin;
 use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
@@ -18,6 +18,7 @@ use barnabas_wire::api::write_txn_markers::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::TransactionCoordinator;
+use super::sequences::Sequence;
 use crate::OFFSETS_TOPIC;
 
 /// How long replicas may take to get a marker, ms (`request.timeout.ms`).
@@ -49,10 +50,17 @@ impl TransactionCoordinator {
     ) -> WriteTxnMarkersResponse {
         let mut unreplicated = Unreplicated::default();
         let results = request.markers.iter().map(|marker| {
+            let targets = marker.targets.iter().map(|target| {
+                let key =
+                    PartitionKey { topic: target.topic_id, partition: target.partition_index };
+                (key, LeaderEpoch(target.leader_epoch))
+            });
+            let targets = targets.collect();
             let topics = marker.topics.iter().map(|topic| {
                 let partitions = topic.partition_indexes.iter().map(|index| {
                     let partition = (topic.name.as_str(), *index);
-                    let written = self.write_marker(image, marker, partition, &mut unreplicated);
+                    let written =
+                        self.write_marker(image, marker, &targets, partition, &mut unreplicated);
                     WritableTxnMarkerPartitionResult {
                         partition_index: *index,
                         error_code: written.map_or_else(|error| error, |()| ErrorCode::NONE),
@@ -84,6 +92,7 @@ impl TransactionCoordinator {
         &self,
         image: &Image,
         marker: &WritableTxnMarker,
+        targets: &BTreeMap<PartitionKey, LeaderEpoch>,
         (topic, partition): (&str, i32),
         unreplicated: &mut Unreplicated,
     ) -> Result<(), ErrorCode> {
@@ -98,7 +107,20 @@ impl TransactionCoordinator {
             is_committed: marker.transaction_result,
             transaction_version: marker.transaction_version,
         };
-        let waiting = self.end_if(&replica, ending, &|| true)?;
+        let waiting = if marker.sequence < 0 {
+            self.end_if(&replica, ending, &|| true)?
+        } else {
+            let target = targets.get(&replica.key).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+            // Otherwise the retry may have gone to a broker that has led in between.
+            let has_led = || replica.inspect(|core| core.leads_since(*target));
+            if !has_led() {
+                return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            }
+            let (coordinator_epoch, number) = (marker.coordinator_epoch, marker.sequence);
+            let key = (replica.key, marker.producer_id);
+            let _admitted = self.sequences.admit(key, Sequence { coordinator_epoch, number })?;
+            self.end_if(&replica, ending, &has_led)?
+        };
         unreplicated.0.insert(replica.key, (replica, waiting));
         Ok(())
     }

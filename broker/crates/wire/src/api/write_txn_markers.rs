@@ -1,6 +1,6 @@
 //! WriteTxnMarkers (key 27): ends transactions in partitions (KIP-98, KIP-1228).
 
-use crate::{ApiKey, ErrorCode, Message, Request};
+use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "1-2", flexible = "1+")]
@@ -23,6 +23,19 @@ pub struct WritableTxnMarker {
     pub coordinator_epoch: i32,
     #[field(versions = "2+", ignorable)]
     pub transaction_version: i8,
+    /// Barnabas only: ascends with each request of a coordinator; -1 for none.
+    #[field(versions = "1+", tag = 10000, default = -1, ignorable)]
+    pub sequence: i64,
+    /// Barnabas only: the leaderships for which a marker with a sequence is valid.
+    #[field(versions = "1+", tag = 10001, ignorable)]
+    pub targets: Vec<MarkerTarget>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct MarkerTarget {
+    pub topic_id: Uuid,
+    pub partition_index: i32,
+    pub leader_epoch: i32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]

@@ -1,12 +1,10 @@
-//! Late markers and late responses, for producers that keep their epoch.
+//! Late markers, responses and verifications, for producers that keep their epoch.
 
 use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
 use barnabas_transactions::Producer;
 use barnabas_wire::api::add_partitions_to_txn::{
-    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
-};
-use barnabas_wire::api::add_partitions_to_txn::{
-    AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
+    AddPartitionsToTxnTopic,
 };
 use barnabas_wire::api::end_txn::EndTxnRequest;
 use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
@@ -14,13 +12,13 @@ use barnabas_wire::api::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use barnabas_wire::api::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
+    MarkerTarget, WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
     WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
+use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, committed};
 use super::peers::{Received, Requests, THIRD_NODE, with_peers};
 use super::producers::{COMMIT, V1, add_partition, end, ended, init, settled};
@@ -116,9 +114,47 @@ async fn the_marker_for_a_fenced_broker_is_sent_again_without_waiting_for_the_ti
     let second = requests.next().await;
     let retry = only_marker(&second);
     assert_eq!((second.to, retry.producer_id), (THIRD_NODE, producer.id));
-    drop(first);
+    assert!(retry.sequence > only_marker(&first).sequence);
+    assert_eq!(retry.targets[0].leader_epoch, 1);
     confirm(second);
     assert_eq!(ended(&broker).await, "CompleteCommit");
+}
+
+/// Sends a numbered marker to the broker. Returns whether it was appended.
+async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i32) -> bool {
+    let marker = WritableTxnMarker {
+        producer_id: 7,
+        topics: vec![WritableTxnMarkerTopic { name: TOPIC.into(), partition_indexes: vec![0] }],
+        sequence,
+        targets: vec![MarkerTarget { topic_id, partition_index: 0, leader_epoch }],
+        ..WritableTxnMarker::default()
+    };
+    let replica = broker.node.partitions.named(&broker.node.image.load(), TOPIC, 0).unwrap();
+    let before = replica.log.end_offset();
+    let response = broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
+    let is_appended = replica.log.end_offset() > before;
+    let error_code = response.markers[0].topics[0].partitions[0].error_code;
+    assert_eq!(error_code == ErrorCode::NONE, is_appended, "{error_code:?}");
+    is_appended
+}
+
+#[tokio::test]
+async fn a_leader_rejects_a_marker_that_arrives_after_its_retry() {
+    let broker = Broker::start().await;
+    assert!(appends(&broker, 6, TOPIC_ID, 0).await);
+    assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
+    assert!(!appends(&broker, 6, TOPIC_ID, 0).await);
+    assert!(appends(&broker, 7, TOPIC_ID, 0).await);
+}
+
+#[tokio::test]
+async fn a_leader_rejects_a_marker_for_an_earlier_leadership() {
+    let broker = Broker::start().await;
+    elect(&broker, TOPIC_ID, -1).await;
+    elect(&broker, TOPIC_ID, NODE).await;
+    assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
+    assert!(!appends(&broker, 6, REMOTE_ID, 2).await, "a deleted topic of the same name");
+    assert!(appends(&broker, 7, TOPIC_ID, 2).await);
 }
 
 #[tokio::test]
