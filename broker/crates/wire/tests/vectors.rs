@@ -338,6 +338,7 @@ fn write_txn_markers_2() {
         topics: vec![topic],
         coordinator_epoch: 3,
         transaction_version: 2,
+        ..Default::default()
     };
     let request = WriteTxnMarkersRequest { markers: vec![marker] };
     check(&request, 2, "02000000000000000700040102027402000000020000000003020000");
