@@ -111,8 +111,8 @@ pub async fn start(
     health.set(BrokerState::Starting);
     let link = MetadataLink::new(&thread);
     let id = node.identity.node_id;
-    let controller =
-        ClusterController::new(id, &node.image, &thread, watcher.clone(), &node.controller_dialer);
+    let (image, dialer) = (&node.image, &node.controller_dialer);
+    let controller = ClusterController::new(id, image, &thread, watcher.clone(), dialer, &health);
     // A node is brought into the cluster once.
     let _ = node.controller.set(Arc::new(controller));
     let MetadataThread { published, leadership, failure, .. } = thread;
