@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::TopicImage;
 use barnabas_metadata::record::PartitionRecord;
 use barnabas_wire::{ErrorCode, Uuid};
@@ -40,7 +41,11 @@ impl Controller {
             let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
             let all_cordoned = !broker.log_dirs.is_empty()
                 && broker.log_dirs.iter().all(|dir| cordoned.contains(dir));
-            !broker.in_controlled_shutdown && !all_cordoned
+            // The flag stays set until the next registration. Once the broker is fenced, its
+            // shutdown is over, and it is placed like any other fenced broker.
+            let is_leaving = broker.in_controlled_shutdown
+                && (!broker.fenced || is_seeded(Bug::SkipStoppedBrokers));
+            !is_leaving && !all_cordoned
         });
         let brokers = brokers.map(|broker| UsableBroker {
             id: broker.id,

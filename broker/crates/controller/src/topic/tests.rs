@@ -7,7 +7,7 @@ use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::validate_name;
-use crate::tests::{Cluster, topic};
+use crate::tests::{Cluster, heartbeat, topic};
 use crate::{Request, Response};
 
 fn create(
@@ -234,4 +234,29 @@ fn topics_whose_configs_no_follower_could_fetch_are_refused() {
     let codes = create(&mut cluster, topics, false);
     assert_eq!((codes[0], codes[400]), (ErrorCode::NONE, ErrorCode::NONE));
     assert_eq!(codes[399], ErrorCode::POLICY_VIOLATION);
+}
+
+#[test]
+fn a_broker_gets_new_replicas_again_once_its_controlled_shutdown_is_over() {
+    let mut cluster = Cluster::new(3);
+    cluster.create_on("led", &[2, 0, 1]);
+    let mut leaving = heartbeat(2, cluster.broker(2).epoch);
+    leaving.want_shut_down = true;
+    assert!(!cluster.heartbeat(leaving.clone()).should_shut_down);
+    let rejected = cluster.create(topic("t", 1, 3)).error_code;
+    assert_eq!(rejected, ErrorCode::INVALID_REPLICATION_FACTOR, "it is still shutting down");
+    assert!(cluster.heartbeat(leaving).should_shut_down);
+    assert!(cluster.broker(2).in_controlled_shutdown && cluster.broker(2).fenced);
+
+    assert_eq!(cluster.create(topic("t", 1, 3)).error_code, ErrorCode::NONE);
+    let topics = vec![CreatePartitionsTopic { name: "t".into(), count: 2, assignments: None }];
+    let request = CreatePartitionsRequest { topics, timeout_ms: 0, validate_only: false };
+    cluster.ask(&Request::CreatePartitions(request));
+    cluster.create_on("manual", &[2, 1, 0]);
+    let topics = &cluster.controller.state().topics;
+    for (name, number) in [("t", 0), ("t", 1), ("manual", 0)] {
+        let partition = topics.by_name(name).unwrap().partition(number).unwrap();
+        assert!(partition.replicas.contains(&2), "{name}-{number}");
+        assert!(!partition.isr.contains(&2) && partition.has_leader(), "{name}-{number}");
+    }
 }
