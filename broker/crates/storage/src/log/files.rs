@@ -135,7 +135,7 @@ fn swap_end(partition_dir: &PartitionDir, entry: &Entry, base: i64) -> Result<i6
     let file = partition_dir.disk().open(&partition_dir.path(&entry.name), OpenMode::Read)?;
     let mut walk = Walk::new(file.as_ref(), 0, entry.metadata.size);
     let mut end = base.saturating_add(1);
-    while let Ok(Some(placed)) = walk.next() {
+    while let Some(placed) = walk.next_valid()? {
         end = placed.header.next_offset();
     }
     Ok(end)

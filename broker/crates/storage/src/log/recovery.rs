@@ -193,7 +193,7 @@ impl<'a> Recovery<'a> {
             let file = segment.file()?;
             let mut walk = Walk::new(file.as_ref(), 0, segment.size());
             // Damage is for recovery to judge.
-            while let Ok(Some(placed)) = walk.next() {
+            while let Some(placed) = walk.next_valid()? {
                 let header = &placed.header;
                 let epoch = header.partition_leader_epoch;
                 if header.last_offset() >= until {

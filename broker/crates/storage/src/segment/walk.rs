@@ -68,6 +68,15 @@ impl<'a> Walk<'a> {
         Ok(Some(placed))
     }
 
+    /// The next batch, `None` at the end and at damage. A failed read is no end.
+    pub(crate) fn next_valid(&mut self) -> Result<Option<Placed>, DiskError> {
+        match self.next() {
+            Ok(placed) => Ok(placed),
+            Err(WalkError::Invalid { .. }) => Ok(None),
+            Err(WalkError::Disk(error)) => Err(error),
+        }
+    }
+
     fn header_bytes(&mut self) -> Result<&[u8], DiskError> {
         let window_end = self.window_at + self.window.len() as u64;
         let needed = (self.position + HEADER_LEN as u64).min(self.end);

@@ -309,3 +309,24 @@ fn a_leader_that_lost_records_gets_their_epoch_back_as_a_follower() {
     log.append_as_follower(&fetch(1, 3), 2, 1_000).unwrap();
     assert_eq!(log.epochs(), leader.epochs());
 }
+
+#[test]
+fn a_failed_read_does_not_leave_leader_epochs_out_when_they_are_rebuilt() {
+    for after in 0..8 {
+        let disk = SimDisk::new(0);
+        let log = open_sim(&disk, options("/d/topic-0"));
+        for epoch in 0..3 {
+            log.append_as_leader(&[batch(3, 70)], epoch, Origin::Client, 1_000).unwrap();
+        }
+        log.close().unwrap();
+        let epochs = log.epochs();
+        drop(log);
+        disk.remove_file(Path::new("/d/topic-0/leader-epoch-checkpoint")).unwrap();
+        disk.inject(Fault { after, times: 1, ..fault("read", ".log", FaultKind::Io) });
+        let disk: Arc<dyn Disk> = Arc::new(disk);
+        match Log::open(&disk, options("/d/topic-0")) {
+            Ok(log) => assert_eq!(log.epochs(), epochs, "read {after} failed"),
+            Err(error) => assert!(error.disk().is_some(), "{error}"),
+        }
+    }
+}
