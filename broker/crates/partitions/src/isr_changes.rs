@@ -17,9 +17,15 @@ pub struct IsrChanges {
 }
 
 impl IsrChanges {
-    /// Has a change sent, with others that come together.
+    /// Queues a change, unless one for later epochs is queued. Changes are submitted outside the
+    /// partition's lock, so an outdated one can arrive last.
     pub fn submit(&self, key: PartitionKey, change: AlterPartition) {
-        self.waiting().insert(key, change);
+        let epochs = |change: &AlterPartition| (change.leader_epoch, change.partition_epoch);
+        let mut waiting = self.waiting();
+        if waiting.get(&key).is_none_or(|queued| epochs(queued) <= epochs(&change)) {
+            waiting.insert(key, change);
+        }
+        drop(waiting);
         self.wake.notify_one();
     }
 
@@ -36,5 +42,32 @@ impl IsrChanges {
 
     fn waiting(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, AlterPartition>> {
         self.waiting.lock().unpoisoned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_replication::{LeaderEpoch, PartitionEpoch, RecoveryState};
+    use barnabas_wire::Uuid;
+
+    use super::*;
+
+    fn change(leader_epoch: i32, partition_epoch: i32) -> AlterPartition {
+        AlterPartition {
+            leader_epoch: LeaderEpoch(leader_epoch),
+            partition_epoch: PartitionEpoch(partition_epoch),
+            new_isr: Vec::new(),
+            recovery_state: RecoveryState::Recovered,
+        }
+    }
+
+    #[tokio::test]
+    async fn an_outdated_change_does_not_replace_the_current_one() {
+        let key = PartitionKey { topic: Uuid([1; 16]), partition: 0 };
+        let changes = IsrChanges::default();
+        for (leader_epoch, partition_epoch) in [(1, 4), (2, 6), (2, 5), (1, 4)] {
+            changes.submit(key, change(leader_epoch, partition_epoch));
+        }
+        assert_eq!(changes.next().await[&key], change(2, 6));
     }
 }
