@@ -2,7 +2,7 @@
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{LeaderRecoveryState, PartitionImage};
-use barnabas_metadata::record::MetadataRecord;
+use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestPartitionData,
     ResponsePartitionData, ResponseTopicData,
@@ -50,7 +50,16 @@ impl Controller {
             topic.partition(data.partition_index).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
         let isr = wanted_isr(data);
         let recovery = check(broker, partition, data, &isr)?;
-        self.check_eligible(&isr)?;
+        if !isr.iter().all(|member| self.is_eligible(partition, member)) {
+            if isr.iter().any(|member| !partition.isr.contains(&member.broker_id)) {
+                // The leader stops waiting for the replica now. An earlier attempt of this request
+                // may still be in flight, and must not add it later: raise the partition epoch.
+                let partition_id = data.partition_index;
+                let bump = PartitionChangeRecord { partition_id, topic_id, ..Default::default() };
+                records.push(bump.into());
+            }
+            return Err(ErrorCode::INELIGIBLE_REPLICA);
+        }
         let acceptable = |id: i32| is_acceptable(&self.state, partition, id);
         let rules = self.rules(&self.state, &topic.name);
         let change = Change::new(topic_id, data.partition_index, partition, &acceptable, rules);
@@ -77,18 +86,15 @@ impl Controller {
         })
     }
 
-    /// A member must be up, and the same process that the leader means.
-    fn check_eligible(&self, isr: &[BrokerState]) -> Result<(), ErrorCode> {
-        if is_seeded(Bug::IgnoreBrokerEpochs) {
-            return Ok(());
-        }
-        let eligible = |member: &BrokerState| {
-            self.state.cluster.broker(member.broker_id).is_some_and(|registration| {
-                registration.is_active()
-                    && (member.broker_epoch == -1 || member.broker_epoch == registration.epoch)
-            })
-        };
-        if isr.iter().all(eligible) { Ok(()) } else { Err(ErrorCode::INELIGIBLE_REPLICA) }
+    /// A member must be active, with its log directory online, and the process that the leader
+    /// means.
+    fn is_eligible(&self, partition: &PartitionImage, member: &BrokerState) -> bool {
+        let is_same_process =
+            self.state.cluster.broker(member.broker_id).is_some_and(|broker| {
+                member.broker_epoch == -1 || member.broker_epoch == broker.epoch
+            });
+        (is_same_process && is_acceptable(&self.state, partition, member.broker_id))
+            || is_seeded(Bug::IgnoreBrokerEpochs)
     }
 }
 

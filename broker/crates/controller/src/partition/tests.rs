@@ -174,3 +174,15 @@ fn leaders_change_their_isr_within_the_rules() {
     let grow = alteration(&cluster, &[0, 1]);
     assert_eq!(alter(&mut cluster, 0, id, grow), ErrorCode::INELIGIBLE_REPLICA);
 }
+
+#[test]
+fn a_late_attempt_of_a_rejected_expansion_does_not_add_the_replica() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.create_on("t", &[0, 1]);
+    cluster.lose(1);
+    let grow = alteration(&cluster, &[0, 1]);
+    assert_eq!(alter(&mut cluster, 0, id, grow.clone()), ErrorCode::INELIGIBLE_REPLICA);
+    cluster.heartbeat(crate::tests::heartbeat(1, cluster.broker(1).epoch));
+    assert_eq!(alter(&mut cluster, 0, id, grow), ErrorCode::INVALID_UPDATE_VERSION);
+    assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
+}

@@ -136,6 +136,15 @@ impl Fetchers {
         }
     }
 
+    /// Stops fetching the partitions of failed log directories. A fetch session would go on
+    /// reporting an idle partition as caught up.
+    pub fn unfollow_offline(&self, partitions: &Partitions) {
+        let mut state = self.state();
+        for replica in partitions.all().iter().filter(|replica| replica.is_offline()) {
+            state.unfollow(&replica.key);
+        }
+    }
+
     /// How many partitions could not be fetched and wait for another leader epoch.
     #[must_use]
     pub fn failed(&self) -> usize {

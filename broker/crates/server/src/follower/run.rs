@@ -16,11 +16,21 @@ pub(super) async fn run(node: &Arc<Node>) {
         return;
     }
     let mut tasks = JoinSet::new();
+    tasks.spawn(inherit(unfollow_offline(Arc::clone(node))));
     let mut sources = node.fetchers.sources();
     loop {
         for source in sources {
             tasks.spawn(inherit(fetch::run(Arc::clone(node), source)));
         }
         sources = node.fetchers.new_sources().await;
+    }
+}
+
+async fn unfollow_offline(node: Arc<Node>) {
+    let mut known = 0;
+    loop {
+        node.partitions.more_offline(known).await;
+        known = node.partitions.offline_dirs().count();
+        node.fetchers.unfollow_offline(&node.partitions);
     }
 }

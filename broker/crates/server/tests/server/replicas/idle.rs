@@ -176,3 +176,13 @@ async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
     assert!(begun.elapsed() >= Duration::from_millis(silence_ms - 10), "{:?}", begun.elapsed());
     cluster.until_isr(&[0, 1]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_stops_fetching_an_idle_partition_when_its_directory_fails() {
+    let cluster = Cluster::start_with(&[], HASTY).await;
+    cluster.produce(0, -1, batch(b"first")).await;
+    cluster.until("it is idle", |cluster| idle_partitions(cluster, 0) == 2).await;
+    assert_eq!(cluster.node(2).fetchers.in_use(), 1);
+    cluster.replica(2).dir().take_offline(&std::io::Error::other("injected"));
+    cluster.until("it stops fetching", |cluster| cluster.node(2).fetchers.in_use() == 0).await;
+}
