@@ -8,6 +8,7 @@ use rand::rngs::StdRng;
 use crate::error::Fault;
 use crate::schedule::Schedule;
 use crate::session::Sessions;
+use crate::space::SpaceReports;
 use crate::token_index::TokenIndex;
 use crate::{ControllerConfig, Quorum};
 
@@ -19,6 +20,7 @@ pub struct Controller {
     pub(crate) config: ControllerConfig,
     pub(crate) state: Image,
     pub(crate) sessions: Sessions,
+    pub(crate) space: SpaceReports,
     pub(crate) schedule: Schedule,
     pub(crate) token_index: TokenIndex,
     pub(crate) random: StdRng,
@@ -54,6 +56,7 @@ impl Controller {
             config,
             state,
             sessions,
+            space: SpaceReports::default(),
             schedule,
             token_index: TokenIndex::default(),
             random,

@@ -28,6 +28,13 @@ impl Controller {
     pub fn handle(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
         let outcome = self.decide(now_ms, request)?;
         self.apply(&outcome.records)?;
+        match request {
+            Request::BrokerHeartbeat(request) => self.note_space(now_ms, request),
+            Request::BrokerRegistration(_) | Request::UnregisterBroker(_) => {
+                self.space.retain_registered(&self.state.cluster);
+            }
+            _ => {}
+        }
         self.schedule.wrote(now_ms, !outcome.records.is_empty());
         if outcome.records.iter().any(allows_unclean) {
             self.schedule.elect_unclean_soon(now_ms);

@@ -32,6 +32,7 @@ pub mod resend;
 mod schedule;
 mod scram;
 mod session;
+mod space;
 mod token_index;
 mod tokens;
 mod topic;

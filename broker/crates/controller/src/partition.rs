@@ -5,6 +5,7 @@ mod change;
 mod directories;
 mod effect;
 mod elect;
+mod handover;
 mod reassign;
 mod reassignments;
 

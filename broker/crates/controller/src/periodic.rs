@@ -19,7 +19,7 @@ impl Controller {
         let schedule = &self.schedule;
         let fence = self.next_expiry_ms().map(|expiry_ms| expiry_ms.max(schedule.fence_ms));
         let others = [schedule.preferred_ms, schedule.unclean_ms, schedule.tokens_ms];
-        others.into_iter().chain([schedule.no_op_ms, fence]).flatten().min()
+        others.into_iter().chain([schedule.handover_ms, schedule.no_op_ms, fence]).flatten().min()
     }
 
     /// Runs the tasks that are due. The records of each are one batch; they are part of the state
@@ -34,6 +34,12 @@ impl Controller {
             && let Some(records) = self.fence_stale_broker(now_ms)
         {
             self.schedule.fence_ms = now_ms + CONTINUE_MS;
+            self.take(&mut batches, now_ms, records)?;
+        }
+        if due(self.schedule.handover_ms) {
+            let records = self.hand_over(CHANGES_PER_RUN_MAX);
+            let is_cut_short = records.len() >= CHANGES_PER_RUN_MAX;
+            self.schedule.handover_ms = is_cut_short.then_some(now_ms + CONTINUE_MS);
             self.take(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.preferred_ms) {
@@ -93,7 +99,10 @@ impl Controller {
     fn elect_preferred(&self) -> Vec<MetadataRecord> {
         let mut records = self.changes(
             &self.state,
-            |partition| partition.replicas.first() != Some(&partition.leader),
+            |partition| {
+                partition.replicas.first() != Some(&partition.leader)
+                    && !self.is_preferred_full(partition)
+            },
             |_, _, change, _| change.election(Election::Preferred).build(),
             None,
         );

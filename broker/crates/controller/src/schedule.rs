@@ -10,6 +10,8 @@ pub(crate) struct Schedule {
     pub(crate) fence_ms: u64,
     pub(crate) preferred_ms: Option<u64>,
     pub(crate) unclean_ms: Option<u64>,
+    /// Set by a heartbeat that reports a full log directory.
+    pub(crate) handover_ms: Option<u64>,
     pub(crate) tokens_ms: Option<u64>,
     idle_interval_ms: u64,
 }
@@ -22,6 +24,7 @@ impl Schedule {
             fence_ms: now_ms,
             preferred_ms: due(config.leader_imbalance_check_ms),
             unclean_ms: due(config.unclean_election_interval_ms),
+            handover_ms: None,
             tokens_ms: due(config.tokens.check_interval_ms).filter(|_| config.tokens.key.is_some()),
             idle_interval_ms: config.max_idle_interval_ms,
         }

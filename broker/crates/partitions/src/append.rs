@@ -13,7 +13,7 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
-use crate::{Fault, Replica, Waiters};
+use crate::{Fault, Purpose, Replica, Waiters};
 
 /// Who appends and what that implies.
 #[derive(Clone, Copy, Debug)]
@@ -259,7 +259,8 @@ impl Replica {
             return Err(Fault::Outdated);
         }
         self.check_transactions(batches, source.origin, guard)?;
-        self.dir().admit(bytes, self.purpose())?;
+        let purpose = Purpose::of_appended(batches.iter().map(EncodedBatch::header));
+        self.dir().admit(bytes, purpose.max(self.purpose()))?;
         let wall_ms = clock.wall_ms();
         let appended = self
             .log

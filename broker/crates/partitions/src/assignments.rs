@@ -44,6 +44,12 @@ impl Assignments {
         known.await.is_ok()
     }
 
+    /// Whether the report of a lost replica is queued.
+    #[must_use]
+    pub fn has_lost(&self) -> bool {
+        self.waiting().values().any(|assignment| assignment.directory == Uuid::LOST_DIR)
+    }
+
     /// Waits until there is something to report, and takes as much as one request holds.
     pub async fn take(&self) -> BTreeMap<PartitionKey, Assignment> {
         loop {

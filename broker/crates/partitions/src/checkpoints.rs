@@ -22,6 +22,7 @@ pub(super) struct Checkpoints {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     held: Mutex<Held>,
+    were_absent: bool,
 }
 
 #[derive(Debug)]
@@ -81,7 +82,23 @@ impl Checkpoints {
             cleaned: load(OffsetCheckpoint::Cleaner)?,
             revision: 0,
         };
-        Ok(Self { disk, dir: dir.to_path_buf(), held: Mutex::new(held) })
+        let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
+        let were_absent = disk.metadata(&file)?.is_none();
+        Ok(Self { disk, dir: dir.to_path_buf(), held: Mutex::new(held), were_absent })
+    }
+
+    /// Whether the directory had no recovery point file at the start: it was new, or wiped.
+    pub(super) fn were_absent(&self) -> bool {
+        self.were_absent
+    }
+
+    /// Writes the recovery point file if there was none, so that the next start can tell a
+    /// directory without logs from a wiped one.
+    pub(super) fn create(&self) -> Result<(), DiskError> {
+        if !self.were_absent {
+            return Ok(());
+        }
+        self.write(OffsetCheckpoint::RecoveryPoint, &mut self.held().recovery_points)
     }
 
     pub(super) fn of(&self, partition: &TopicPartition) -> Checkpointed {

@@ -37,8 +37,12 @@ impl Partitions {
         for dir in self.dirs() {
             let (partitions, at) = (Arc::clone(self), Arc::clone(dir));
             let closed = dir.threads.run(move || close(&partitions, &at, broker_epoch));
-            if let Ok(Err(error)) = closed.await {
-                result = result.and(Err(error));
+            match closed.await {
+                Ok(closed) => result = result.and(closed),
+                Err(error) => {
+                    let dir = dir.path.display();
+                    tracing::warn!(%dir, %error, "logs were not closed: the next start recovers them");
+                }
             }
         }
         result

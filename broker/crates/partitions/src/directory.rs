@@ -12,7 +12,7 @@ use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::{
     CleanShutdown, DirectoryName, LockError, MetaPropertiesError, TopicPartition, lock_directory,
 };
-use barnabas_storage::disk::Lock;
+use barnabas_storage::disk::{Capacity, Lock};
 use barnabas_storage::{Disk, DiskError, Severity};
 use barnabas_wire::Uuid;
 use tokio::sync::{Notify, oneshot, watch};
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use crate::checkpoints::Checkpoints;
 use crate::deletion::{Delete, Deletions};
 use crate::flushes::{Flush, Flushes};
-use crate::space::{Change, Purpose, Space, leaves_half_of_reserve};
+use crate::space::{Change, Purpose, Space, fits_in_reserve, is_spacious};
 use crate::{Fault, PartitionKey};
 
 /// A log directory. It is locked against other brokers while this exists.
@@ -274,7 +274,12 @@ impl LogDir {
         let (sender, done) = oneshot::channel();
         self.flushes().wait(key, upto, sender);
         self.wake.notify_one();
-        done.await.unwrap_or(false)
+        tokio::select! {
+            biased;
+            is_synced = done => is_synced.unwrap_or(false),
+            // An offline directory starts no more syncs.
+            () = self.offline() => false,
+        }
     }
 
     pub(super) fn take_flushes(&self) -> BTreeMap<PartitionKey, Flush> {
@@ -381,6 +386,19 @@ impl LogDir {
         }
         // If the disk has a fault, the write itself will fail.
         let Ok(volume) = self.disk.capacity(&self.path) else { return Ok(()) };
+        if self.look(volume, bytes, purpose) { Ok(()) } else { Err(Fault::NoSpace) }
+    }
+
+    /// Checks the free space, which other programs and retention change without an append. Returns
+    /// whether the directory can take over from a full one. Blocks on the disk.
+    pub(super) fn check_space(&self) -> bool {
+        let Ok(volume) = self.disk.capacity(&self.path) else { return false };
+        let fits = self.look(volume, 1, Purpose::Records);
+        self.space.forget_allowance();
+        fits && is_spacious(volume)
+    }
+
+    fn look(&self, volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
         let (fits, change) = self.space.look(volume, bytes, purpose);
         match change {
             Change::Filled => self.log_full(),
@@ -389,7 +407,7 @@ impl LogDir {
             }
             Change::None => {}
         }
-        if fits { Ok(()) } else { Err(Fault::NoSpace) }
+        fits
     }
 
     /// Whether the broker itself may write so many bytes more. Unlike [`LogDir::admit`], this says
@@ -397,7 +415,7 @@ impl LogDir {
     pub(super) fn has_room(&self, bytes: u64) -> bool {
         // If the disk has a fault, the write itself will fail.
         let volume = self.disk.capacity(&self.path);
-        volume.map_or(true, |volume| leaves_half_of_reserve(volume, bytes))
+        volume.map_or(true, |volume| fits_in_reserve(volume, bytes, Purpose::Own))
     }
 
     fn log_full(&self) {

@@ -6,7 +6,7 @@ use barnabas_storage::AppendInfo;
 use barnabas_storage::directory::OffsetCheckpoint;
 use bytes::Bytes;
 
-use crate::{Fault, Replica};
+use crate::{Fault, Purpose, Replica};
 
 impl Replica {
     /// Stores batches as the leader sent them, up to the first of a later epoch than
@@ -21,7 +21,12 @@ impl Replica {
         leader_epoch: i32,
         clock: &dyn Clock,
     ) -> Result<Option<AppendInfo>, Fault> {
-        self.dir().admit(records.len() as u64, self.purpose())?;
+        let (dir, bytes) = (self.dir(), records.len() as u64);
+        // The batches are looked at only when the volume is full.
+        dir.admit(bytes, self.purpose()).or_else(|_| {
+            let has_open_transaction = self.log.first_unstable_offset().is_some();
+            dir.admit(bytes, Purpose::of_replicated(records, has_open_transaction))
+        })?;
         let stored = self
             .log
             .append_as_follower(records, leader_epoch, clock.wall_ms())

@@ -207,6 +207,9 @@ fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
                 retain(replica, now_ms);
                 replica.log.looked_at();
             }
+            if tasks.tidy && replica.log.has_failed() && !replica.is_offline() {
+                partitions.report_failed(replica);
+            }
             if tasks.tidy && tidy(replica, now_ms) {
                 unsynced.push(Arc::clone(replica));
             }

@@ -1,5 +1,6 @@
 //! All partitions of this broker, and what metadata makes of them.
 
+mod loss;
 mod open;
 mod resolve;
 mod unopened;
@@ -248,9 +249,7 @@ impl Partitions {
         // In a directory that is absent there may be logs that were being moved.
         let are_all_here = self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
         for dir in &self.dirs {
-            if dir.is_marked() {
-                self.unmark(dir).await;
-            }
+            self.take_into_use(dir).await;
             let futures = if are_all_here { dir.unclaimed_futures() } else { BTreeMap::new() };
             for path in futures.into_values() {
                 let disk = Arc::clone(&dir.disk);
@@ -260,6 +259,7 @@ impl Partitions {
                 }
             }
             for (partition, path) in dir.unclaimed() {
+                dir.checkpoints.remove(&partition);
                 let target = dir.path.join(partition.stray_directory(machine::random()));
                 let disk = Arc::clone(&dir.disk);
                 let moved = dir.threads.run(move || disk.rename(&path, &target)).await;
@@ -277,10 +277,14 @@ impl Partitions {
     }
 
     /// Also a directory without logs is in use from now on.
-    async fn unmark(&self, dir: &Arc<LogDir>) {
+    async fn take_into_use(&self, dir: &Arc<LogDir>) {
+        if !dir.is_marked() && !dir.checkpoints.were_absent() {
+            return;
+        }
         let at = Arc::clone(dir);
-        if let Ok(Err(error)) = dir.threads.run(move || at.unmark()).await {
-            tracing::error!(%error, "cannot remove the marker of a clean shutdown");
+        let prepare = move || at.unmark().and_then(|()| at.checkpoints.create());
+        if let Ok(Err(error)) = dir.threads.run(prepare).await {
+            tracing::error!(%error, "cannot mark a log directory as in use");
             dir.judge(&error);
         }
     }
@@ -293,6 +297,14 @@ impl Partitions {
                 replica.end_watches(&mut replica.core());
                 self.waiters.interrupted(&replica.key);
             }
+        }
+    }
+
+    /// Has the controller take a replica offline whose log failed in a healthy directory.
+    pub(super) fn report_failed(&self, replica: &Replica) {
+        tracing::error!(partition = %replica.key, "the log has failed: restart the broker");
+        if self.assigns_directories() {
+            self.assignments.note(replica.key, Uuid::LOST_DIR);
         }
     }
 
@@ -314,7 +326,14 @@ impl Partitions {
             return;
         }
         match self.get(&key) {
-            Some(replica) => self.apply_role(&replica, partition),
+            Some(replica) => {
+                // The log was opened while the report of an earlier failure was in flight.
+                let is_lost = partition.directory(self.node_id) == Some(Uuid::LOST_DIR);
+                if is_lost && !replica.log.has_failed() {
+                    self.assignments.note(key, replica.dir().id);
+                }
+                self.apply_role(&replica, partition);
+            }
             None => opening.push(open::Opening {
                 key,
                 topic: Arc::clone(&topic.name),

@@ -17,6 +17,8 @@ pub struct Settings {
     pub min_cleanable_ratio: f64,
     /// `min.insync.replicas`.
     pub min_insync_replicas: usize,
+    /// `unclean.leader.election.enable`.
+    pub unclean_leader_election: bool,
     /// `leader.replication.throttled.replicas`.
     pub leader_throttled: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`.
@@ -59,6 +61,7 @@ impl Settings {
             log,
             min_cleanable_ratio: config.min_cleanable_ratio,
             min_insync_replicas: config.min_insync_replicas.unsigned_abs() as usize,
+            unclean_leader_election: config.unclean_leader_election,
             leader_throttled: config.leader_throttled.clone(),
             follower_throttled: config.follower_throttled.clone(),
             flush_messages: config.flush_messages,

@@ -1,8 +1,10 @@
-//! Space on the volume of a log directory: a part of it is left to the metadata, to checkpoints
-//! and to committed offsets, so that a full disk refuses produced records and nothing else.
+//! Space on the volume of a log directory. A reserve is left to metadata, checkpoints, committed
+//! offsets and transaction markers, so that a full volume rejects produced records only.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_records::BatchHeader;
 use barnabas_storage::disk::Capacity;
 
 /// Share of the volume that is kept free of produced records.
@@ -16,13 +18,66 @@ const LOOK_BYTES: u64 = 64 << 20;
 /// A look allows this share of what is free: others may write to the same volume.
 const LOOK_SHARE: u64 = 4;
 
-/// For what space is wanted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What space is needed for. Each purpose may use more of the reserve than the one before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
     /// Produced or replicated records.
     Records,
-    /// What the broker itself writes, such as committed offsets: may use half of the reserve.
+    /// Replicated records while a transaction is open. The leader appends the marker only while
+    /// `min.insync.replicas` replicas keep up.
+    OpenTransaction,
+    /// Replicated records that were fetched together with a marker.
+    WithMarker,
+    /// What the broker itself writes, such as committed offsets.
     Own,
+    /// Transaction markers. The rest of the reserve covers the segment roll, producer snapshot and
+    /// transaction index entry that a marker may cause.
+    Marker,
+}
+
+impl Purpose {
+    /// Sixteenths of the reserve that must stay free.
+    fn sixteenths_left(self) -> u64 {
+        match self {
+            Self::Records => 16,
+            Self::OpenTransaction => 13,
+            Self::WithMarker => 9,
+            Self::Own => 8,
+            Self::Marker => 4,
+        }
+    }
+
+    /// The purpose of an append of these batches by a leader.
+    pub(super) fn of_appended(mut batches: impl Iterator<Item = BatchHeader>) -> Self {
+        let are_markers = batches.all(|batch| batch.is_control());
+        if are_markers && !is_seeded(Bug::RejectMarkersWhenFull) {
+            Self::Marker
+        } else {
+            Self::Records
+        }
+    }
+
+    /// The purpose of fetched records, of which the last batch may be cut off.
+    pub(super) fn of_replicated(mut records: &[u8], has_open_transaction: bool) -> Self {
+        if is_seeded(Bug::RejectMarkersWhenFull) {
+            return Self::Records;
+        }
+        let (mut has_marker, mut has_data, mut is_open) = (false, false, has_open_transaction);
+        while let Ok(batch) = BatchHeader::parse(records)
+            && let Some(rest) = records.get(batch.size()..)
+        {
+            has_marker |= batch.is_control();
+            has_data |= !batch.is_control();
+            is_open |= batch.is_transactional();
+            records = rest;
+        }
+        match (has_marker, has_data) {
+            (true, false) => Self::Marker,
+            (true, true) => Self::WithMarker,
+            (false, _) if is_open => Self::OpenTransaction,
+            (false, _) => Self::Records,
+        }
+    }
 }
 
 /// Keeps account of the space of one volume.
@@ -72,12 +127,17 @@ impl Space {
             (true, true) => Change::Freed,
             _ => Change::None,
         };
-        (fits || purpose == Purpose::Own && leaves_half_of_reserve(volume, bytes), change)
+        (fits || purpose != Purpose::Records && fits_in_reserve(volume, bytes, purpose), change)
+    }
+
+    /// Makes the next append look at the volume.
+    pub(super) fn forget_allowance(&self) {
+        self.allowed.store(0, Ordering::Relaxed);
     }
 
     /// A write found no space. Returns whether there was space before.
     pub(super) fn exhausted(&self) -> bool {
-        self.allowed.store(0, Ordering::Relaxed);
+        self.forget_allowance();
         !self.full.swap(true, Ordering::Relaxed)
     }
 
@@ -87,9 +147,15 @@ impl Space {
     }
 }
 
-/// Whether bytes may be written by the broker itself.
-pub(super) fn leaves_half_of_reserve(volume: Capacity, bytes: u64) -> bool {
-    volume.usable.saturating_sub(reserve(volume.total) / 2) >= bytes
+/// Whether a write leaves as much of the reserve as its purpose has to.
+pub(super) fn fits_in_reserve(volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
+    volume.usable.saturating_sub(reserve(volume.total) * purpose.sixteenths_left() / 16) >= bytes
+}
+
+/// Whether a volume can take over from a full one: it has the reserve free twice. The gap to the
+/// point at which it counts as full keeps leadership from moving back and forth.
+pub(super) fn is_spacious(volume: Capacity) -> bool {
+    volume.usable / 2 >= reserve(volume.total)
 }
 
 /// Bytes that produced records leave free.
@@ -128,6 +194,16 @@ mod tests {
         assert!(space.is_full() && !space.take(1));
         assert_eq!(look(RESERVE + 1000, Purpose::Records), (false, Change::None));
         assert_eq!(look(RESERVE * 2, Purpose::Records), (true, Change::Freed));
+    }
+
+    #[test]
+    fn no_purpose_can_use_up_the_space_of_a_more_urgent_one() {
+        use Purpose::{Marker, OpenTransaction, Own, Records, WithMarker};
+        for pair in [Records, OpenTransaction, WithMarker, Own, Marker].windows(2) {
+            let left = volume(RESERVE * pair[0].sixteenths_left() / 16);
+            let fits = |purpose| Space::default().look(left, 1000, purpose).0;
+            assert!(!fits(pair[0]) && fits(pair[1]), "{pair:?}");
+        }
     }
 
     #[test]

@@ -37,8 +37,8 @@ impl Controller {
             // and what it had is still there.
             let complete = old.log_dirs.iter().all(|dir| request.log_dirs.contains(dir));
             let clean = complete && request.previous_broker_epoch == old.epoch;
-            let unclean = !clean && self.elr_enabled();
-            let departure = if unclean { Departure::Unclean } else { Departure::Clean };
+            let departure =
+                if clean { Departure::Restart(&request.log_dirs) } else { Departure::Unclean };
             records = self.departure(&self.state, id, departure);
         }
         let epoch = same.map_or(self.next_offset + records.len() as i64, |old| old.epoch);

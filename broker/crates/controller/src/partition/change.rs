@@ -43,7 +43,7 @@ pub(crate) struct Change<'a> {
     target_recovery: LeaderRecoveryState,
     /// Of the target replicas, in their order.
     target_directories: Vec<Uuid>,
-    unclean_shutdown: Option<i32>,
+    incomplete: Option<i32>,
 }
 
 /// What is in force for a topic.
@@ -92,7 +92,7 @@ impl<'a> Change<'a> {
             target_elr: partition.elr.clone(),
             target_recovery: partition.leader_recovery_state,
             target_directories: partition.directories.clone(),
-            unclean_shutdown: None,
+            incomplete: None,
         }
     }
 
@@ -129,8 +129,8 @@ impl<'a> Change<'a> {
     }
 
     /// The broker may have lost what it acknowledged: it is no eligible leader any longer.
-    pub(crate) fn unclean_shutdown(mut self, broker: Option<i32>) -> Self {
-        self.unclean_shutdown = broker;
+    pub(crate) fn incomplete(mut self, broker: Option<i32>) -> Self {
+        self.incomplete = broker;
         self
     }
 
@@ -194,7 +194,7 @@ impl<'a> Change<'a> {
         elr.retain(|broker| {
             !self.target_isr.contains(broker)
                 && self.target_replicas.contains(broker)
-                && self.unclean_shutdown != Some(*broker)
+                && self.incomplete != Some(*broker)
         });
         self.target_elr = elr;
     }

@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::Image;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::api::assign_replicas_to_dirs::{
@@ -11,7 +12,7 @@ use barnabas_wire::api::assign_replicas_to_dirs::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{Change, is_acceptable};
+use super::{Change, Election, is_acceptable};
 use crate::{Controller, Outcome};
 
 impl Controller {
@@ -64,7 +65,8 @@ impl Controller {
         topics
     }
 
-    /// A replica in a directory that failed is out of sync.
+    /// A replica in an offline directory leaves the ISR. It also leaves the ELR if it is reported
+    /// as lost, or in place of a replica whose directory is offline: that log was created anew.
     fn assign(
         &self,
         broker: i32,
@@ -76,14 +78,14 @@ impl Controller {
         if !partition.replicas.contains(&broker) {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
-        let online = self
-            .state
-            .cluster
-            .broker(broker)
-            .is_some_and(|registration| registration.has_online_dir(directory));
+        let registration = self.state.cluster.broker(broker);
+        let is_online = |dir| registration.is_some_and(|it| it.has_online_dir(dir));
+        let online = is_online(directory);
+        let is_replaced = online && partition.directory(broker).is_some_and(|old| !is_online(old));
+        let is_lost = (directory == Uuid::LOST_DIR || is_replaced)
+            && !is_seeded(Bug::KeepLostReplicaEligible);
         let acceptable = |candidate: i32| {
             if candidate == broker {
-                let registration = self.state.cluster.broker(broker);
                 return online && registration.is_some_and(|registration| registration.is_active());
             }
             is_acceptable(&self.state, partition, candidate)
@@ -91,7 +93,12 @@ impl Controller {
         let rules = self.rules(&self.state, &topic.name);
         let mut change = Change::new(topic_id, id, partition, &acceptable, rules)
             .directory(broker, directory)
+            .incomplete(is_lost.then_some(broker))
             .election(self.election_of(&self.state, &topic.name));
+        if is_replaced && partition.replicas == [broker] {
+            // There is no other log to wait for.
+            change = change.election(Election::Unclean);
+        }
         if !online {
             let isr = partition.isr.iter().copied().filter(|member| *member != broker);
             change = change.isr(isr.collect());

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{Image, PartitionImage};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_wire::Uuid;
@@ -11,12 +12,29 @@ use crate::Controller;
 
 /// Why a broker leaves ISRs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Departure {
+pub(crate) enum Departure<'a> {
     /// It is fenced or shuts down: what it acknowledged is still on its disk.
     Clean,
     /// The end of its logs may be gone, as after a crash, or all of them for ever, as when it is
     /// unregistered.
     Unclean,
+    /// It registers after a clean shutdown with these log directories. Replicas in any other
+    /// directory are gone, such as those of a failed directory that was removed from `log.dirs`.
+    Restart(&'a [Uuid]),
+}
+
+impl Departure<'_> {
+    /// Whether the broker's replica of the partition may lack records that it acknowledged.
+    fn loses(self, partition: &PartitionImage, broker: i32) -> bool {
+        match self {
+            Self::Clean => false,
+            Self::Unclean => true,
+            Self::Restart(_) if is_seeded(Bug::KeepLostReplicaEligible) => false,
+            Self::Restart(log_dirs) => partition
+                .directory(broker)
+                .is_some_and(|dir| !dir.is_reserved_dir() && !log_dirs.contains(&dir)),
+        }
+    }
 }
 
 impl Controller {
@@ -25,21 +43,20 @@ impl Controller {
         &self,
         image: &Image,
         broker: i32,
-        departure: Departure,
+        departure: Departure<'_>,
     ) -> Vec<MetadataRecord> {
-        let unclean = (departure == Departure::Unclean).then_some(broker);
         self.changes(
             image,
             |partition| {
                 partition.leader == broker
                     || partition.isr.contains(&broker)
-                    || (unclean.is_some() && partition.elr.contains(&broker))
+                    || (partition.elr.contains(&broker) && departure.loses(partition, broker))
             },
             |controller, topic, change, partition| {
                 let isr = partition.isr.iter().copied().filter(|id| *id != broker).collect();
                 change
                     .isr(isr)
-                    .unclean_shutdown(unclean)
+                    .incomplete(departure.loses(partition, broker).then_some(broker))
                     .election(controller.election_of(image, topic))
                     .build()
             },
@@ -81,16 +98,18 @@ impl Controller {
     }
 
     /// The changes that a controller owes which ended between the batches of one decision: nobody
-    /// who is not active stays in an ISR or leads, and who can lead does.
+    /// who is not active or whose log directory is offline stays in an ISR, and who can lead does.
     pub(crate) fn repair(&self) -> Vec<MetadataRecord> {
         let image = &self.state;
-        let active = |id: &i32| image.cluster.broker(*id).is_some_and(|broker| broker.is_active());
+        let usable = |partition: &PartitionImage| -> Vec<i32> {
+            let isr = partition.isr.iter().copied();
+            isr.filter(|id| is_acceptable(image, partition, *id)).collect()
+        };
         self.changes(
             image,
-            |partition| !partition.has_leader() || !partition.isr.iter().all(active),
+            |partition| !partition.has_leader() || usable(partition) != partition.isr,
             |controller, topic, change, partition| {
-                let isr = partition.isr.iter().copied().filter(active).collect();
-                change.isr(isr).election(controller.election_of(image, topic)).build()
+                change.isr(usable(partition)).election(controller.election_of(image, topic)).build()
             },
             None,
         )

@@ -94,6 +94,10 @@ impl Controller {
             };
             return Err(ApiError::new(ErrorCode::ELECTION_NOT_NEEDED, message));
         }
+        if election == Election::Preferred && self.is_preferred_full(partition) {
+            let message = "the log directory of the preferred replica is full";
+            return Err(ApiError::new(ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE, message));
+        }
         let acceptable = |broker: i32| is_acceptable(&self.state, partition, broker);
         let rules = self.rules(&self.state, &topic.name);
         let change = Change::new(topic.id, id, partition, &acceptable, rules).election(election);

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::PartitionImage;
 use barnabas_replication::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, LogBounds, Partition,
@@ -15,6 +16,7 @@ use barnabas_storage::{DiskError, Log, LogError, OpenOptions};
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
+use super::loss::{Loss, Remedy, counts_as_complete, remedy, should_give_way};
 use super::{Partitions, role_of};
 use crate::directory::Claim;
 use crate::{LogDir, PartitionKey, Replica, Settings};
@@ -47,6 +49,26 @@ struct OpenJob {
     found: Option<Claim>,
     settings: Arc<Settings>,
     now_ms: i64,
+    /// An earlier process had a log of the partition.
+    had_log: bool,
+    /// The metadata assigns the replica to the lost directory.
+    is_reported: bool,
+    remedy: Remedy,
+}
+
+/// Why a log was not opened.
+#[derive(Debug, thiserror::Error)]
+enum OpenError {
+    #[error(transparent)]
+    Incomplete(#[from] Loss),
+    #[error(transparent)]
+    Log(#[from] LogError),
+}
+
+impl From<DiskError> for OpenError {
+    fn from(error: DiskError) -> Self {
+        Self::Log(error.into())
+    }
 }
 
 impl Partitions {
@@ -75,8 +97,7 @@ impl Partitions {
             return;
         }
         let job = self.job(&opening, choice, &dir);
-        let Opening { key, image, settings, topic, directory } = opening;
-        let counters = self.metrics.topics.topic(&topic);
+        let counters = self.metrics.topics.topic(&opening.topic);
         let log = loop {
             let opened = dir.threads.run({
                 let job = job.clone();
@@ -84,18 +105,12 @@ impl Partitions {
             });
             match opened.await {
                 Ok(Ok(log)) => break log,
-                Ok(Err(error)) => {
-                    tracing::error!(partition = %key, %error, "partition is offline");
-                    if let Some(error) = error.disk() {
-                        dir.judge(error);
-                        self.unopened.note_failed(key);
-                    }
-                    return;
-                }
+                Ok(Err(error)) => return self.not_opened(&opening, &dir, &error),
                 // The threads have too much else to do: let the queue drain.
                 Err(_) => tokio::time::sleep(Duration::from_millis(1)).await,
             }
         };
+        let Opening { key, image, settings, directory, .. } = opening;
         let bounds = LogBounds {
             start_offset: log.start_offset(),
             end_offset: log.end_offset(),
@@ -112,6 +127,85 @@ impl Partitions {
             self.assignments.note(key, here.id);
         }
         self.resume_move(&replica);
+    }
+
+    /// Makes sure that the controller does not rely on a replica without a log.
+    fn not_opened(&self, opening: &Opening, dir: &LogDir, error: &OpenError) {
+        let key = opening.key;
+        match error {
+            OpenError::Incomplete(loss) => {
+                if self.unopened.note_unknown(key) {
+                    tracing::error!(
+                        partition = %key,
+                        %loss,
+                        "the replica has lost records and stays offline until another replica \
+                         leads; if none can, restore the files or enable unclean leader election"
+                    );
+                }
+                // The remedy also depends on topic configs, whose changes open nothing.
+                self.unopened.note_failed(key);
+                self.report(opening, Uuid::LOST_DIR);
+            }
+            OpenError::Log(LogError::Disk(error)) => {
+                tracing::error!(partition = %key, %error, "partition is offline");
+                dir.judge(error);
+                self.unopened.note_failed(key);
+                if dir.is_offline() {
+                    self.report(opening, dir.id);
+                } else if should_give_way(&opening.image, self.node_id) {
+                    self.report(opening, Uuid::LOST_DIR);
+                }
+            }
+            OpenError::Log(error) => {
+                tracing::error!(
+                    partition = %key,
+                    %error,
+                    "partition is offline; to replicate it anew, stop the broker and remove the \
+                     partition directory"
+                );
+                self.report(opening, Uuid::LOST_DIR);
+            }
+        }
+    }
+
+    fn report(&self, opening: &Opening, directory: Uuid) {
+        // A lost replica is offline already, and another directory would hide the loss.
+        let is_known = [Some(directory), Some(Uuid::LOST_DIR)].contains(&opening.directory);
+        if !is_known && self.assigns_directories() {
+            self.assignments.note(opening.key, directory);
+        }
+    }
+
+    /// Whether the partition may have had a log here before this process started.
+    fn is_old(&self, key: &PartitionKey) -> bool {
+        !self.has_started() || self.unopened.is_unknown(key)
+    }
+
+    /// Whether there is evidence that an earlier process had a log of the partition.
+    fn had_log(&self, opening: &Opening, dir: &LogDir) -> bool {
+        let partition = opening.partition();
+        let has_records = |dir: &Arc<LogDir>| {
+            let checkpointed = dir.checkpoints.of(&partition);
+            checkpointed.recovery_point > 0 || checkpointed.high_watermark > 0
+        };
+        // A directory that was wiped and kept its id has no checkpoints to tell.
+        let was_wiped = dir.checkpoints.were_absent()
+            && opening.directory == Some(dir.id)
+            && counts_as_complete(&opening.image, self.node_id);
+        let is_reported = opening.directory == Some(Uuid::LOST_DIR);
+        self.is_old(&opening.key) && (is_reported || was_wiped || self.dirs.iter().any(has_records))
+    }
+
+    fn remedy(&self, opening: &Opening) -> Remedy {
+        // Before metadata.version 3.7-IV2 there is no way to tell the controller.
+        if !self.assigns_directories() || is_seeded(Bug::KeepLostReplicaEligible) {
+            return Remedy::Accept;
+        }
+        // Before this process is registered, the metadata may be old.
+        if !self.has_started() {
+            return Remedy::Wait;
+        }
+        remedy(&opening.image, self.node_id, opening.settings.unclean_leader_election)
     }
 
     fn insert(&self, key: PartitionKey, replica: Arc<Replica>) {
@@ -148,7 +242,7 @@ impl Partitions {
         let unplaced = UnplacedPartition {
             assigned,
             preferred: online.iter().position(|(dir, _)| Some(&dir.path) == preferred.as_ref()),
-            is_old: !self.has_started() || self.unopened.is_unknown(&opening.key),
+            is_old: self.is_old(&opening.key),
             some_are_absent: !self.absent.is_empty() || candidates.len() < self.dirs.len(),
             // Before this process is registered, the metadata may be old.
             is_only_copy: !self.has_started() || opening.image.isr.iter().all(|id| *id == me),
@@ -162,6 +256,10 @@ impl Partitions {
                 let partition = &opening.key;
                 tracing::error!(%partition, "the log directory of a partition is offline");
                 self.unopened.note_unknown(*partition);
+                // The controller takes a replica without a directory for online.
+                if assigned == AssignedDirectory::None && should_give_way(&opening.image, me) {
+                    self.report(opening, Uuid::LOST_DIR);
+                }
                 return None;
             }
             DirectoryChoice::TakenAway if !self.has_started() => {
@@ -197,6 +295,9 @@ impl Partitions {
             found,
             settings: Arc::clone(&opening.settings),
             now_ms: self.clock.wall_ms(),
+            had_log: self.had_log(opening, dir),
+            is_reported: opening.directory == Some(Uuid::LOST_DIR),
+            remedy: self.remedy(opening),
         }
     }
 
@@ -209,8 +310,11 @@ impl Partitions {
 }
 
 /// Opens a log, or makes it.
-fn open_log(job: &OpenJob) -> Result<Log, LogError> {
+fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     job.dir.unmark()?;
+    if job.found.is_none() && job.had_log {
+        tolerate(job, Loss::Directory)?;
+    }
     let dir = job.dir.path_of(&job.partition);
     let found = settle(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
@@ -218,7 +322,7 @@ fn open_log(job: &OpenJob) -> Result<Log, LogError> {
         checkpoints.forget(&job.partition)?;
     }
     let checkpointed = checkpoints.of(&job.partition);
-    let was_closed = found.is_some_and(|claim| !claim.is_copy);
+    let was_closed = found.as_ref().is_some_and(|claim| !claim.is_copy);
     let options = OpenOptions {
         dir,
         partition: job.partition.clone(),
@@ -230,20 +334,56 @@ fn open_log(job: &OpenJob) -> Result<Log, LogError> {
         now_ms: job.now_ms,
     };
     let is_recovered = !options.clean_shutdown;
+    let is_settled = options.clean_shutdown || job.is_reported;
+    if was_closed
+        && let Some(base) = Log::missing_segment(job.dir.disk.as_ref(), &options, is_settled)?
+    {
+        tolerate(job, Loss::Segment(base))?;
+        if job.remedy == Remedy::Replicate {
+            // A follower fetches from its log end only, so the gap would stay.
+            remove(job, &options.dir)?;
+            return open_log(&OpenJob { found: None, had_log: false, ..job.clone() });
+        }
+    }
     let log = Log::open(&job.dir.disk, options)?;
+    let (end, synced) = (log.end_offset(), checkpointed.recovery_point);
+    if synced > end {
+        // A crash between a truncation and its checkpoint looks the same. It happens to followers
+        // only, which lose nothing by being reported.
+        tolerate(job, Loss::End { end, synced })?;
+        checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
+    }
     if is_recovered && log.recovery_point() > checkpointed.durable() {
         checkpoints.synced(&job.partition, log.recovery_point())?;
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
-    if checkpointed.recovery_point > log.end_offset() {
-        // The last process ended between a truncation and its checkpoint.
-        checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, log.end_offset())?;
-    }
     if job.settings.syncs_every_append() {
         // What a process left that was killed is in the page cache only.
         log.flush_all()?;
     }
     Ok(log)
+}
+
+/// Fails unless the job may open an incomplete log.
+fn tolerate(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
+    let partition = &job.key;
+    match job.remedy {
+        Remedy::Wait => return Err(loss),
+        Remedy::Replicate => {
+            tracing::warn!(%partition, %loss, "replicating an incomplete log anew");
+        }
+        Remedy::Accept => tracing::warn!(%partition, %loss, "opening an incomplete log as it is"),
+    }
+    Ok(())
+}
+
+/// Deletes the directory of a log that is not open. The next start finishes an interrupted call.
+fn remove(job: &OpenJob, path: &Path) -> Result<(), DiskError> {
+    let deleted = job.dir.path.join(job.partition.deleted_directory(machine::random()));
+    job.dir.disk.rename(path, &deleted)?;
+    job.dir.release(&job.partition);
+    job.dir.disk.sync_dir(&job.dir.path)?;
+    job.dir.disk.remove_dir(&deleted)
 }
 
 /// Gives what was found the name that it is to have. A log of an earlier topic of this name is set

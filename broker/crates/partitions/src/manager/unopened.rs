@@ -12,7 +12,7 @@ use crate::PartitionKey;
 pub(super) struct Unopened {
     /// It could not be opened, which may pass: the volume was full.
     failed: Mutex<BTreeSet<PartitionKey>>,
-    /// It may be in a log directory that is not online.
+    /// An earlier process may have had a log: it is in an offline directory, or incomplete.
     unknown: Mutex<BTreeSet<PartitionKey>>,
 }
 
@@ -21,8 +21,9 @@ impl Unopened {
         lock(&self.failed).insert(key);
     }
 
-    pub(super) fn note_unknown(&self, key: PartitionKey) {
-        lock(&self.unknown).insert(key);
+    /// Returns whether that is new.
+    pub(super) fn note_unknown(&self, key: PartitionKey) -> bool {
+        lock(&self.unknown).insert(key)
     }
 
     pub(super) fn is_unknown(&self, key: &PartitionKey) -> bool {

@@ -28,19 +28,25 @@ type Batch = BTreeMap<PartitionKey, Assignment>;
 pub(super) async fn send(node: Arc<Node>, epoch: Arc<AtomicI64>, applied: watch::Receiver<i64>) {
     tokio::select! {
         biased;
-        () = send_all(&node, &epoch) => {}
+        () = send_while(&node, &epoch, || true) => {}
         () = ended(applied) => {}
     }
+}
+
+/// Reports the replicas that were found lost at the start. Call it before the broker asks to be
+/// unfenced, or the controller could elect them.
+pub(super) async fn report_lost(node: &Node, epoch: &AtomicI64) {
+    send_while(node, epoch, || node.partitions.assignments.has_lost()).await;
 }
 
 async fn ended(mut applied: watch::Receiver<i64>) {
     while applied.changed().await.is_ok() {}
 }
 
-async fn send_all(node: &Node, epoch: &AtomicI64) {
+async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool) {
     let assignments = &node.partitions.assignments;
     let mut pause = RETRY_MIN;
-    loop {
+    while is_needed() {
         let first = assignments.take().await;
         assignments.put_back(first);
         tokio::time::sleep(LINGER).await;

@@ -85,6 +85,7 @@ impl Beats {
 
     /// Has the broker unfenced.
     pub(super) async fn enter(&mut self) {
+        super::assign::report_lost(&self.node, &self.epoch).await;
         while !self.beat(false).await.is(|response| !response.is_fenced) {
             tokio::time::sleep(SOON).await;
         }
@@ -208,6 +209,7 @@ impl Beats {
     }
 
     async fn beat(&self, want_shut_down: bool) -> Beat {
+        let space = self.node.partitions.space_report().await;
         let offline: Vec<_> = self.node.partitions.offline_dirs().map(Arc::clone).collect();
         let request = BrokerHeartbeatRequest {
             broker_id: self.node.identity.node_id,
@@ -217,6 +219,8 @@ impl Beats {
             want_shut_down,
             offline_log_dirs: offline.iter().map(|dir| dir.id).collect(),
             cordoned_log_dirs: self.cordoned(),
+            full_log_dirs: space.full,
+            spacious_log_dirs: space.spacious,
         };
         match self.node.controller.ask(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {

@@ -1,5 +1,8 @@
 //! A broker with several log directories, of which some fail or are full.
 
+mod full;
+mod loss;
+
 use std::io::IoSlice;
 use std::ops::Deref;
 use std::path::Path;
@@ -171,6 +174,18 @@ async fn a_failed_sync_is_not_tried_again() {
     bad.dir().offline().await;
     assert!(matches!(broker.produce(&bad), Err(Fault::Offline)));
     assert_eq!(bad.log.recovery_point(), 0);
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sync_fails_if_the_directory_fails_before_it_starts() {
+    let broker = Broker::start(SimDisk::new(1)).await;
+    broker.create("t", 2).await;
+    let replica = broker.in_dir("/b");
+    broker.produce(&replica).unwrap();
+    let dir = replica.dir();
+    dir.take_offline(&std::io::Error::other("injected"));
+    assert_eq!(tokio::time::timeout(PATIENCE, dir.flush(replica.key, 1)).await, Ok(false));
     broker.stop().await;
 }
 

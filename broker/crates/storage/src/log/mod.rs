@@ -12,6 +12,7 @@ mod error;
 mod exchange;
 mod files;
 mod flush;
+mod missing;
 mod open;
 mod options;
 mod producers;

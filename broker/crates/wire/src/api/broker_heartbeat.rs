@@ -16,6 +16,13 @@ pub struct BrokerHeartbeatRequest {
     pub offline_log_dirs: Vec<Uuid>,
     #[field(versions = "2+", tag = 1, default = None)]
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
+    /// Barnabas extension: log directories that reject records for lack of space. Controllers
+    /// that do not know the tag skip it.
+    #[field(versions = "0+", tag = 20_000, ignorable)]
+    pub full_log_dirs: Vec<Uuid>,
+    /// Barnabas extension: log directories with enough space to take over from a full one.
+    #[field(versions = "0+", tag = 20_001, ignorable)]
+    pub spacious_log_dirs: Vec<Uuid>,
 }
 
 impl Request for BrokerHeartbeatRequest {

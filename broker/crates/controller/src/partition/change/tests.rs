@@ -65,7 +65,7 @@ fn record(line: &str) -> String {
     let mut change = Change::new(Uuid([1; 16]), 0, &partition, &acceptable, rules)
         .election(election)
         .recovery(recovery(cells[17]))
-        .unclean_shutdown(list(cells[13]).first().copied());
+        .incomplete(list(cells[13]).first().copied());
     if let Some(isr) = maybe(cells[12]) {
         change = change.isr(isr);
     }

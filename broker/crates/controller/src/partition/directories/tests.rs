@@ -19,6 +19,34 @@ fn cluster() -> Cluster {
     cluster
 }
 
+/// Topic `t` with `min.insync.replicas=2` on brokers 0 and 1, the latter in its first directory.
+fn replicated() -> (Cluster, Uuid) {
+    let mut cluster = cluster();
+    let id = cluster.create_on("t", &[0, 1]);
+    cluster.configure(2, "t", "min.insync.replicas", Some("2"));
+    assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NONE);
+    (cluster, id)
+}
+
+fn fail_first_directory(cluster: &mut Cluster) {
+    let mut failing = heartbeat(1, cluster.broker(1).epoch);
+    failing.offline_log_dirs = vec![FIRST];
+    cluster.heartbeat(failing);
+}
+
+/// Broker 1 registers after a clean shutdown, and stays fenced.
+fn restart(cluster: &mut Cluster, log_dirs: &[Uuid]) {
+    cluster.lose(1);
+    let mut request = registration(1, 2);
+    request.log_dirs = log_dirs.to_vec();
+    request.previous_broker_epoch = cluster.broker(1).epoch;
+    assert_eq!(cluster.register_with(request).error_code, ErrorCode::NONE);
+}
+
+fn unfence(cluster: &mut Cluster) {
+    assert!(!cluster.heartbeat(heartbeat(1, cluster.broker(1).epoch)).is_fenced);
+}
+
 fn assign(cluster: &mut Cluster, broker_id: i32, id: Uuid, topic_id: Uuid) -> ErrorCode {
     let partitions = vec![RequestPartitionData { partition_index: 0 }];
     let topics = vec![RequestTopicData { topic_id, partitions }];
@@ -74,4 +102,63 @@ fn only_replicas_that_exist_are_assigned() {
     assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NOT_LEADER_OR_FOLLOWER);
     let other = Uuid([9; 16]);
     assert_eq!(assign(&mut cluster, 1, FIRST, other), ErrorCode::UNKNOWN_TOPIC_ID);
+}
+
+#[test]
+fn a_replica_whose_failed_directory_was_removed_is_not_elected() {
+    let (mut cluster, id) = replicated();
+    fail_first_directory(&mut cluster);
+    assert_eq!(cluster.partition("t").elr, [1]);
+    restart(&mut cluster, &[SECOND]);
+    assert_eq!(cluster.partition("t").elr, [0; 0]);
+    unfence(&mut cluster);
+    assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
+    cluster.lose(0);
+    assert_eq!(cluster.partition("t").leader, -1);
+    cluster.come_back(0, true);
+    assert_eq!(cluster.partition("t").leader, 0);
+}
+
+#[test]
+fn a_replica_that_replaces_one_in_an_offline_directory_leaves_the_elr() {
+    let (mut cluster, id) = replicated();
+    fail_first_directory(&mut cluster);
+    cluster.lose(0);
+    assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
+    let partition = cluster.partition("t");
+    assert_eq!((partition.leader, &partition.elr[..]), (-1, &[0][..]));
+}
+
+#[test]
+fn a_replica_that_moves_between_online_directories_stays_in_the_elr() {
+    let (mut cluster, id) = replicated();
+    restart(&mut cluster, &[FIRST, SECOND]);
+    assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
+    assert_eq!(cluster.partition("t").elr, [1]);
+}
+
+#[test]
+fn a_lost_replica_is_not_elected_as_eligible_or_as_last_known_leader() {
+    let (mut cluster, id) = replicated();
+    cluster.lose(0);
+    restart(&mut cluster, &[FIRST, SECOND]);
+    assert_eq!(cluster.partition("t").last_known_elr, [1]);
+    assert_eq!(assign(&mut cluster, 1, Uuid::LOST_DIR, id), ErrorCode::NONE);
+    unfence(&mut cluster);
+    let partition = cluster.partition("t");
+    assert_eq!((partition.leader, &partition.elr[..]), (-1, &[0][..]));
+    cluster.come_back(0, false);
+    let partition = cluster.partition("t");
+    assert_eq!((partition.leader, partition.elr.len()), (-1, 0));
+    // The files were restored.
+    assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NONE);
+    assert_eq!(cluster.partition("t").leader, 1);
+}
+
+#[test]
+fn a_replica_in_an_offline_directory_cannot_join_the_isr() {
+    let (mut cluster, _) = replicated();
+    fail_first_directory(&mut cluster);
+    assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::INELIGIBLE_REPLICA);
+    assert_eq!(cluster.partition("t").isr, [0]);
 }

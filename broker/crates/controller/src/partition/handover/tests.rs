@@ -1,0 +1,89 @@
+use barnabas_wire::{ErrorCode, Uuid};
+
+use crate::tests::{Cluster, heartbeat};
+
+#[derive(Clone, Copy)]
+enum Space {
+    Full,
+    /// Nearly full, or an older broker that reports nothing.
+    Unreported,
+    Ample,
+}
+use Space::{Ample, Full, Unreported};
+
+fn cluster() -> Cluster {
+    let mut cluster = Cluster::new(3);
+    cluster.create_on("t", &[0, 1, 2]);
+    cluster
+}
+
+/// One heartbeat of each broker in turn. Returns the leader afterwards.
+fn report(cluster: &mut Cluster, spaces: [Space; 3]) -> i32 {
+    for (id, space) in (0..).zip(spaces) {
+        let mut request = heartbeat(id, cluster.broker(id).epoch);
+        let dirs: Vec<Uuid> = cluster.broker(id).log_dirs.clone();
+        match space {
+            Full => request.full_log_dirs = dirs,
+            Unreported => {}
+            Ample => request.spacious_log_dirs = dirs,
+        }
+        cluster.now += 100;
+        cluster.heartbeat(request);
+        cluster.controller.tick(cluster.now).unwrap();
+    }
+    cluster.partition("t").leader
+}
+
+/// Enough heartbeats for a handover. Returns the leader afterwards.
+fn settle(cluster: &mut Cluster, spaces: [Space; 3]) -> i32 {
+    report(cluster, spaces);
+    report(cluster, spaces)
+}
+
+#[test]
+fn a_full_leader_hands_over_to_an_in_sync_replica_with_space() {
+    let mut cluster = cluster();
+    assert_eq!(settle(&mut cluster, [Full, Unreported, Ample]), 2);
+    let partition = cluster.partition("t");
+    assert_eq!((partition.leader_epoch, &partition.isr[..]), (1, &[0, 1, 2][..]));
+}
+
+#[test]
+fn a_full_leader_stays_if_no_in_sync_replica_has_space() {
+    let mut cluster = cluster();
+    assert_eq!(report(&mut cluster, [Ample; 3]), 0);
+    assert_eq!(settle(&mut cluster, [Full; 3]), 0, "the earlier reports are outdated");
+    assert_eq!(settle(&mut cluster, [Full, Unreported, Full]), 0);
+    assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
+    cluster.configure(2, "t", "unclean.leader.election.enable", Some("true"));
+    assert_eq!(settle(&mut cluster, [Full, Full, Ample]), 0);
+    assert_eq!(cluster.partition("t").leader_epoch, 0);
+}
+
+#[test]
+fn a_full_leader_stays_unless_enough_replicas_have_space_to_commit_records() {
+    let mut cluster = cluster();
+    cluster.configure(2, "t", "min.insync.replicas", Some("2"));
+    assert_eq!(settle(&mut cluster, [Full, Full, Ample]), 0);
+    assert_eq!(settle(&mut cluster, [Full, Ample, Ample]), 1);
+}
+
+#[test]
+fn the_preferred_replica_is_not_elected_while_it_is_full() {
+    let mut cluster = cluster();
+    assert_eq!(settle(&mut cluster, [Full, Ample, Ample]), 1);
+    assert_eq!(cluster.elect_preferred(), 1);
+    cluster.controller.schedule.preferred_ms = Some(cluster.now);
+    assert_eq!(report(&mut cluster, [Full, Ample, Ample]), 1);
+    assert_eq!(cluster.partition("t").leader_epoch, 1);
+    report(&mut cluster, [Ample; 3]);
+    assert_eq!(cluster.elect_preferred(), 0);
+}
+
+#[test]
+fn a_full_replica_leads_if_no_other_can() {
+    let mut cluster = cluster();
+    assert_eq!(settle(&mut cluster, [Full, Ample, Full]), 1);
+    cluster.lose(1);
+    assert_eq!(cluster.partition("t").leader, 0);
+}

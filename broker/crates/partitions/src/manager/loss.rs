@@ -1,0 +1,107 @@
+//! What a broker does with a replica whose log is incomplete or cannot be opened.
+//!
+//! The broker assigns the replica to `Uuid::LOST_DIR` (KIP-858), which takes it out of the ISR and
+//! the ELR and out of every election. The log stays closed until the metadata shows that
+//! assignment: opening it overwrites the checkpoints that prove the loss.
+
+use barnabas_metadata::image::PartitionImage;
+use barnabas_wire::Uuid;
+
+/// How a log is known to be incomplete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Loss {
+    #[error("the partition directory is missing")]
+    Directory,
+    #[error("the segment with base offset {0} is missing")]
+    Segment(i64),
+    #[error("the log ends at offset {end}, but was synced up to {synced}")]
+    End { end: i64, synced: i64 },
+}
+
+/// What to do if a log turns out to be incomplete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Remedy {
+    /// Keep the replica offline.
+    Wait,
+    /// Open it and replicate the missing records from the leader.
+    Replicate,
+    /// Open it with the records that are left.
+    Accept,
+}
+
+/// Decides on the remedy for broker `me`. Without a leader, an incomplete log is opened only if the
+/// topic allows unclean elections, or if `me` led last and no other replica has a usable log.
+pub(super) fn remedy(partition: &PartitionImage, me: i32, allows_unclean: bool) -> Remedy {
+    let is_lost = |broker: i32| partition.directory(broker) == Some(Uuid::LOST_DIR);
+    if !is_lost(me) {
+        return Remedy::Wait;
+    }
+    if partition.has_leader() && partition.leader != me {
+        return Remedy::Replicate;
+    }
+    let is_last = partition.replicas.iter().copied().all(is_lost)
+        && (partition.replicas == [me] || counts_as_complete(partition, me));
+    if is_last || allows_unclean { Remedy::Accept } else { Remedy::Wait }
+}
+
+/// Whether the controller may elect the broker without an unclean election being allowed.
+pub(super) fn counts_as_complete(partition: &PartitionImage, me: i32) -> bool {
+    [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|set| set.contains(&me))
+}
+
+/// Whether a broker that cannot open a possibly intact log should give way to another replica.
+/// Otherwise it keeps its place in the ISR or the ELR, since it may have the only complete log.
+pub(super) fn should_give_way(partition: &PartitionImage, me: i32) -> bool {
+    partition.isr.iter().any(|member| *member != me)
+        || (partition.leader == me && !partition.elr.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::record::PartitionRecord;
+
+    use super::*;
+
+    const ONLINE: Uuid = Uuid([7; 16]);
+    const LOST: Uuid = Uuid::LOST_DIR;
+
+    /// A partition without a leader, on brokers 0, 1 and so on. Broker 0 led last.
+    fn leaderless(directories: &[Uuid]) -> PartitionImage {
+        let record = PartitionRecord {
+            replicas: (0..).take(directories.len()).collect(),
+            directories: directories.to_vec(),
+            leader: -1,
+            last_known_elr: Some(vec![0]),
+            ..PartitionRecord::default()
+        };
+        PartitionImage::from_record(&record).unwrap()
+    }
+
+    #[test]
+    fn an_incomplete_log_stays_closed_until_the_controller_knows() {
+        assert_eq!(remedy(&leaderless(&[ONLINE]), 0, true), Remedy::Wait);
+        let led = |directories| PartitionImage { leader: 1, ..leaderless(directories) };
+        assert_eq!(remedy(&led(&[ONLINE, ONLINE]), 0, false), Remedy::Wait);
+        assert_eq!(remedy(&led(&[LOST, ONLINE]), 0, false), Remedy::Replicate);
+    }
+
+    #[test]
+    fn the_last_leader_does_not_return_with_an_incomplete_log_while_another_log_exists() {
+        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, false), Remedy::Wait);
+        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST]), 0, false), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 0, false), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 1, false), Remedy::Wait);
+    }
+
+    #[test]
+    fn a_broker_gives_way_only_to_a_replica_that_has_all_records() {
+        let partition = leaderless(&[ONLINE, ONLINE]);
+        let with = |leader, isr: &[i32], elr: &[i32]| {
+            let (isr, elr) = (isr.to_vec(), elr.to_vec());
+            should_give_way(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0)
+        };
+        assert!(with(0, &[0, 1], &[]) && with(1, &[1], &[0]) && with(0, &[0], &[1]));
+        assert!(!with(0, &[0], &[]) && !with(-1, &[], &[0, 1]));
+    }
+}

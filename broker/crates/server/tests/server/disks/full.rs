@@ -1,0 +1,110 @@
+//! A full volume: transactions end, and the controller is told.
+
+use barnabas_partitions::{Fault, Replica, Source, SpaceReport};
+use barnabas_records::{
+    BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
+};
+use barnabas_storage::{Origin, SimDisk};
+use barnabas_wire::ErrorCode;
+use bytes::Bytes;
+
+use super::{Broker, id};
+use crate::support::PATIENCE;
+
+fn data(base_offset: i64) -> EncodedBatch {
+    let producer = ProducerFields { id: 7, epoch: 0, base_sequence: 0 };
+    let options = BatchOptions { base_offset, producer, transactional: true, ..options() };
+    let mut builder = BatchBuilder::new(options);
+    builder.append(0, None, Some(b"in a transaction"));
+    builder.build()
+}
+
+/// An abort marker, so much later than the data that it rolls the segment.
+fn marker(base_offset: i64) -> EncodedBatch {
+    let producer = ProducerFields { id: 7, epoch: 0, base_sequence: -1 };
+    let options = BatchOptions { base_offset, producer, transactional: true, ..options() };
+    let mut builder = BatchBuilder::new(BatchOptions { control: true, ..options });
+    let value = EndTxnMarker { coordinator_epoch: 0 }.encode();
+    builder.append(1 << 40, Some(&ControlType::Abort.key()), Some(&value));
+    builder.build()
+}
+
+fn options() -> BatchOptions {
+    BatchOptions { partition_leader_epoch: 0, ..BatchOptions::default() }
+}
+
+impl Broker {
+    /// Fills the volume with the records of another topic.
+    async fn fill(&self) {
+        self.create("filler", 1).await;
+        let filler = self.node.partitions.named(&self.node.image.load(), "filler", 0).unwrap();
+        self.disk.limit_capacity(400_000);
+        while self.produce(&filler).is_ok() {}
+    }
+
+    fn append(&self, replica: &Replica, batch: EncodedBatch, origin: Origin) -> Result<(), Fault> {
+        let source = Source { origin, acks_all: true, leader_epoch: None };
+        let waiters = &self.node.partitions.waiters;
+        replica.append(&[batch], source, self.node.clock.as_ref(), waiters).map(drop)
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_appends_a_marker_on_a_full_volume() {
+    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    assert_eq!(broker.create_with("t", 1, &[("segment.ms", "1000")]).await, ErrorCode::NONE);
+    let replica = broker.in_dir("/a");
+    // Before the first append, which learns how much space there is.
+    broker.disk.limit_capacity(400_000);
+    broker.append(&replica, data(0), Origin::Replication).unwrap();
+    broker.fill().await;
+    assert!(matches!(broker.produce(&replica), Err(Fault::NoSpace)));
+    assert_eq!(replica.last_stable_offset(), 0);
+    broker.append(&replica, marker(0), Origin::Coordinator).unwrap();
+    assert_eq!(replica.last_stable_offset(), 2);
+    assert!(replica.dir().flush(replica.key, 2).await);
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_stores_a_marker_and_the_records_before_it_on_a_full_volume() {
+    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    broker.create("t", 1).await;
+    let replica = broker.in_dir("/a");
+    broker.fill().await;
+    let store = |batches: &[Bytes]| {
+        replica.store(&Bytes::from(batches.concat()), 0, broker.node.clock.as_ref())
+    };
+    let plain = |base_offset| {
+        let mut builder = BatchBuilder::new(BatchOptions { base_offset, ..options() });
+        builder.append(0, None, Some(b"plain"));
+        builder.build().to_bytes()
+    };
+    assert!(matches!(store(&[plain(0)]), Err(Fault::NoSpace)));
+    store(&[data(0).to_bytes()]).unwrap();
+    store(&[plain(1)]).unwrap();
+    store(&[plain(2), marker(3).to_bytes()]).unwrap();
+    replica.log.set_high_watermark(4);
+    assert_eq!((replica.log.end_offset(), replica.log.first_unstable_offset()), (4, None));
+    assert!(matches!(store(&[plain(4)]), Err(Fault::NoSpace)));
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_space_report_follows_the_volume_without_appends() {
+    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let until = async |expected: SpaceReport| {
+        let reported = async { while broker.node.partitions.space_report().await != expected {} };
+        tokio::time::timeout(PATIENCE, reported).await.unwrap();
+    };
+    broker.fill().await;
+    until(SpaceReport { full: vec![id(0)], spacious: Vec::new() }).await;
+    broker.disk.limit_capacity(440_000);
+    until(SpaceReport::default()).await;
+    broker.disk.limit_capacity(1 << 30);
+    until(SpaceReport { full: Vec::new(), spacious: vec![id(0)] }).await;
+    broker.disk.limit_capacity(360_000);
+    until(SpaceReport { full: vec![id(0)], spacious: Vec::new() }).await;
+    broker.disk.limit_capacity(1 << 30);
+    broker.stop().await;
+}

@@ -1,0 +1,194 @@
+//! A broker starts with a log that is incomplete or damaged.
+
+use std::io::IoSlice;
+use std::path::Path;
+use std::sync::Arc;
+
+use barnabas_metadata::Image;
+use barnabas_metadata::image::PartitionImage;
+use barnabas_storage::disk::{CrashKind, OpenMode};
+use barnabas_storage::{Disk, SimDisk};
+use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
+use barnabas_wire::api::broker_registration::{BrokerRegistrationRequest, Feature};
+use barnabas_wire::api::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
+};
+use barnabas_wire::api::elect_leaders::ElectLeadersRequest;
+use barnabas_wire::{ErrorCode, Uuid};
+
+use super::{Broker, id};
+
+/// A broker that exists in the metadata only.
+const OTHER: i32 = 2;
+
+type Damage = fn(&SimDisk);
+
+/// Each kind of loss, and the log end offset that it leaves.
+const LOSSES: [(&str, Damage, i64); 5] = [
+    ("first segment", |disk| remove_segment(disk, 0), 3),
+    ("middle segment", |disk| remove_segment(disk, 1), 3),
+    ("last segment", |disk| remove_segment(disk, 2), 2),
+    ("partition directory", |disk| disk.remove_dir(Path::new("/a/t-0")).unwrap(), 0),
+    ("log directory", |disk| disk.remove_dir(Path::new("/a")).unwrap(), 0),
+];
+
+fn remove_segment(disk: &SimDisk, base: i64) {
+    disk.remove_file(Path::new(&format!("/a/t-0/{base:020}.log"))).unwrap();
+}
+
+fn partition(image: &Image) -> Arc<PartitionImage> {
+    Arc::clone(image.topics.by_name("t").unwrap().partition(0).unwrap())
+}
+
+async fn start(disk: &SimDisk) -> Broker {
+    Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await
+}
+
+async fn stop(broker: Broker) -> SimDisk {
+    let disk = broker.disk.clone();
+    broker.stop().await;
+    disk
+}
+
+/// The disk of broker 1 after a clean stop. It led `t` as the only in-sync replica, and has three
+/// segments of one record each.
+async fn stopped(replicas: &[i32]) -> SimDisk {
+    let broker = start(&SimDisk::new(1)).await;
+    let image = broker.node.image.load_full();
+    let feature = |name: &str| Feature {
+        name: name.into(),
+        min_supported_version: 0,
+        max_supported_version: i16::MAX,
+    };
+    let other = BrokerRegistrationRequest {
+        broker_id: OTHER,
+        cluster_id: "cluster".into(),
+        incarnation_id: Uuid([2; 16]),
+        features: image
+            .features
+            .iter()
+            .map(|it| it.0)
+            .chain(["kraft.version"])
+            .map(feature)
+            .collect(),
+        log_dirs: vec![id(5)],
+        ..BrokerRegistrationRequest::default()
+    };
+    assert_eq!(broker.node.controller.ask(other).await.unwrap().error_code, ErrorCode::NONE);
+    let broker_ids = replicas.to_vec();
+    let topics = vec![CreatableTopic {
+        name: "t".into(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: vec![CreatableReplicaAssignment { partition_index: 0, broker_ids }],
+        configs: Vec::new(),
+    }];
+    let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
+    broker.node.controller.ask(request).await.unwrap();
+    let replica = broker.in_dir("/a");
+    for _ in 0..3 {
+        replica.log.roll(0).unwrap();
+        broker.produce(&replica).unwrap();
+    }
+    drop(replica);
+    stop(broker).await
+}
+
+impl Broker {
+    /// Unfences or fences the other broker.
+    async fn set_other_fenced(&self, want_fence: bool) {
+        let request = BrokerHeartbeatRequest {
+            broker_id: OTHER,
+            broker_epoch: self.node.image.load().cluster.broker(OTHER).unwrap().epoch,
+            current_metadata_offset: i64::MAX,
+            want_fence,
+            ..BrokerHeartbeatRequest::default()
+        };
+        assert_eq!(self.node.controller.ask(request).await.unwrap().is_fenced, want_fence);
+    }
+
+    fn assert_lost(&self, why: &str) {
+        let partition = partition(&self.node.image.load());
+        assert_eq!(partition.directory(1), Some(Uuid::LOST_DIR), "{why}");
+        assert!(partition.isr.is_empty() && partition.elr.is_empty(), "{why}");
+        assert_eq!((partition.leader, partition.leader_epoch), (-1, 1), "{why}: it was elected");
+        assert!(self.node.partitions.all().is_empty(), "{why}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader() {
+    for (why, lose, end) in LOSSES {
+        let disk = stopped(&[1, OTHER]).await;
+        lose(&disk);
+        let broker = start(&disk).await;
+        broker.assert_lost(why);
+        let broker = start(&stop(broker).await).await;
+        broker.assert_lost(why);
+
+        broker.set_other_fenced(false).await;
+        let unclean = ElectLeadersRequest {
+            election_type: 1,
+            topic_partitions: None,
+            ..ElectLeadersRequest::default()
+        };
+        broker.node.controller.ask(unclean).await.unwrap();
+        broker.until(|image| partition(image).directory(1) == Some(id(0))).await;
+        assert_eq!(partition(&broker.node.image.load()).leader, OTHER, "{why}");
+        let kept = if end == 3 { 0 } else { end };
+        assert_eq!(broker.in_dir("/a").log.end_offset(), kept, "{why}: no gap may stay");
+        broker.set_other_fenced(true).await;
+        broker.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_only_replica_comes_back_with_the_records_that_are_left() {
+    for (why, lose, end) in LOSSES {
+        let disk = stopped(&[1]).await;
+        lose(&disk);
+        let broker = start(&disk).await;
+        broker.until(|image| partition(image).leader == 1).await;
+        let produced = broker.produce(&broker.in_dir("/a")).unwrap();
+        assert_eq!(produced.info.first_offset, end, "{why}");
+        broker.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_leader_is_elected_once_its_files_are_restored() {
+    let disk = stopped(&[1, OTHER]).await;
+    let (log, backup) = (Path::new("/a/t-0"), Path::new("/a/backup"));
+    disk.rename(log, backup).unwrap();
+    let broker = start(&disk).await;
+    broker.assert_lost("moved away");
+    let disk = stop(broker).await;
+    disk.rename(backup, log).unwrap();
+    let broker = start(&disk).await;
+    broker.until(|image| partition(image).leader == 1).await;
+    assert_eq!(broker.in_dir("/a").log.end_offset(), 3);
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_with_a_damaged_log_is_not_elected() {
+    let disk = stopped(&[1, OTHER]).await;
+    let segment = disk.open(Path::new("/a/t-0/00000000000000000002.log"), OpenMode::Write);
+    // The length of the batch.
+    segment.unwrap().write_at(&[IoSlice::new(&[0xff; 4])], 8).unwrap();
+    let broker = start(&disk).await;
+    broker.assert_lost("damaged");
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_that_retention_left_behind_is_no_loss() {
+    let broker = start(&stopped(&[1, OTHER]).await).await;
+    broker.in_dir("/a").delete_records(1).unwrap();
+    let disk = stop(broker).await;
+    remove_segment(&disk, 0);
+    let broker = start(&disk).await;
+    assert_eq!(partition(&broker.node.image.load()).leader, 1);
+    assert_eq!(broker.in_dir("/a").log.start_offset(), 1);
+    broker.stop().await;
+}
