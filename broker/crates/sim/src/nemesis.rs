@@ -235,6 +235,12 @@ impl Nemesis {
             Act::MetadataLag => {
                 links::withhold_metadata(cluster, index, self.duration(500..30_000));
             }
+            Act::LongMetadataLag => {
+                links::withhold_metadata(cluster, index, self.random.millis(15_000..35_000));
+            }
+            Act::LateMarkers => {
+                links::delay_markers(cluster, self.random.millis(5_000..20_000), &self.random);
+            }
             _ => self.act_on_disk(cluster, act, index),
         }
     }

@@ -181,10 +181,11 @@ impl Observer {
                 };
                 findings.extend(self.leaders.leads(replica.key, epoch.0, id, now));
                 let partition = Partition::new(replica.topic(), replica.key.partition);
-                history.judge_spans(&partition, now.high_watermark, |producer_id| {
-                    let it = replica.log.producer(producer_id)?;
-                    Some(ProducerState { epoch: it.producer_epoch, open_from: it.txn_first_offset })
-                });
+                // A former leader may append markers that are never committed.
+                if now.high_watermark == replica.log.end_offset() {
+                    let producer = |producer_id| producer_state(&replica, producer_id);
+                    history.judge_spans(&partition, now.high_watermark, producer);
+                }
                 if replica.topic() == sharing::TOPIC {
                     history.leads_share_partition(&partition, id, epoch.0);
                 }
@@ -225,6 +226,11 @@ impl Observer {
 fn running(cluster: &Cluster) -> Vec<(i32, &Arc<Node>)> {
     let hosts = cluster.hosts.iter().filter(|host| host.is_running());
     hosts.filter_map(|host| Some((host.id, host.node()?))).collect()
+}
+
+fn producer_state(replica: &Replica, producer_id: i64) -> Option<ProducerState> {
+    let entry = replica.log.producer(producer_id)?;
+    Some(ProducerState { epoch: entry.producer_epoch, open_from: entry.txn_first_offset })
 }
 
 /// Without its epochs.

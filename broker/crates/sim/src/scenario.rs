@@ -222,14 +222,14 @@ impl Scenario {
         // Transactions need enough replicas on other volumes, and their timeouts a steady clock.
         faults.small_volume &= !faults.moves;
         faults.clock &= !faults.small_volume;
-        let length = choices.of("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]);
+        let workload = workload(choices, nodes, synced, &mut faults);
+        let length = length(choices, &workload);
         let producers = choices.of("producers");
         let has_sharers = synced && choices.may("sharers", 0.125);
         let mut settings = settings(choices, replication, min_isr, synced, &faults);
         if has_sharers {
             settings.extend(of_share_group(&choices.of("settings of sharers"), min_isr));
         }
-        let workload = Workload::new(seed, nodes, synced);
         settings.extend(workload.settings());
         Self {
             seed,
@@ -403,6 +403,22 @@ fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
     let is_any = !needs_broker && random.chance(0.3);
     let candidates = members.iter().copied().filter(|member| is_any || member.broker);
     random.pick(&candidates.collect::<Vec<_>>())
+}
+
+/// The optional clients. Some workloads and faults are mostly of use together.
+fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults) -> Workload {
+    let mut workload = Workload::new(choices.0, nodes, is_durable);
+    workload.transactions |= is_durable && faults.small_volume;
+    faults.flaky |= workload.epoch_keepers;
+    faults.metadata_lag |= workload.long_transactions;
+    workload
+}
+
+/// The factor by which the faults last longer than usual.
+fn length(choices: Choices, workload: &Workload) -> u64 {
+    // Leaders check for hanging transactions only every 10 s.
+    let least = if workload.long_transactions { 2 } else { 1 };
+    choices.of("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]).max(least)
 }
 
 /// What may happen if nothing else speaks against it.

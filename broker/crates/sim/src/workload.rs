@@ -41,7 +41,7 @@ impl Workload {
         let may = |name, probability| choice(name).chance(probability);
         let transactions = is_durable && may("transactions", 0.5);
         let epoch_keepers = transactions && may("epoch keepers", 0.4);
-        let long_transactions = transactions && may("long transactions", 0.4);
+        let long_transactions = transactions && may("long transactions", 0.3);
         let compaction = is_durable && may("compacted topic", 0.2);
         let is_rotation_useful = epoch_keepers || long_transactions || compaction;
         Self {
@@ -49,7 +49,7 @@ impl Workload {
             epoch_keepers,
             long_transactions,
             compaction,
-            leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.7),
+            leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.8),
             throttles: brokers > 1 && may("throttles", 0.25),
             administration: may("administration", 0.4),
             hang_ups: may("hang-ups", 0.15),

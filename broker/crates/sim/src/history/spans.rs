@@ -60,7 +60,7 @@ impl History {
         }
     }
 
-    /// Checks the producer states of a partition's leader.
+    /// Checks the producer states of a partition's leader whose whole log is committed.
     pub fn judge_spans(
         &self,
         partition: &Partition,
@@ -69,7 +69,7 @@ impl History {
     ) {
         let mut state = self.state();
         let Some(spans) = state.spans.get(partition) else { return };
-        // A former leader may have other records above its high watermark.
+        // A former leader lacks the later writes.
         let mut committed = spans.iter().filter(|(_, span)| span.last.offset < high_watermark);
         let wrong = committed.find_map(|(id, span)| {
             let problem = span.problem(producer(*id)?)?;

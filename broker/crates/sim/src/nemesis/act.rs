@@ -19,6 +19,8 @@ pub(super) enum Act {
     Flaky,
     Narrow,
     MetadataLag,
+    LongMetadataLag,
+    LateMarkers,
     Pause,
     SlowDisk,
     DiskError,
@@ -62,6 +64,14 @@ impl Act {
             acts.into_iter().filter_map(|(may, act)| may.then_some(act)).collect();
         while scenario.mix.kinds.is_some_and(|kinds| acts.len() > kinds) {
             acts.remove(random.index(acts.len()));
+        }
+        // These faults matter to one workload only, so its seeds get them often.
+        let share = acts.len().div_ceil(3).max(1);
+        if faults.flaky && scenario.workload.epoch_keepers {
+            acts.extend([Self::LateMarkers].repeat(share));
+        }
+        if faults.metadata_lag && scenario.workload.long_transactions {
+            acts.extend([Self::LongMetadataLag].repeat(share));
         }
         if faults.data_loss {
             // These seeds do without several other faults, so data is lost in most of them.

@@ -57,6 +57,12 @@ pub(super) fn flaky(cluster: &Cluster, one: usize, duration: Duration, random: &
     shape(cluster, one, Apis::half(random), effect, duration);
 }
 
+/// Makes single WriteTxnMarkers requests and responses late, between all brokers.
+pub(super) fn delay_markers(cluster: &Cluster, duration: Duration, random: &Random) {
+    let effect = Effect::Flaky { late: random.pick(&[0.1, 0.3]), delay_ms: 500..6_000, reset: 0.0 };
+    shape(cluster, None, Apis::MARKERS, effect, duration);
+}
+
 /// Limits the bandwidth of all responses to a host.
 pub(super) fn narrow(cluster: &Cluster, one: usize, duration: Duration, random: &Random) {
     let effect = Effect::Narrow(random.pick(&[1_000, 5_000, 50_000]));

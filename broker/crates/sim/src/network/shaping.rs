@@ -26,6 +26,9 @@ impl Apis {
         of_brokers: 0,
         of_controllers: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
     };
+    /// WriteTxnMarkers.
+    pub const MARKERS: Self =
+        Self { of_brokers: 1 << ApiKey::WriteTxnMarkers as i16, of_controllers: 0 };
     /// Every request to a broker.
     pub const BROKERS: Self = Self { of_brokers: u128::MAX, of_controllers: 0 };
     /// Every request.
