@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::PartitionImage;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
@@ -13,7 +14,8 @@ use crate::Controller;
 impl Controller {
     /// Notes the free space that a heartbeat reports, and schedules a handover if any is due.
     pub(crate) fn note_space(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
-        if self.check_broker_epoch(request.broker_id, request.broker_epoch).is_err() {
+        let is_stale = self.check_broker_epoch(request.broker_id, request.broker_epoch).is_err();
+        if is_stale || is_seeded(Bug::RejectMarkersWhenFull) {
             return;
         }
         self.space.note(now_ms, request);
