@@ -633,7 +633,7 @@ fn followers_of_an_idle_partition_are_judged_by_the_last_fetch_of_their_session(
 
 fn report_cleaned(leader: &mut Partition, replica: i32, cleaned_offset: i64) {
     let leader_epoch = leader.leader_epoch();
-    let fetch = FollowerFetch { cleaned_offset, leader_epoch, ..fetch(replica, 100, 100) };
+    let fetch = FollowerFetch { leader_epoch, cleaned_offset, ..fetch(replica, 100, 100) };
     leader.follower_fetched(&fetch, &brokers(&[1, 2, 3, 4]), 0).unwrap();
 }
 
