@@ -20,7 +20,7 @@ use crate::cluster::Cluster;
 use crate::history::History;
 use crate::host::Host;
 use crate::random::Random;
-use crate::scenario::{Scenario, Target};
+use crate::scenario::{Scenario, Target, Traffic};
 use act::Act;
 use damage::Damage;
 use lasting::Lasting;
@@ -64,6 +64,8 @@ pub struct Nemesis {
     /// The index of the scenario's victim among the hosts.
     victim: usize,
     lasting: Option<Lasting>,
+    /// The traffic that is still to be made flaky.
+    flaky_traffic: Option<Traffic>,
     upkeep: Upkeep,
     /// When the fault phase ended.
     healed_at: Option<Instant>,
@@ -83,6 +85,7 @@ impl Nemesis {
             is_lurking: false,
             victim,
             lasting: Lasting::new(scenario.faults, victim, scenario.seconds, &random),
+            flaky_traffic: scenario.mix.flaky_traffic.filter(|_| scenario.faults.flaky),
             upkeep: Upkeep::new(random.fork(), history),
             healed_at: None,
             scenario: scenario.clone(),
@@ -93,6 +96,10 @@ impl Nemesis {
     /// Injects faults until the time is over. After [`Nemesis::heal`], it only restarts and repairs
     /// nodes.
     pub async fn run(&mut self, cluster: &mut Cluster, until: Instant) {
+        if let Some(traffic) = self.flaky_traffic.take() {
+            let duration = Duration::from_secs(self.scenario.seconds);
+            links::flaky_traffic(cluster, traffic, duration, &self.random);
+        }
         while Instant::now() < until {
             if let Some(lasting) = &mut self.lasting {
                 lasting.begin(cluster, &self.random);

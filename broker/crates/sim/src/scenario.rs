@@ -21,7 +21,7 @@ use crate::random::Random;
 use crate::workload::Workload;
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
-pub use mix::{Mix, Target};
+pub use mix::{Mix, Target, Traffic};
 
 /// After how long the coordinator removes a silent member: later than a coordinator learns that it
 /// was replaced, whatever the network does.
@@ -126,6 +126,18 @@ pub struct Faults {
     pub small_volume: bool,
 }
 
+impl Faults {
+    /// Leaves only a lasting fault under which the cluster can make progress.
+    fn restrict_lasting(&mut self, victim: Member, brokers: i32, controllers: usize) {
+        self.lasting_narrow_link &= brokers > 1;
+        // The quorum has to do without the victim.
+        self.lasting_metadata_failure &= !victim.controller || controllers > 2 && !self.voters;
+        // Transactions need enough replicas on other volumes, and their timeouts a steady clock.
+        self.small_volume &= !self.moves;
+        self.clock &= !self.small_volume;
+    }
+}
+
 /// A node of a scenario, with its roles.
 #[derive(Clone, Copy, Debug)]
 pub struct Member {
@@ -216,17 +228,13 @@ impl Scenario {
         // Where bits flip, only one broker may be killed.
         faults.coordinators &= !faults.rot;
         let victim = victim(&choices.of("victim"), &members, &faults);
-        faults.lasting_narrow_link &= nodes > 1;
-        // The quorum has to do without the victim.
-        faults.lasting_metadata_failure &= !victim.controller || controllers > 2 && !faults.voters;
-        // Transactions need enough replicas on other volumes, and their timeouts a steady clock.
-        faults.small_volume &= !faults.moves;
-        faults.clock &= !faults.small_volume;
+        faults.restrict_lasting(victim, nodes, controllers);
         let workload = workload(choices, nodes, synced, &mut faults);
         let length = length(choices, &workload);
         let producers = choices.of("producers");
         let has_sharers = synced && choices.may("sharers", 0.125);
-        let mut settings = settings(choices, replication, min_isr, synced, &faults);
+        let mix = Mix::new(&choices.of("mix"), faults.flaky);
+        let mut settings = settings(choices, replication, min_isr, synced, &faults, mix);
         if has_sharers {
             settings.extend(of_share_group(&choices.of("settings of sharers"), min_isr));
         }
@@ -248,7 +256,7 @@ impl Scenario {
             pause_ms: choices.of("pause").pick(&[20, 100, 300]) * length,
             settings,
             faults,
-            mix: Mix::new(&choices.of("mix")),
+            mix,
             victim: victim.id,
             // What is below the high watermark is on min_isr disks; synced if power may go.
             promise: Promise { durable: synced },
@@ -401,8 +409,13 @@ fn with_racks(mut members: Vec<Member>, random: &Random) -> Vec<Member> {
 fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
     let needs_broker = faults.rot || faults.small_volume || faults.lasting_narrow_link;
     let is_any = !needs_broker && random.chance(0.3);
-    let candidates = members.iter().copied().filter(|member| is_any || member.broker);
-    random.pick(&candidates.collect::<Vec<_>>())
+    let mut candidates = members.to_vec();
+    candidates.retain(|member| is_any || member.broker);
+    // Most brokers vote, and those that do not handle their metadata log differently.
+    if random.chance(0.5) && candidates.iter().any(|member| !member.controller) {
+        candidates.retain(|member| !member.controller);
+    }
+    random.pick(&candidates)
 }
 
 /// The optional clients. Some workloads and faults are mostly of use together.
@@ -424,7 +437,10 @@ fn length(choices: Choices, workload: &Workload) -> u64 {
 /// What may happen if nothing else speaks against it.
 fn faults(choices: Choices, nodes: i32) -> Faults {
     let may = |fault, probability| choices.may(fault, probability);
-    let lasting = choices.of("lasting fault").index(6);
+    let data_loss = may("data loss", 0.3);
+    // A replica that copies its lost log at full speed is incomplete only for a moment.
+    let refills_slowly = data_loss && may("slow refill", 0.4);
+    let lasting = if refills_slowly { 0 } else { choices.of("lasting fault").index(6) };
     Faults {
         kill: may("kill", 0.5),
         restart: may("restart", 0.5),
@@ -454,7 +470,7 @@ fn faults(choices: Choices, nodes: i32) -> Faults {
         metadata_lag: may("metadata lag", 0.4),
         absence: may("absence", 0.3),
         failed_volumes: may("failed volumes", 0.25),
-        data_loss: may("data loss", 0.3),
+        data_loss,
         lasting_narrow_link: lasting == 0,
         lasting_metadata_failure: lasting == 1,
         small_volume: lasting == 2,
@@ -486,6 +502,7 @@ fn settings(
     min_isr: i32,
     synced: bool,
     faults: &Faults,
+    mix: Mix,
 ) -> Vec<(String, String)> {
     let mut settings = BTreeMap::from([
         ("offsets.topic.num.partitions", "2".to_owned()),
@@ -517,7 +534,8 @@ fn settings(
         settings.insert(SNAPSHOT_BYTES, bytes.to_string());
     }
     settings.extend(limits::settings(choices.0));
-    if choices.may("short metadata log", 0.5) {
+    let needs_snapshots = faults.data_loss || mix.flaky_traffic == Some(Traffic::Metadata);
+    if needs_snapshots || choices.may("short metadata log", 0.2) {
         settings.extend(limits::short_metadata_log(&choices.of("limits of the metadata log")));
     }
     if faults.deletion {

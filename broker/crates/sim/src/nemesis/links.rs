@@ -8,6 +8,7 @@ use crate::client;
 use crate::cluster::Cluster;
 use crate::network::{Apis, Effect, Rule};
 use crate::random::Random;
+use crate::scenario::Traffic;
 
 /// Cuts most links of a host, in one direction or both.
 pub(super) fn partition(cluster: &Cluster, one: usize, random: &Random) {
@@ -61,6 +62,21 @@ pub(super) fn flaky(cluster: &Cluster, one: usize, duration: Duration, random: &
 pub(super) fn delay_markers(cluster: &Cluster, duration: Duration, random: &Random) {
     let effect = Effect::Flaky { late: random.pick(&[0.1, 0.3]), delay_ms: 500..6_000, reset: 0.0 };
     shape(cluster, None, Apis::MARKERS, effect, duration);
+}
+
+/// Makes one kind of traffic of all nodes flaky.
+pub(super) fn flaky_traffic(
+    cluster: &Cluster,
+    traffic: Traffic,
+    duration: Duration,
+    random: &Random,
+) {
+    // Most delays are shorter than the timeouts of these requests, so late responses are read.
+    let (apis, late, delay_ms, reset) = match traffic {
+        Traffic::Metadata => (Apis::METADATA_FETCHES, 0.3, 100..1_500, random.pick(&[0.2, 0.4])),
+        Traffic::Brokers => (Apis::BROKERS, random.pick(&[0.01, 0.05]), 100..6_000, 0.01),
+    };
+    shape(cluster, None, apis, Effect::Flaky { late, delay_ms, reset }, duration);
 }
 
 /// Limits the bandwidth of all responses to a host.

@@ -15,6 +15,15 @@ pub enum Target {
     PartitionLeader,
 }
 
+/// A kind of traffic between nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Traffic {
+    /// Fetches of the metadata log and of its snapshots.
+    Metadata,
+    /// Requests to brokers: replication, transaction markers, share group state.
+    Brokers,
+}
+
 /// The mix of faults.
 #[derive(Clone, Copy, Debug)]
 pub struct Mix {
@@ -26,10 +35,13 @@ pub struct Mix {
     pub duration_percent: u64,
     /// The node that most faults hit.
     pub target: Target,
+    /// The traffic that is flaky during the whole fault phase. Races between a late response and a
+    /// retry need many attempts.
+    pub flaky_traffic: Option<Traffic>,
 }
 
 impl Mix {
-    pub(super) fn new(random: &Random) -> Self {
+    pub(super) fn new(random: &Random, may_be_flaky: bool) -> Self {
         let targets = [
             Target::Any,
             Target::Any,
@@ -39,15 +51,24 @@ impl Mix {
             Target::PartitionLeader,
         ];
         let target = random.pick(&targets);
+        let traffic = if random.chance(0.75) { Traffic::Metadata } else { Traffic::Brokers };
+        let flaky_traffic = (random.chance(0.35) && may_be_flaky).then_some(traffic);
         if random.chance(0.6) {
             let pause_max_ms = random.pick(&[3_000, 6_000]);
-            return Self { kinds: None, pause_max_ms, duration_percent: 100, target };
+            return Self {
+                kinds: None,
+                pause_max_ms,
+                duration_percent: 100,
+                target,
+                flaky_traffic,
+            };
         }
         Self {
             kinds: Some(random.pick(&[2, 3, 4])),
             pause_max_ms: random.pick(&[1_000, 2_000]),
             duration_percent: random.pick(&[20, 50, 100]),
             target,
+            flaky_traffic,
         }
     }
 }
