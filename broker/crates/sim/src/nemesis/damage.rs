@@ -113,3 +113,54 @@ fn entries(disk: &SimDisk, dir: &Path, matches: impl Fn(&str) -> bool) -> Vec<Pa
 fn one_of(mut paths: Vec<PathBuf>, random: &Random) -> Vec<PathBuf> {
     if paths.is_empty() { paths } else { vec![paths.swap_remove(random.index(paths.len()))] }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::IoSlice;
+
+    use barnabas_storage::disk::{CrashKind, DiskError};
+
+    use super::*;
+
+    fn write(disk: &SimDisk, path: &str, bytes: usize) -> Result<(), DiskError> {
+        let path = Path::new(path);
+        disk.create_dir(path.parent().unwrap())?;
+        disk.open(path, OpenMode::Create)?.write_at(&[IoSlice::new(&vec![1; bytes])], 0)
+    }
+
+    #[test]
+    fn damage_hits_only_the_files_that_it_names() {
+        let snapshot = "/data/__cluster_metadata-0/00000000000000000009-0000000001.checkpoint";
+        let active = "/data/topic0-0/00000000000000000007.log";
+        let spared = [
+            &format!("/data/{METADATA_DIR}/{BOOTSTRAP_SNAPSHOT}"),
+            "/data/__cluster_metadata-0/00000000000000000000.log",
+            "/data/topic0-0/00000000000000000000.log",
+            "/data/topic0-1.0f-stray/00000000000000000000.log",
+        ];
+        let disk = SimDisk::new(0);
+        for path in spared.iter().chain(&[snapshot, active]) {
+            write(&disk, path, 10).unwrap();
+        }
+        let inflict = |damage: Damage| damage.inflict(&disk, &Layout::single(), &Random::new(0));
+        assert_eq!(inflict(Damage::MetadataSnapshots), [Path::new(snapshot)]);
+        assert_eq!(inflict(Damage::ActiveSegment), [Path::new(active)]);
+        let exists = |path: &str| disk.metadata(Path::new(path)).unwrap().is_some();
+        assert!(spared.into_iter().all(exists) && !exists(snapshot) && !exists(active));
+    }
+
+    #[test]
+    fn a_full_volume_stays_full_across_a_crash_and_leaves_other_volumes_alone() {
+        let disk = SimDisk::new(0);
+        disk.limit_volume(Path::new("/data"), 1_000, 100);
+        write(&disk, "/data/a", 60).unwrap();
+        let disk = disk.restart(CrashKind::Kill, 0);
+        assert_eq!(disk.capacity(Path::new("/data")).unwrap().usable, 40);
+        write(&disk, "/disk2/a", 60).unwrap();
+        assert_eq!(disk.failures(), 0);
+        assert!(write(&disk, "/data/b", 60).unwrap_err().is_full());
+        assert_eq!(disk.failures(), 1);
+        disk.unlimit_volumes();
+        write(&disk, "/data/b", 60).unwrap();
+    }
+}
