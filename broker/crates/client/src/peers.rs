@@ -23,6 +23,8 @@ pub struct Peers {
     setup: Duration,
     /// By node id: a node that moved is known by its newest address only.
     open: Mutex<BTreeMap<i32, (PeerAddress, Arc<PeerConnection>)>>,
+    /// The highest broker epoch seen, by node id.
+    epochs: Mutex<BTreeMap<i32, i64>>,
 }
 
 impl Peers {
@@ -30,7 +32,7 @@ impl Peers {
     #[must_use]
     pub fn new(dialer: Arc<dyn Dialer>, client_id: String) -> Self {
         let setup = dialer.timeouts().setup.unwrap_or(SETUP);
-        Self { dialer, client_id, setup, open: Mutex::default() }
+        Self { dialer, client_id, setup, open: Mutex::default(), epochs: Mutex::default() }
     }
 
     /// `request.timeout.ms` if it is set, else `default`.
@@ -71,6 +73,17 @@ impl Peers {
         limit: Duration,
     ) -> Result<R::Response, PeerError> {
         self.connection(to).call_in(versions, request, limit).await
+    }
+
+    /// Records a broker's epoch. If it has registered again, later requests use a new connection.
+    /// A crashed host has not closed the old one, so a request on it would wait for its timeout.
+    pub fn note_broker_epoch(&self, id: i32, epoch: i64) {
+        let mut epochs = self.epochs.lock().unpoisoned();
+        let known = epochs.entry(id).or_insert(epoch);
+        if *known < epoch {
+            *known = epoch;
+            self.open.lock().unpoisoned().remove(&id);
+        }
     }
 
     /// The connection to a peer, which may not be open.

@@ -128,6 +128,31 @@ async fn requests_share_a_connection_and_the_peer_s_versions() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_broker_that_has_registered_again_gets_a_new_connection() {
+    let (peers, dialer, mut others) = peers(2);
+    let to = address();
+    let serve = async {
+        // The first connection stays open and silent after its responses.
+        for other in &mut others {
+            other.negotiate(12).await;
+            for _ in 0..2 {
+                let (header, _) = other.request().await;
+                other.answer(&header, 12, &fetched(b"")).await;
+            }
+        }
+    };
+    let ask = async {
+        // The last epoch comes from older metadata.
+        for epoch in [5, 5, 9, 5] {
+            peers.note_broker_epoch(to.id, epoch);
+            peers.call(&to, FetchRequest::default(), LIMIT).await.unwrap();
+        }
+    };
+    tokio::join!(ask, serve);
+    assert_eq!(*dialer.1.lock().unwrap(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_broken_connection_fails_what_waits_and_is_opened_again() {
     let (peers, _, mut others) = peers(2);
     let to = address();

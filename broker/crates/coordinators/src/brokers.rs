@@ -27,7 +27,9 @@ impl Brokers {
         broker: i32,
         request: R,
     ) -> Option<R::Response> {
-        let endpoint = self.settings.endpoint(image.cluster.broker(broker)?)?;
+        let registered = image.cluster.broker(broker)?;
+        self.peers.note_broker_epoch(broker, registered.epoch);
+        let endpoint = self.settings.endpoint(registered)?;
         let (host, port) = (endpoint.host.clone(), endpoint.port);
         let to = PeerAddress { id: broker, host, port };
         let limit = self.peers.request_timeout_or(ANSWER_MAX).max(ANSWER_MAX);
