@@ -88,7 +88,8 @@ impl Session for Client {
 }
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch
-/// that outlived its connection would lock records that nobody receives.
+/// that outlived its connection would lock records that nobody receives. An InitProducerId could
+/// finish after its retry, bump the epoch again and fence the live producer.
 fn may_act_after_waiting(key: ApiKey) -> bool {
     let is_long_poll = matches!(
         key,
@@ -98,7 +99,7 @@ fn may_act_after_waiting(key: ApiKey) -> bool {
             | ApiKey::ShareFetch
             | ApiKey::SyncGroup
     );
-    !is_long_poll && !questions::only_asks(key)
+    !is_long_poll && key != ApiKey::InitProducerId && !questions::only_asks(key)
 }
 
 #[cfg(test)]
@@ -112,5 +113,10 @@ mod tests {
         assert!(writes.into_iter().all(may_act_after_waiting));
         let reads = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::Metadata];
         assert!(!reads.into_iter().any(may_act_after_waiting));
+    }
+
+    #[test]
+    fn an_abandoned_init_producer_id_is_cancelled() {
+        assert!(!may_act_after_waiting(ApiKey::InitProducerId));
     }
 }
