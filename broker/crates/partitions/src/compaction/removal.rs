@@ -18,7 +18,10 @@ impl Partitions {
         let offset = self.cleaned_offset(replica);
         replica.core_to_change().set_cleaned_offset(offset);
         drop(appending);
-        self.cleaner.logs().unreported.insert(replica.key);
+        // Every fetch scans this set, and no fetcher would take a leader's entry out of it.
+        if replica.following().is_some() {
+            self.cleaner.logs().unreported.insert(replica.key);
+        }
     }
 
     /// Remembers which expired tombstones and markers a cleaning had to keep, and logs why.
