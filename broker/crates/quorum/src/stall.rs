@@ -66,7 +66,7 @@ pub struct Observation {
     pub is_responsive: bool,
     /// The number of heartbeats that the controller has accepted.
     pub heartbeats: u64,
-    /// The end offset of the image that the broker has applied.
+    /// The end offset of the image that the broker has applied; -1 before the first one.
     pub applied: i64,
     /// The number of open replicas. It changes while a large image is applied.
     pub replicas: usize,
@@ -136,7 +136,8 @@ impl StallDetector {
             self.unfetched = count(self.unfetched, !has_stepped);
         }
         let is_unchanged = (now.applied, now.replicas) == (last.applied, last.replicas);
-        self.unapplied = count(self.unapplied, is_unchanged && now.applied < last.fetch.published);
+        let is_behind = now.applied.max(0) < last.fetch.published;
+        self.unapplied = count(self.unapplied, is_unchanged && is_behind);
         self.blocked = count(self.blocked, !now.is_responsive);
         if let Some(cause) = self.cause() {
             (self.stall, self.target) = (Some(cause), None);
@@ -227,6 +228,16 @@ mod tests {
         assert_eq!(broker.run(2, heartbeat), None, "a heartbeat may succeed before a Fetch");
         assert_eq!(broker.run(1, follow), None);
         assert!(!broker.detector.is_out_of_contact());
+    }
+
+    #[test]
+    fn waiting_for_the_first_image_is_no_stall() {
+        let now = Observation { is_responsive: true, applied: -1, ..Observation::default() };
+        let mut broker = Broker { detector: StallDetector::new(9_000, 2_000), now };
+        assert_eq!(broker.run(100, |_| {}), None);
+        assert!(broker.detector.is_out_of_contact());
+        assert_eq!(broker.run(100, transfer), None);
+        assert_eq!(broker.run(TICKS + 1, fetch), Some(Stall::Apply));
     }
 
     #[test]
