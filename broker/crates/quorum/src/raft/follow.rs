@@ -217,8 +217,16 @@ impl Raft {
             let endpoint = voter.endpoint(&self.config.listener)?.clone();
             (id != self.config.node && Some(id) != besides).then_some((Peer::Node(id), endpoint))
         });
+        // An observer learns of a new leader only by asking. If the old one's host is down, a Fetch
+        // to it as a bootstrap server would hold up the search for another request timeout.
+        let skips_leader = !self.is_voter() && !is_seeded(Bug::FetchMetadataTwice);
+        let leader = match &self.role {
+            Role::Follower(role) if skips_leader => Some(&role.endpoint),
+            _ => None,
+        };
         let bootstrap = self.config.bootstrap.iter().enumerate().filter(|(_, endpoint)| {
-            own.is_none_or(|own| (&own.host, own.port) != (&endpoint.host, endpoint.port))
+            let is_same = |it: &Endpoint| it.host == endpoint.host && it.port == endpoint.port;
+            !own.is_some_and(is_same) && !leader.is_some_and(is_same)
         });
         let bootstrap = bootstrap.map(|(n, endpoint)| (Peer::Bootstrap(n), endpoint.clone()));
         voters.chain(bootstrap).collect()

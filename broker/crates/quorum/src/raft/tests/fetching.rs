@@ -100,6 +100,27 @@ fn a_voter_retries_the_leader_before_it_waits_for_another_peer() {
 }
 
 #[test]
+fn an_observer_does_not_ask_its_failed_leader_as_a_bootstrap_server() {
+    let election = Election { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
+    let voters = VoterHistory::new(VoterSet::new([voter(2), voter(3)]), 1);
+    let mut fixture = Fixture::with_voters(election, voters);
+    fixture.raft.config.bootstrap = vec![endpoint(2), endpoint(3)];
+    let (mut id, mut asked) = (fixture.in_flight(), Vec::new());
+    for _ in 0..20 {
+        let mut actions = fixture.step(Event::Unreachable { id });
+        if sent(&actions).is_none() {
+            fixture.now += 20;
+            actions = fixture.step(Event::Tick);
+        }
+        let (next, to, _) = sent(&actions).unwrap();
+        id = next;
+        asked.push(to);
+    }
+    assert!(asked.contains(&Peer::Bootstrap(1)), "{asked:?}");
+    assert!(!asked.contains(&Peer::Bootstrap(0)), "{asked:?}");
+}
+
+#[test]
 fn a_response_after_the_timeout_changes_nothing() {
     for body in [DIVERGING, FetchBody::Snapshot(SNAPSHOT)] {
         let mut fixture = Fixture::follower();
