@@ -44,9 +44,25 @@ impl Replica {
     /// `Offline` or a failure of the disk: nothing may be stored before it was tried again.
     pub fn cut(&self, offset: i64, clock: &dyn Clock) -> Result<i64, Fault> {
         self.check_online()?;
-        let cut = self.log.truncate_to(offset, clock.wall_ms());
-        self.after_cut(cut.map(|_| ()).map_err(Fault::from))?;
+        let cut = self
+            .before_cut(offset)
+            .and_then(|()| self.log.truncate_to(offset, clock.wall_ms()).map_err(Fault::from));
+        self.after_cut(cut.map(|_| ()))?;
         Ok(self.log.end_offset())
+    }
+
+    /// Lowers the stored recovery point first: after a crash, a log that ends below it counts as
+    /// having lost records.
+    fn before_cut(&self, offset: i64) -> Result<(), Fault> {
+        if offset >= self.log.recovery_point() {
+            return Ok(());
+        }
+        let dir = self.dir();
+        match dir.checkpoints.lower(OffsetCheckpoint::RecoveryPoint, self.log.partition(), offset) {
+            // The truncation frees space, and the checkpoint is written again after it.
+            Err(error) if error.is_full() => Ok(()),
+            lowered => lowered.map_err(Fault::from),
+        }
     }
 
     /// Removes everything; the log goes on at an offset, the leader's start.

@@ -16,7 +16,7 @@ use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::LinePlace;
 use barnabas_runtime::SystemClock;
 use barnabas_server::metadata_log::MetadataOptions;
-use barnabas_storage::directory::TopicPartition;
+use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault as DiskFault, FaultKind, OpenMode};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{ErrorCode, Uuid};
@@ -397,6 +397,25 @@ async fn a_move_that_a_crash_interrupted_goes_on() {
     broker.until_moved(&replica, "/b").await;
     assert_eq!(replica.log.end_offset(), 20);
     assert!(Broker::read(&replica).unwrap().range.is_some());
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_recovery_point_is_lowered_before_a_log_is_truncated() {
+    let broker = Broker::start(SimDisk::new(1)).await;
+    broker.create("t", 2).await;
+    for _ in 0..2 {
+        broker.produce(&broker.in_dir("/a")).unwrap();
+    }
+    let disk = broker.disk.clone();
+    broker.stop().await;
+    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let replica = broker.in_dir("/a");
+    broker.fail("truncate", "/a/t-");
+    assert!(replica.cut(1, broker.node.clock.as_ref()).is_err());
+    broker.disk.heal();
+    let stored = OffsetCheckpoint::RecoveryPoint.load(&broker.disk, Path::new("/a")).unwrap();
+    assert_eq!(stored.get(replica.log.partition()), Some(&1));
     broker.stop().await;
 }
 
