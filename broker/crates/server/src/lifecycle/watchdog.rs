@@ -1,8 +1,8 @@
-//! Watches whether this node's metadata advances. [`StallDetector`] decides; a stalled node logs the
-//! cause, fails its readiness probe, and asks in its heartbeats to be fenced.
+//! Watches whether this node's metadata advances. [`StallDetector`] decides; a stalled node logs
+//! the cause, fails its readiness probe, and asks in its heartbeats to be fenced.
 
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
@@ -20,7 +20,8 @@ use crate::node::Node;
 const REMINDER_TICKS: u64 = 53;
 
 struct Watchdog {
-    node: Arc<Node>,
+    /// Weak, so that a stopped node releases its log directories before the next tick.
+    node: Weak<Node>,
     health: Arc<Health>,
     detector: StallDetector,
     progress: watch::Receiver<FetchProgress>,
@@ -40,7 +41,7 @@ pub(super) fn start(
 ) {
     let interval_ms = u64::try_from(options.heartbeat_interval.as_millis()).unwrap_or(u64::MAX);
     let watchdog = Watchdog {
-        node: Arc::clone(node),
+        node: Arc::downgrade(node),
         health: Arc::clone(&options.health),
         detector: StallDetector::new(thread.stall_timeout_ms, interval_ms),
         progress: thread.progress.clone(),
@@ -79,7 +80,7 @@ impl Watchdog {
             is_responsive,
             heartbeats: self.health.heartbeats(),
             applied,
-            replicas: self.node.partitions.all().len(),
+            replicas: self.node.upgrade().map_or(0, |node| node.partitions.all().len()),
         });
         self.health.set_stall(stall.map(Stall::description));
         let now = (stall, stall.is_none() && self.detector.is_out_of_contact());
