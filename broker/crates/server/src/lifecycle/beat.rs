@@ -87,7 +87,7 @@ impl Beats {
     pub(super) async fn enter(&mut self) {
         super::assign::report_lost(&self.node, &self.epoch).await;
         while !self.beat(false).await.is(|response| !response.is_fenced) {
-            tokio::time::sleep(SOON).await;
+            tokio::time::sleep(if self.health.is_stalled() { self.interval } else { SOON }).await;
         }
         self.wait_unfenced().await;
         self.health.set(BrokerState::Running);
@@ -101,11 +101,14 @@ impl Beats {
                 biased;
                 () = self.due(reported) => {
                     reported = self.to_report();
-                    if let Beat::Heard(response) = self.beat(false).await
-                        && self.health.set_fenced(response.is_fenced)
-                    {
-                        let is_fenced = response.is_fenced;
-                        tracing::warn!(is_fenced, "the controller decided anew on this broker");
+                    let is_fenced = match self.beat(false).await {
+                        Beat::Heard(response) => response.is_fenced,
+                        // An unregistered broker leads nothing.
+                        Beat::Replaced => true,
+                        Beat::Unanswered => continue,
+                    };
+                    if self.health.set_fenced(is_fenced) {
+                        tracing::warn!(is_fenced, "the controller changed the fencing of this broker");
                     }
                 }
                 reply = &mut leaving => {
