@@ -340,6 +340,7 @@ impl Partitions {
                 directory: partition.directory(self.node_id),
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, resolver),
+                has_active_elr: partition.elr.iter().any(|id| resolver.is_active(*id)),
             }),
         }
     }

@@ -51,9 +51,9 @@ pub(super) fn counts_as_complete(partition: &PartitionImage, me: i32) -> bool {
 
 /// Whether a broker that cannot open a possibly intact log should give way to another replica.
 /// Otherwise it keeps its place in the ISR or the ELR, since it may have the only complete log.
-pub(super) fn should_give_way(partition: &PartitionImage, me: i32) -> bool {
-    partition.isr.iter().any(|member| *member != me)
-        || (partition.leader == me && !partition.elr.is_empty())
+/// `has_active_elr` is whether a member of the ELR could lead right now.
+pub(super) fn should_give_way(partition: &PartitionImage, me: i32, has_active_elr: bool) -> bool {
+    partition.isr.iter().any(|member| *member != me) || (partition.leader == me && has_active_elr)
 }
 
 #[cfg(test)]
@@ -98,10 +98,12 @@ mod tests {
     fn a_broker_gives_way_only_to_a_replica_that_has_all_records() {
         let partition = leaderless(&[ONLINE, ONLINE]);
         let with = |leader, isr: &[i32], elr: &[i32]| {
-            let (isr, elr) = (isr.to_vec(), elr.to_vec());
-            should_give_way(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0)
+            let (isr, elr, is_active) = (isr.to_vec(), elr.to_vec(), elr.contains(&1));
+            should_give_way(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0, is_active)
         };
         assert!(with(0, &[0, 1], &[]) && with(1, &[1], &[0]) && with(0, &[0], &[1]));
         assert!(!with(0, &[0], &[]) && !with(-1, &[], &[0, 1]));
+        // Only broker 1 is active.
+        assert!(!with(0, &[0], &[2]));
     }
 }

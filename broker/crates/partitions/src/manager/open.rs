@@ -32,9 +32,15 @@ pub(super) struct Opening {
     pub(super) directory: Option<Uuid>,
     pub(super) image: Arc<PartitionImage>,
     pub(super) settings: Arc<Settings>,
+    /// A broker in the ELR is unfenced and not shutting down.
+    pub(super) has_active_elr: bool,
 }
 
 impl Opening {
+    fn should_give_way(&self, me: i32) -> bool {
+        should_give_way(&self.image, me, self.has_active_elr)
+    }
+
     fn partition(&self) -> TopicPartition {
         TopicPartition { topic: Arc::clone(&self.topic), partition: self.key.partition }
     }
@@ -152,7 +158,7 @@ impl Partitions {
                 self.unopened.note_failed(key);
                 if dir.is_offline() {
                     self.report(opening, dir.id);
-                } else if should_give_way(&opening.image, self.node_id) {
+                } else if opening.should_give_way(self.node_id) {
                     self.report(opening, Uuid::LOST_DIR);
                 }
             }
@@ -257,7 +263,7 @@ impl Partitions {
                 tracing::error!(%partition, "the log directory of a partition is offline");
                 self.unopened.note_unknown(*partition);
                 // The controller takes a replica without a directory for online.
-                if assigned == AssignedDirectory::None && should_give_way(&opening.image, me) {
+                if assigned == AssignedDirectory::None && opening.should_give_way(me) {
                     self.report(opening, Uuid::LOST_DIR);
                 }
                 return None;

@@ -31,6 +31,11 @@ impl<'a> Resolver<'a> {
         }
     }
 
+    /// Whether a broker is registered, unfenced and not shutting down.
+    pub(super) fn is_active(&self, broker: i32) -> bool {
+        self.image.cluster.broker(broker).is_some_and(|broker| broker.is_active())
+    }
+
     pub(super) fn has_overrides(&self, topic: &str) -> bool {
         self.image.configs.get(&ConfigResource::topic(topic)).is_some()
     }
