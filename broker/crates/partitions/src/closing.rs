@@ -41,7 +41,7 @@ impl Partitions {
                 Ok(closed) => result = result.and(closed),
                 Err(error) => {
                     let dir = dir.path.display();
-                    tracing::warn!(%dir, %error, "logs were not closed: the next start recovers them");
+                    tracing::warn!(%dir, %error, "logs not closed; the next start recovers them");
                 }
             }
         }

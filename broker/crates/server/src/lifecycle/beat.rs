@@ -110,7 +110,7 @@ impl Beats {
                         Beat::Unanswered => continue,
                     };
                     if self.health.set_fenced(is_fenced) {
-                        tracing::warn!(is_fenced, "the controller changed the fencing of this broker");
+                        tracing::warn!(is_fenced, "the controller changed this broker's fencing");
                     }
                 }
                 reply = &mut leaving => {
