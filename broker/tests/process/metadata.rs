@@ -59,9 +59,8 @@ fn free_address() -> SocketAddr {
 fn formatted(dir: &TempDir, node: u8) -> PathBuf {
     let data = dir.path().join(node.to_string());
     fs::create_dir(&data).expect("writable");
-    let meta = format!(
-        "version=1\ncluster.id={CLUSTER}\nnode.id={node}\ndirectory.id={node}8aAPcfLQt2bqs1JT_rMgQ\n"
-    );
+    let id = format!("{node}8aAPcfLQt2bqs1JT_rMgQ");
+    let meta = format!("version=1\ncluster.id={CLUSTER}\nnode.id={node}\ndirectory.id={id}\n");
     fs::write(data.join("meta.properties"), meta).expect("writable");
     data
 }

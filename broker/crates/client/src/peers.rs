@@ -82,8 +82,13 @@ impl Peers {
         let known = epochs.entry(id).or_insert(epoch);
         if *known < epoch {
             *known = epoch;
-            self.open.lock().unpoisoned().remove(&id);
+            self.close(id);
         }
+    }
+
+    /// Closes the connection to a peer once no call uses it. Later calls open a new one.
+    pub fn close(&self, id: i32) {
+        self.open.lock().unpoisoned().remove(&id);
     }
 
     /// The connection to a peer, which may not be open.

@@ -65,12 +65,14 @@ impl Carrier {
             }
             Request::Fetch(request) => {
                 let request = fetch::request(request);
-                let answer = self.fetches.call_in(to, fetch::VERSIONS, request, limit).await;
+                let answer = self
+                    .bounded(to, self.fetches.call_in(to, fetch::VERSIONS, request, limit))
+                    .await;
                 answer.map(|answer| fetch::response(answer, &self.listener))
             }
             Request::FetchSnapshot(request) => {
                 let request = fetch_snapshot::request(request);
-                let answer = self.fetches.call(to, request, limit).await;
+                let answer = self.bounded(to, self.fetches.call(to, request, limit)).await;
                 answer.map(|answer| fetch_snapshot::response(answer, &self.listener))
             }
             Request::AddVoter(request) => {
@@ -87,6 +89,19 @@ impl Carrier {
             }
         };
         self.reply(to, answered)
+    }
+
+    /// The core abandons a fetch after `limit`, and sends a smaller one. Closing the connection
+    /// keeps that from waiting behind the rest of a response that nobody will use.
+    async fn bounded<T>(
+        &self,
+        to: &PeerAddress,
+        call: impl Future<Output = Result<T, PeerError>>,
+    ) -> Result<T, PeerError> {
+        tokio::time::timeout(self.limit, call).await.unwrap_or_else(|_| {
+            self.fetches.close(to.id);
+            Err(PeerError::Timeout(self.limit))
+        })
     }
 
     fn reply(&self, to: &PeerAddress, answered: Result<Option<Response>, PeerError>) -> Reply {
