@@ -145,6 +145,7 @@ mod tests {
         let partitions = start(&disk);
         let (image, changes) = metadata();
         partitions.apply(&image, &changes).await;
+        partitions.set_started();
         partitions.remove_strays().await;
         assert_eq!(marker(&disk), None);
         partitions.close(5).await.unwrap();

@@ -242,10 +242,14 @@ impl Partitions {
         Changes { topics: topics.collect(), ..Changes::default() }
     }
 
-    /// Sets directories aside that the metadata does not place here. To be called once, after
-    /// the first image was applied.
-    pub async fn remove_strays(&self) {
+    /// Records that the applied metadata includes this process's registration, so it is current.
+    pub fn set_started(&self) {
         self.has_started.store(true, Ordering::Relaxed);
+    }
+
+    /// Sets directories aside that the metadata does not place here. To be called once, after
+    /// [`Partitions::set_started`].
+    pub async fn remove_strays(&self) {
         // In a directory that is absent there may be logs that were being moved.
         let are_all_here = self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
         for dir in &self.dirs {

@@ -74,9 +74,10 @@ impl Beats {
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
         self.node.broker_epoch.send_replace(epoch);
+        // Only now does the image have everything that the log had when this broker started.
+        self.node.partitions.set_started();
         // First: the next step writes checkpoints, whose absence proves that a directory was wiped.
         super::assign::report_lost(&self.node, &self.epoch).await;
-        // Only now does the image have everything that the log had when this broker started.
         self.node.partitions.remove_strays().await;
         let level = self.node.groups.placement_level(&self.node.image.load_full()).await;
         if level > 0 {
