@@ -14,7 +14,6 @@ mod truncation;
 
 pub use alter::{AlterPartition, AlterPartitionAnswer, AlteredPartition};
 pub use error::{EpochError, FollowerFetchError, NotEnoughReplicas};
-pub use removal::UNKNOWN_OFFSET;
 pub use tail::Progress;
 pub use truncation::{Fit, LogEpochs, truncation};
 
@@ -25,6 +24,9 @@ use barnabas_bugs::{Bug, is_seeded};
 use crate::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 use leader::{Leader, Shrink};
 use tail::Tail;
+
+/// A cleaned offset or removal bound that is not known. No record lies below it.
+pub const UNKNOWN_OFFSET: i64 = -1;
 
 /// What does not change while the broker runs.
 #[derive(Clone, Copy, Debug)]

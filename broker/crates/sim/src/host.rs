@@ -22,15 +22,12 @@ use tokio::time::Instant;
 
 use crate::clock::SimClock;
 use crate::history::Rotten;
-use crate::network::SimNetwork;
+use crate::network::{CLIENT_PORT, SimNetwork, address_of};
 use crate::random::Random;
 use crate::rot::flip;
 use crate::scenario::Layout;
 use crate::trace::Trace;
 pub use exit::{Cause, Exit};
-
-/// Port of the clients' listener.
-pub const CLIENT_PORT: u16 = 9092;
 
 /// What all hosts of a simulation share.
 #[derive(Clone, Debug)]
@@ -83,12 +80,6 @@ struct Process {
     node: Arc<OnceLock<Arc<Node>>>,
     stop: Option<oneshot::Sender<()>>,
     ended: JoinHandle<Result<(), StartError>>,
-}
-
-/// Address of a node.
-#[must_use]
-pub fn address_of(id: i32) -> IpAddr {
-    IpAddr::from([10, 0, 0, u8::try_from(id).unwrap_or(u8::MAX)])
 }
 
 impl Host {

@@ -38,6 +38,15 @@ pub use shaping::{Apis, Effect, Rule};
 pub use stream::SimStream;
 pub use tap::{Heard, VoterKey};
 
+/// Port of the clients' listener.
+pub const CLIENT_PORT: u16 = 9092;
+
+/// Address of a node.
+#[must_use]
+pub fn address_of(id: i32) -> IpAddr {
+    IpAddr::from([10, 0, 0, u8::try_from(id).unwrap_or(u8::MAX)])
+}
+
 /// Port of the controllers' listener, where it is heard who votes.
 pub const CONTROLLER_PORT: u16 = 9093;
 

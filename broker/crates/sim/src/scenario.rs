@@ -14,9 +14,8 @@ use serde::Serialize;
 
 use crate::client::{LEAST_VOTERS, TopicPlan};
 use crate::history::{DELIVERIES_MAX, Guarantee, LOCK_MS, Promise};
-use crate::host::{CLIENT_PORT, address_of};
 use crate::identity;
-use crate::network::CONTROLLER_PORT;
+use crate::network::{CLIENT_PORT, CONTROLLER_PORT, address_of};
 use crate::random::Random;
 use crate::workload::Workload;
 pub use layout::Layout;

@@ -7,12 +7,9 @@
 //! replica compacts only committed records and syncs them first, so neither a divergent tail nor a
 //! power failure invalidates its report.
 
-use super::Partition;
 use super::leader::Leader;
+use super::{Partition, UNKNOWN_OFFSET};
 use crate::ids::NodeId;
-
-/// A cleaned offset or removal bound that is not known. No record lies below it.
-pub const UNKNOWN_OFFSET: i64 = -1;
 
 impl Partition {
     /// The offset below which this replica has compacted its log, or [`UNKNOWN_OFFSET`].

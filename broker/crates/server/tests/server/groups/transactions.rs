@@ -268,8 +268,8 @@ async fn markers_are_written_once_when_their_coordinator_can_take_note() {
 /// Checks for hanging transactions at these times. Returns whether the transaction is still open.
 async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
     let (image, mut suspects) = (broker.node.image.load_full(), Default::default());
-    for now_ms in times_ms {
-        broker.node.transactions.end_unknown(&image, &mut suspects, *now_ms).await;
+    for time_ms in times_ms {
+        broker.node.transactions.end_unknown(&image, &mut suspects, *time_ms).await;
     }
     replica(broker).log.producer(PRODUCER).unwrap().txn_first_offset.is_some()
 }
