@@ -156,7 +156,11 @@ impl Run<'_> {
     fn rotated_topics(&self) -> Vec<(String, f64)> {
         let mut topics = Vec::new();
         if self.scenario.workload.leader_rotation {
-            topics.extend(transfers::topic(self.scenario).map(|topic| (topic.name, 1.0)));
+            // A leader needs two checks, 10 s apart, to take a long transaction for a hanging one.
+            let workload = self.scenario.workload;
+            if workload.epoch_keepers || !workload.long_transactions {
+                topics.extend(transfers::topic(self.scenario).map(|topic| (topic.name, 1.0)));
+            }
             topics.extend(compaction::topic(self.scenario).map(|topic| (topic.name, 0.3)));
             topics.push((transfers::STATE_TOPIC.to_owned(), 0.15));
         }
