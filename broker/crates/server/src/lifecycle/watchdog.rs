@@ -50,7 +50,8 @@ pub(super) fn start(
         logged: (None, false),
         ticks_since_logged: 0,
     };
-    if !is_seeded(Bug::IgnoreMetadataWriteErrors) {
+    // Fencing a stalled broker would hide both bugs.
+    if !is_seeded(Bug::IgnoreMetadataWriteErrors) && !is_seeded(Bug::AbortOnEmptyList) {
         machine::spawn(watchdog.run(MetadataLink::new(thread)));
     }
 }
