@@ -242,13 +242,31 @@ impl Nemesis {
             Act::MetadataLag => {
                 links::withhold_metadata(cluster, index, self.duration(500..30_000));
             }
-            Act::LongMetadataLag => {
-                links::withhold_metadata(cluster, index, self.random.millis(15_000..35_000));
-            }
+            Act::BriefMetadataLag => self.lag_briefly(cluster, index),
+            Act::LongMetadataLag => self.lag_for_long(cluster),
             Act::LateMarkers => {
                 links::delay_markers(cluster, self.random.millis(5_000..20_000), &self.random);
             }
             _ => self.act_on_disk(cluster, act, index),
+        }
+    }
+
+    /// One node misses metadata for a few seconds, and so do most of those without a vote.
+    fn lag_briefly(&self, cluster: &Cluster, index: usize) {
+        for (other, host) in cluster.hosts.iter().enumerate() {
+            if other == index || !host.is_controller() && self.random.chance(0.7) {
+                links::withhold_metadata(cluster, other, self.random.millis(1_000..3_500));
+            }
+        }
+    }
+
+    /// Only the victim lags, so that the quorum keeps its majority. Often another node restarts
+    /// meanwhile, and its leaderships move to a broker that does not learn of them.
+    fn lag_for_long(&self, cluster: &mut Cluster) {
+        links::withhold_metadata(cluster, self.victim, self.random.millis(12_000..25_000));
+        let other = self.random.index(cluster.hosts.len());
+        if other != self.victim && self.random.chance(0.7) && cluster.hosts[other].is_running() {
+            cluster.hosts[other].terminate();
         }
     }
 
@@ -369,11 +387,15 @@ impl Nemesis {
         if volumes.is_empty() {
             return;
         }
+        if volumes.iter().any(|it| host.can_remove(it)) && self.random.chance(0.6) {
+            volumes.retain(|it| host.can_remove(it));
+        }
         let volume = self.random.pick(&volumes);
         if self.random.chance(0.75) {
             self.fail_volume(host, volume);
         }
-        let work = self.random.pick(&[Work::Remove(volume), Work::Replace(volume)]);
+        let work =
+            if self.random.chance(0.7) { Work::Remove(volume) } else { Work::Replace(volume) };
         let work = if host.can_remove(volume) { work } else { Work::Replace(volume) };
         self.later(300..5_000, Relief::Service(index, work));
     }
@@ -412,6 +434,11 @@ impl Nemesis {
             Relief::Service(index, work) => {
                 self.upkeep.schedule(&hosts[index], work);
                 hosts[index].terminate();
+                // At full speed, a replica that copies its lost log is only briefly incomplete.
+                let is_lost = matches!(work, Work::Remove(_) | Work::Replace(_));
+                if is_lost && self.healed_at.is_none() {
+                    links::slow_replication(cluster, index, self.random.millis(3_000..10_000));
+                }
             }
             Relief::Resume(index) => hosts[index].resume(),
             Relief::FastDisk(index) => hosts[index].disk_delay_ms.store(0, Ordering::Relaxed),

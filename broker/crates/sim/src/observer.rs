@@ -14,6 +14,7 @@ mod images;
 mod leaders;
 mod placement;
 mod progress;
+mod snapshots;
 #[cfg(test)]
 mod tests;
 
@@ -38,6 +39,7 @@ use elections::Elections;
 use images::Images;
 use leaders::{Leaders, Marks};
 use progress::NodeState;
+use snapshots::Snapshots;
 
 /// Something that is wrong.
 type Finding = (Kind, String);
@@ -51,6 +53,7 @@ pub struct Observer {
     changes: Changes,
     images: Images,
     durability: Durability,
+    snapshots: Snapshots,
     decisions: Decisions,
     newest: Arc<Image>,
     /// Ids of topics that were deleted.
@@ -135,6 +138,13 @@ impl Observer {
                 self.elections.voted(voter, epoch, candidate)
             }
             Heard::Leads { epoch, leader } => self.elections.leads(epoch, leader),
+            Heard::Fetches { node, epoch, committed } => {
+                self.snapshots.fetches(node, epoch, committed);
+                None
+            }
+            Heard::FetchesSnapshot { node, epoch, end } => {
+                self.snapshots.fetches_snapshot(node, epoch, end)
+            }
             Heard::Altered { topic, wanted, made } => {
                 let key = PartitionKey { topic, partition: wanted.partition_index };
                 self.changes.altered(key, wanted, &made)

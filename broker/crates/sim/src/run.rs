@@ -23,6 +23,7 @@ use crate::observer::{Excused, Goal, Observer};
 use crate::random::Random;
 use crate::scenario::Scenario;
 use crate::trace::Trace;
+use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, sharing, transfers};
 
 /// How long the cluster gets to work again after all faults ended.
@@ -159,6 +160,11 @@ impl Run<'_> {
         {
             self.history.unavailable("a new share group");
             return false;
+        }
+        if self.scenario.workload.long_transactions {
+            // As in production, the logs are older than any transaction may be.
+            tokio::time::sleep(Duration::from_millis(LONG_TRANSACTION_MS.unsigned_abs().into()))
+                .await;
         }
         true
     }

@@ -486,9 +486,11 @@ fn guarantee(random: &Random) -> Guarantee {
 fn topics(random: &Random, nodes: i32, min_isr: i32, loses_data: bool) -> Vec<TopicPlan> {
     let count = if loses_data { 2 } else { random.within(1..3) };
     let replicas = [3, if loses_data || random.chance(0.3) { 2 } else { 3 }];
+    // A lost volume should hold a partition with two replicas: its replica enters the ELR at once.
+    let partitions = |index: u64| if loses_data && index == 1 { 3..5 } else { 1..4 };
     let topic = |index: u64| TopicPlan {
         name: format!("topic{index}"),
-        partitions: i32::try_from(random.within(1..4)).unwrap_or(1),
+        partitions: i32::try_from(random.within(partitions(index))).unwrap_or(1),
         replication: i16::try_from(nodes.min(replicas[index as usize])).unwrap_or(1),
         configs: vec![("min.insync.replicas".to_owned(), min_isr.to_string())],
     };

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::random::Random;
 
 /// `transaction.timeout.ms` of producers that keep their transactions open for long.
-pub const LONG_TRANSACTION_MS: i32 = 15_000;
+pub const LONG_TRANSACTION_MS: i32 = 30_000;
 
 /// The optional clients of a simulation. Each runs in some seeds only, which keeps seeds cheap.
 #[derive(Clone, Copy, Debug, Default, Serialize)]

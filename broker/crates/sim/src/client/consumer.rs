@@ -82,8 +82,12 @@ pub async fn read_all(
                 offset = fetched.next(offset);
                 all.extend(fetched.decoded.reads);
                 let everything = offset >= fetched.high_watermark.max(end);
-                if everything || tokio::time::Instant::now() > deadline {
+                if everything {
                     return Ok(all);
+                }
+                // Records above a high watermark that does not advance are not known to be lost.
+                if tokio::time::Instant::now() > deadline {
+                    return Err(ErrorCode::OFFSET_NOT_AVAILABLE);
                 }
                 if offset >= fetched.high_watermark {
                     tokio::time::sleep(BACKOFF).await;

@@ -1,7 +1,7 @@
 //! The kinds of faults that the nemesis injects.
 
 use crate::random::Random;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Traffic};
 
 /// A fault that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +19,7 @@ pub(super) enum Act {
     Flaky,
     Narrow,
     MetadataLag,
+    BriefMetadataLag,
     LongMetadataLag,
     LateMarkers,
     Pause,
@@ -72,6 +73,10 @@ impl Act {
         }
         if faults.metadata_lag && scenario.workload.long_transactions {
             acts.extend([Self::LongMetadataLag].repeat(share));
+        }
+        if scenario.mix.flaky_traffic == Some(Traffic::Metadata) {
+            // The metadata log of these seeds is short: each lag ends with a snapshot transfer.
+            acts.extend([Self::BriefMetadataLag].repeat(acts.len().max(1)));
         }
         if faults.data_loss {
             // These seeds do without several other faults, so data is lost in most of them.

@@ -85,6 +85,11 @@ pub(super) fn narrow(cluster: &Cluster, one: usize, duration: Duration, random: 
     shape(cluster, Some(one), Apis::ALL, effect, duration);
 }
 
+/// Limits the bandwidth of the responses that a host gets from brokers.
+pub(super) fn slow_replication(cluster: &Cluster, one: usize, duration: Duration) {
+    shape(cluster, Some(one), Apis::BROKERS, Effect::Narrow(2_000), duration);
+}
+
 /// Withholds the metadata log from a host, while its heartbeats and all other requests pass.
 pub(super) fn withhold_metadata(cluster: &Cluster, one: usize, duration: Duration) {
     shape(cluster, Some(one), Apis::METADATA_FETCHES, Effect::Stalled, duration);

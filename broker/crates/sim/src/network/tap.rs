@@ -7,6 +7,8 @@ use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, RequestPartitionData, ResponsePartitionData,
 };
 use barnabas_wire::api::begin_quorum_epoch::BeginQuorumEpochRequest;
+use barnabas_wire::api::fetch::FetchRequest;
+use barnabas_wire::api::fetch_snapshot::FetchSnapshotRequest;
 use barnabas_wire::api::vote::{VoteRequest, VoteResponse};
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, ResponseHeader, Uuid};
 use bytes::{Buf, Bytes, BytesMut};
@@ -35,6 +37,24 @@ pub enum Heard {
         epoch: i32,
         /// Which one.
         leader: i32,
+    },
+    /// A node fetches the metadata log.
+    Fetches {
+        /// Its id.
+        node: i32,
+        /// The quorum's epoch, as the node knows it.
+        epoch: i32,
+        /// The high watermark of the node's own log; -1 if unknown.
+        committed: i64,
+    },
+    /// A node fetches a snapshot that is to replace its metadata log.
+    FetchesSnapshot {
+        /// Its id.
+        node: i32,
+        /// The quorum's epoch, as the node knows it.
+        epoch: i32,
+        /// The end offset of the snapshot.
+        end: i64,
     },
     /// The active controller accepted a change of an ISR.
     Altered {
@@ -103,6 +123,15 @@ impl Tap {
                     }));
                     return Some(());
                 }
+                ApiKey::Fetch => {
+                    heard.extend(fetch(&FetchRequest::decode(&mut decoder, version).ok()?));
+                    return Some(());
+                }
+                ApiKey::FetchSnapshot => {
+                    let request = FetchSnapshotRequest::decode(&mut decoder, version).ok()?;
+                    heard.extend(snapshot_fetch(&request));
+                    return Some(());
+                }
                 ApiKey::AlterPartition => {
                     Question::Alter(AlterPartitionRequest::decode(&mut decoder, version).ok()?)
                 }
@@ -139,6 +168,20 @@ fn next_frame(partial: &mut BytesMut) -> Option<Bytes> {
     }
     partial.advance(PREFIX);
     Some(partial.split_to(length).freeze())
+}
+
+fn fetch(request: &FetchRequest) -> Option<Heard> {
+    let partition = request.topics.first()?.partitions.first()?;
+    // The field's default, `i64::MAX`, means that the sender does not report it.
+    let committed = Some(partition.high_watermark).filter(|it| *it != i64::MAX).unwrap_or(-1);
+    let (node, epoch) = (request.replica_state.replica_id, partition.current_leader_epoch);
+    Some(Heard::Fetches { node, epoch, committed })
+}
+
+fn snapshot_fetch(request: &FetchSnapshotRequest) -> Option<Heard> {
+    let partition = request.topics.first()?.partitions.first()?;
+    let (epoch, end) = (partition.current_leader_epoch, partition.snapshot_id.end_offset);
+    Some(Heard::FetchesSnapshot { node: request.replica_id, epoch, end })
 }
 
 /// Who asks for votes has given itself its own.

@@ -162,7 +162,8 @@ impl Run<'_> {
                 topics.extend(transfers::topic(self.scenario).map(|topic| (topic.name, 1.0)));
             }
             topics.extend(compaction::topic(self.scenario).map(|topic| (topic.name, 0.3)));
-            topics.push((transfers::STATE_TOPIC.to_owned(), 0.15));
+            let share = if workload.long_transactions { 0.05 } else { 0.15 };
+            topics.push((transfers::STATE_TOPIC.to_owned(), share));
         }
         topics
     }
