@@ -156,8 +156,8 @@ pub enum Loss {
 
 fn next_step(is_controller: bool) -> &'static str {
     if is_controller {
-        "Restore the file from a backup, or follow the steps for a controller in \
-         docs/metadata-recovery.md"
+        // No advice to restore a backup: with an old log or vote, a voter can lose metadata.
+        "Follow the steps for a controller in docs/metadata-recovery.md"
     } else {
         "Delete the directory __cluster_metadata-0 and restart: this broker then fetches the \
          metadata from the controllers (docs/metadata-recovery.md)"
