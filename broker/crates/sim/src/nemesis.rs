@@ -384,18 +384,22 @@ impl Nemesis {
         let layout = host.layout().clone();
         let mut volumes = layout.volumes();
         volumes.retain(|it| *it != layout.metadata_dir || self.scenario.may_lose_metadata());
+        let only_removes = self.scenario.faults.removed_log_dirs;
+        if only_removes {
+            volumes.retain(|it| host.can_remove(it));
+        }
         if volumes.is_empty() {
             return;
-        }
-        if volumes.iter().any(|it| host.can_remove(it)) && self.random.chance(0.6) {
-            volumes.retain(|it| host.can_remove(it));
         }
         let volume = self.random.pick(&volumes);
         if self.random.chance(0.75) {
             self.fail_volume(host, volume);
         }
-        let work =
-            if self.random.chance(0.7) { Work::Remove(volume) } else { Work::Replace(volume) };
+        let work = if only_removes || self.random.chance(0.5) {
+            Work::Remove(volume)
+        } else {
+            Work::Replace(volume)
+        };
         let work = if host.can_remove(volume) { work } else { Work::Replace(volume) };
         self.later(300..5_000, Relief::Service(index, work));
     }

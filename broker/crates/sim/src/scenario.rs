@@ -117,6 +117,8 @@ pub struct Faults {
     pub failed_volumes: bool,
     /// The victim loses volumes and files for good.
     pub data_loss: bool,
+    /// The only data that the victim loses are log directories that are removed from `log.dirs`.
+    pub removed_log_dirs: bool,
     /// The victim replicates over a narrow link, also after the other faults have ended.
     pub lasting_narrow_link: bool,
     /// The victim cannot write its metadata log, also after the other faults have ended.
@@ -126,6 +128,15 @@ pub struct Faults {
 }
 
 impl Faults {
+    /// Turns off what ends in an unclean shutdown. After one, the controller distrusts all replicas
+    /// of a broker, whether or not it notices that a log directory is gone.
+    fn keep_shutdowns_clean(&mut self) {
+        (self.kill, self.power, self.rot) = (false, false, false);
+        (self.disk_error, self.disk_full) = (false, false);
+        (self.full_volumes, self.failed_volumes) = (false, false);
+        self.lasting_metadata_failure = false;
+    }
+
     /// Leaves only a lasting fault under which the cluster can make progress.
     fn restrict_lasting(&mut self, victim: Member, brokers: i32, controllers: usize) {
         self.lasting_narrow_link &= brokers > 1;
@@ -218,6 +229,10 @@ impl Scenario {
         if faults.data_loss {
             // Only the victim may shut down uncleanly, and its partitions must keep their copies.
             (faults.blackout, faults.coordinators, faults.moves) = (false, false, false);
+        }
+        faults.removed_log_dirs &= faults.data_loss;
+        if faults.removed_log_dirs {
+            faults.keep_shutdowns_clean();
         }
         // What takes several replicas at once takes the copies of what rotted, too.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
@@ -327,6 +342,9 @@ impl Scenario {
     /// The volumes of one node.
     #[must_use]
     pub fn layout_of(&self, member: Member) -> Layout {
+        if self.faults.removed_log_dirs && member.id == self.victim {
+            return Layout::largest();
+        }
         let share = if self.faults.data_loss { 0.7 } else { 0.35 };
         if member.broker && self.choice("several log directories").chance(share) {
             Layout::several(&self.choice(&format!("layout of {}", member.id)))
@@ -406,7 +424,8 @@ fn with_racks(mut members: Vec<Member>, random: &Random) -> Vec<Member> {
 
 /// A broker, or sometimes any node if no fault needs a broker.
 fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
-    let needs_broker = faults.rot || faults.small_volume || faults.lasting_narrow_link;
+    let needs_broker =
+        faults.removed_log_dirs || faults.rot || faults.small_volume || faults.lasting_narrow_link;
     let is_any = !needs_broker && random.chance(0.3);
     let mut candidates = members.to_vec();
     candidates.retain(|member| is_any || member.broker);
@@ -470,6 +489,7 @@ fn faults(choices: Choices, nodes: i32) -> Faults {
         absence: may("absence", 0.3),
         failed_volumes: may("failed volumes", 0.25),
         data_loss,
+        removed_log_dirs: may("removed log directories", 0.3),
         lasting_narrow_link: lasting == 0,
         lasting_metadata_failure: lasting == 1,
         small_volume: lasting == 2,

@@ -81,7 +81,8 @@ impl Act {
         if faults.data_loss {
             // These seeds do without several other faults, so data is lost in most of them.
             let share = acts.len().div_ceil(4).max(1);
-            acts.extend([Self::LoseVolume, Self::DamageFiles].repeat(share));
+            let other = if faults.removed_log_dirs { Self::LoseVolume } else { Self::DamageFiles };
+            acts.extend([Self::LoseVolume, other].repeat(share));
         }
         acts
     }

@@ -30,6 +30,11 @@ impl Layout {
         Self { log_dirs, metadata_dir: random.pick(&[LOG_DIRS[0], METADATA_DIR]) }
     }
 
+    /// Three log directories, and a volume for the metadata log.
+    pub(super) fn largest() -> Self {
+        Self { log_dirs: LOG_DIRS.to_vec(), metadata_dir: METADATA_DIR }
+    }
+
     /// All volumes.
     #[must_use]
     pub fn volumes(&self) -> Vec<&'static str> {
