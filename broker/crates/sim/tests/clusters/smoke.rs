@@ -36,7 +36,7 @@ fn members_of_a_consumer_group_share_its_partitions() {
     }
 }
 
-/// A sample of what `make test` does with hundreds of seeds.
+/// A sample of what `make qualify` does with hundreds of seeds.
 #[test]
 fn under_faults_clusters_keep_their_promises() {
     for seed in 0..3 {
