@@ -16,9 +16,8 @@ built = $(CARGO) build --config .cargo/checks.toml --workspace --locked \
 	--features barnabas-sim/seeded-bugs --test budgets --bin $(1) \
 	$(if $(wildcard $(CHECKED)/$(1)),--quiet) && CARGO_MANIFEST_DIR='$(CURDIR)/e2e' '$(CHECKED)/$(1)'
 E2E = $(call built,barnabas-e2e)
-SIM = $(call built,barnabas-sim)
 SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-sim),--quiet) \
-	--config .cargo/soak.toml --profile soak -p barnabas-sim --
+	--config .cargo/soak.toml --profile soak -p barnabas-sim --features seeded-bugs --
 BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
 	--release -p barnabas-e2e -- bench
 TARGET ?= bed
@@ -112,9 +111,20 @@ soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEED
 	@$(SOAK) --seeds $(or $(SEEDS),0..) $(ARGS)
 
 .PHONY: bugs
-bugs: musl ## Whether the simulator finds every seeded bug; keeps the seeds that did
-	@$(SIM) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
-		--memory broker/crates/sim/found-by.json
+bugs: times ## Whether the simulator finds every seeded bug; keeps the seeds that did
+	@$(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
+		--memory broker/crates/sim/found-by.json $(ARGS)
+
+COVERAGE = $(CARGO_TARGET_DIR)/coverage
+
+# One job: threads would race on the counters.
+.PHONY: coverage
+coverage: times ## Line coverage of the broker under simulation alone (SEEDS=0..500)
+	@rm -rf '$(COVERAGE)'
+	@RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
+		LLVM_PROFILE_FILE='$(COVERAGE)/simulation.profraw' \
+		$(SOAK) --seeds $(or $(SEEDS),0..500) --jobs 1 --keep-going $(ARGS)
+	@.cargo/coverage-report.sh '$(CARGO_TARGET_DIR)/soak/barnabas-sim' '$(COVERAGE)'
 
 .PHONY: bench
 bench: times ## Barnabas and Apache Kafka side by side (QUICK=1: fewer and shorter runs)
