@@ -164,6 +164,21 @@ pub fn simulator() -> Result<PathBuf> {
     build(["barnabas-sim"]).map(|[simulator]| simulator)
 }
 
+/// The simulator of `make soak`, which is three times as fast: the one of `BARNABAS_SIMULATOR`, or
+/// a built one.
+///
+/// # Errors
+/// When the build fails.
+pub fn optimized_simulator() -> Result<PathBuf> {
+    if let Some(simulator) = given("BARNABAS_SIMULATOR") {
+        return Ok(simulator);
+    }
+    let mut cargo = cargo();
+    cargo.args(["build", "--locked", "--config", ".cargo/soak.toml", "--profile", "soak"]);
+    program::run(cargo.args(["-p", "barnabas-sim", "--features", "seeded-bugs"]))?;
+    Ok(target().join("soak/barnabas-sim"))
+}
+
 /// The static binary of the broker as it is released, for figures of speed and memory: the one of
 /// `BARNABAS_BROKER`, or a built one.
 ///
@@ -263,16 +278,18 @@ fn without_paths() -> Vec<String> {
     named.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display())).collect()
 }
 
-/// Builds packages of other sources as they are released, and returns the folder of the programs.
-/// They are linked in parts: as a whole they would be faster, but that takes most of the time.
+/// Builds packages of other sources, and returns the folder of the programs. They have the release
+/// profile but are not optimized, which would take four times as long.
 ///
 /// # Errors
 /// When the build fails.
-pub fn build_elsewhere(sources: &Path, target: &Path, packages: &[&str]) -> Result<PathBuf> {
+pub fn build_elsewhere(sources: &Path, packages: &[&str]) -> Result<PathBuf> {
     prepare(Architecture::Amd64)?;
+    // Shared by all such builds, so that dependencies are compiled once.
+    let target = target().join("elsewhere");
     let mut cargo = cargo();
-    cargo.current_dir(sources).env("CARGO_TARGET_DIR", target);
-    cargo.env("CARGO_PROFILE_RELEASE_LTO", "off");
+    cargo.current_dir(sources).env("CARGO_TARGET_DIR", &target);
+    cargo.env("CARGO_PROFILE_RELEASE_LTO", "off").env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0");
     cargo.args(["build", "--release", "--locked", "--target", MUSL]);
     program::run(cargo.args(packages.iter().flat_map(|package| ["-p", package])))?;
     Ok(target.join(MUSL).join("release"))

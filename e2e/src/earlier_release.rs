@@ -72,12 +72,14 @@ fn make(commit: &str, folder: &Path) -> Result<()> {
     git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
     program::output(&mut git)
         .context(format!("commit {commit} is missing: run `git fetch --unshallow`"))?;
-    tar::Archive::new(File::open(&archive)?).unpack(&sources)?;
+    let mut files = tar::Archive::new(File::open(&archive)?);
+    // Cargo would take files with the commit's time for those of the release that it built last.
+    files.set_preserve_mtime(false);
+    files.unpack(&sources)?;
     fs::remove_file(&archive)?;
-    let target = folder.join("target");
-    let built = checkout::build_elsewhere(&sources, &target, &PROGRAMS)?;
+    let built = checkout::build_elsewhere(&sources, &PROGRAMS)?;
     for name in PROGRAMS {
-        fs::rename(built.join(name), folder.join(name)).context(name)?;
+        fs::copy(built.join(name), folder.join(name)).context(name)?;
     }
-    Ok(fs::remove_dir_all(&target)?)
+    Ok(())
 }

@@ -34,7 +34,7 @@ pub(super) struct Shard {
 
 /// `make test`: at most 20 minutes with warm caches on two cores, and no release build.
 pub(super) const GATE: &[Phase<'static>] = &[
-    Phase::alone(&["format", "lints", "dependencies"]),
+    Phase::alone(&["format", "lints", "scripts", "dependencies"]),
     Phase {
         foreground: &["unit", "up"],
         background: &[

@@ -1,5 +1,6 @@
 //! The stages of `make test` and `make qualify`. [`plan`](super::plan) schedules them.
 
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use super::output::{
     tested,
 };
 use super::{alerts, unprivileged};
-use crate::bed::Bed;
+use crate::bed::{Bed, packages};
 use crate::clients::{self, Target};
 use crate::failure::{Context, Result};
 use crate::faults::Setting;
@@ -33,6 +34,9 @@ const LONG_TESTS: &[&str] = &[
     "nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced",
     "static_voters_become_voters_of_the_log",
 ];
+/// Shell scripts that predate the ShellCheck stage.
+const UNCHECKED_SCRIPTS: &[&str] =
+    &[".cargo/rustc.sh", ".cargo/times.sh", "e2e/clients/kcat/kcat.sh"];
 /// The Java client, and librdkafka through kcat and Python. None of them has to be compiled.
 const SMOKE_CLIENTS: &[&str] = &["java", "kcat", "confluent-kafka"];
 /// The Kubernetes scenarios of the gate, besides `make up`.
@@ -60,6 +64,7 @@ const fn stage(name: &'static str, heading: &'static str, run: fn() -> Result<Ta
 pub(super) const ALL: &[Stage] = &[
     stage("format", "Format", format),
     stage("lints", "Lints", lints),
+    stage("scripts", "ShellCheck", scripts),
     stage("dependencies", "Licences and sources of crates", dependencies),
     stage("build", "Release build of the broker and the CLI", build),
     stage("quick", "Tests that take seconds", quick_tests),
@@ -125,6 +130,15 @@ fn lints() -> Result<Tally> {
     Ok(Tally { failed: 1, causes: said, ..Tally::default() })
 }
 
+fn scripts() -> Result<Tally> {
+    packages::ensure(&[("shellcheck", "shellcheck")])?;
+    let mut git = Command::new("git");
+    let listed = program::output(git.current_dir(crate::repository()).args(["ls-files", "*.sh"]))?;
+    let scripts = listed.lines().filter(|path| !UNCHECKED_SCRIPTS.contains(path));
+    quietly(Command::new("shellcheck").current_dir(crate::repository()).args(scripts))?;
+    Ok(Tally::ONE)
+}
+
 fn dependencies() -> Result<Tally> {
     quietly(&mut deny::check()?)?;
     Ok(Tally::ONE)
@@ -163,24 +177,26 @@ fn tests_with_tools(selection: &str) -> Result<Tally> {
 }
 
 fn smoke_simulation() -> Result<Tally> {
-    simulate(&["--seeds", "0..100", "--budget", "45"], &["--seeds", "0..4", "--budget", "10"])
+    let twice = ["--seeds", "0..4", "--budget", "10"];
+    Ok(simulate(&checkout::simulator()?, &["--seeds", "0..100", "--budget", "45"], &twice))
 }
 
 /// `SIM_SEEDS=0..5000` selects other seeds, without a time budget.
 fn simulation() -> Result<Tally> {
+    let program = checkout::optimized_simulator()?;
     let twice = ["--seeds", "0..24", "--budget", "120"];
-    match std::env::var("SIM_SEEDS") {
-        Ok(seeds) => simulate(&["--seeds", &seeds], &twice),
-        Err(_) => simulate(&["--seeds", "0..500", "--budget", "600"], &twice),
-    }
+    Ok(match std::env::var("SIM_SEEDS") {
+        Ok(seeds) => simulate(&program, &["--seeds", &seeds], &twice),
+        Err(_) => simulate(&program, &["--seeds", "0..500", "--budget", "600"], &twice),
+    })
 }
 
 /// Runs the seeds of `once`, then those of `twice` two times each to check determinism. Budgets
 /// are seconds of CPU for each job, so a slow machine runs fewer seeds.
-fn simulate(once: &[&str], twice: &[&str]) -> Result<Tally> {
-    let mut tally = counted(simulator(once)?.arg("--keep-going"), simulated);
-    tally.add(counted(simulator(twice)?.args(["--keep-going", "--twice"]), simulated));
-    Ok(tally)
+fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
+    let mut tally = counted(simulator(program, once).arg("--keep-going"), simulated);
+    tally.add(counted(simulator(program, twice).args(["--keep-going", "--twice"]), simulated));
+    tally
 }
 
 /// Enables each seeded bug in turn until a check finds it. The seeds that found it last, on this
@@ -188,15 +204,16 @@ fn simulate(once: &[&str], twice: &[&str]) -> Result<Tally> {
 fn bugs() -> Result<Tally> {
     let own = checkout::target().join("found-by.json");
     let known = crate::repository().join("broker/crates/sim/found-by.json");
-    let mut hunt = simulator(&["--bugs", "--seeds", "0..1000", "--budget", "1200"])?;
+    let program = checkout::optimized_simulator()?;
+    let mut hunt = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
     hunt.arg("--memory").arg(own).arg("--memory").arg(known);
     Ok(counted(&mut hunt, hunted))
 }
 
-fn simulator(arguments: &[&str]) -> Result<Command> {
-    let mut simulator = Command::new(checkout::simulator()?);
+fn simulator(program: &Path, arguments: &[&str]) -> Command {
+    let mut simulator = Command::new(program);
     simulator.args(["--seconds", "20"]).args(arguments);
-    Ok(simulator)
+    simulator
 }
 
 fn build() -> Result<Tally> {
