@@ -96,8 +96,9 @@ impl Segments {
         }
         let end = self.end.offset.max(snapshot_end);
         let required = watermark.map_or(0, |known| known.required_end(epoch, self.bytes));
-        // Without a watermark, Apache Kafka or an older release wrote the log.
-        let is_corrupt = |damage: &Damage| damage.is_corruption && watermark.is_none();
+        // Only a current watermark shows that the records above it were never synced.
+        let is_unknown = watermark.is_none_or(|known| known.is_stale(self.bytes));
+        let is_corrupt = |damage: &Damage| damage.is_corruption && is_unknown;
         match &self.damage {
             Some(damage) if end < required || is_corrupt(damage) => Err(Loss::Damaged {
                 file: damage.file.clone(),

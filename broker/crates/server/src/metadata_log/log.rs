@@ -49,23 +49,24 @@ impl MetadataLog {
                 snapshots.push((id, size_of(disk.as_ref(), &dir, id)?));
             }
         }
-        let known = check(options, &dir, snapshots.last().map(|(id, _)| *id))?;
+        let newest = snapshots.last().map(|(id, _)| *id);
+        let known = check(options, &dir, newest)?;
         let log = Log::open(&disk, open_options(options, &dir))?;
-        let directory = options.quorum.directory;
-        // Recovery may have cut off records that a later epoch was free to truncate.
-        let known = Watermark { committed: known.committed, ..Watermark::default() };
-        let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, known)?;
-        let mut metadata = Self { disk, dir, log, snapshots, incoming: None, watermark };
-        let end = metadata.end();
-        if let Some(newest) = metadata.latest_snapshot()
+        let end = end_of(&log, newest);
+        if let Some(newest) = newest
             && (end.offset < newest.offset || end.epoch < newest.epoch)
         {
             // A fetched snapshot was frozen, and the log not restarted before a crash. The log may
             // be longer, with records that were never committed.
-            let now_ms = options.clock.wall_ms();
-            metadata.log.truncate_fully_and_start_at(newest.offset, now_ms)?;
+            log.truncate_fully_and_start_at(newest.offset, options.clock.wall_ms())?;
         }
-        metadata.flush(None)?;
+        let synced = end_of(&log, newest);
+        log.flush(synced.offset)?;
+        // Later updates are not synced, so this one has to cover all that the log holds now.
+        let known = Watermark { committed: known.committed, synced, closed_bytes: 0 };
+        let directory = options.quorum.directory;
+        let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, known)?;
+        let mut metadata = Self { disk, dir, log, snapshots, incoming: None, watermark };
         metadata.remove_obsolete_snapshots()?;
         Ok(metadata)
     }
@@ -300,7 +301,7 @@ fn check(
     if starts_over || is_seeded(Bug::ReplayWithoutSnapshot) {
         return Ok(Watermark::default());
     }
-    let watermark = Watermark::load(disk, &options.dir, options.quorum.directory)?;
+    let watermark = Watermark::load(disk, &options.dir, options.quorum.directory);
     let checked = segments.check(dir, snapshot, watermark, epoch);
     checked.map_err(|loss| MetadataError::Lost { loss, is_controller })?;
     Ok(watermark.unwrap_or_default())
@@ -335,6 +336,13 @@ fn check_contiguous(records: &Bytes, mut end: i64) -> Result<(), AppendError> {
     Ok(())
 }
 
+/// An empty log ends in the epoch of its newest snapshot.
+fn end_of(log: &Log, snapshot: Option<LogPosition>) -> LogPosition {
+    let snapshot = snapshot.map_or(Epoch(0), |id| id.epoch);
+    let epoch = log.latest_epoch().map_or(snapshot, |entry| Epoch(entry.epoch));
+    LogPosition { offset: log.end_offset(), epoch }
+}
+
 fn size_of(disk: &dyn Disk, dir: &Path, id: LogPosition) -> Result<u64, MetadataError> {
     let metadata = disk.metadata(&dir.join(snapshot::file_name(id)))?;
     Ok(metadata.map_or(0, |metadata| metadata.size))
@@ -342,9 +350,7 @@ fn size_of(disk: &dyn Disk, dir: &Path, id: LogPosition) -> Result<u64, Metadata
 
 impl LogView for MetadataLog {
     fn end(&self) -> LogPosition {
-        let snapshot = self.latest_snapshot().map_or(Epoch(0), |id| id.epoch);
-        let epoch = self.log.latest_epoch().map_or(snapshot, |entry| Epoch(entry.epoch));
-        LogPosition { offset: self.log.end_offset(), epoch }
+        end_of(&self.log, self.latest_snapshot())
     }
 
     fn start_offset(&self) -> i64 {

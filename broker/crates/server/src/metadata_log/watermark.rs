@@ -44,20 +44,47 @@ impl Watermark {
         if is_untruncated { self.synced.offset.max(self.committed) } else { self.committed }
     }
 
-    /// Reads the file; `None` if it does not exist. A file that is torn, or that belongs to an
-    /// earlier format of the directory, requires nothing.
-    pub(super) fn load(
-        disk: &dyn Disk,
-        dir: &Path,
-        directory: Uuid,
-    ) -> Result<Option<Self>, DiskError> {
-        let file = match disk.open(&dir.join(WATERMARK_FILE), OpenMode::Read) {
-            Err(error) if error.is_not_found() => return Ok(None),
-            opened => opened?,
+    /// Whether the log has changed since the clean stop that this watermark records. Apache Kafka
+    /// or an older release may then have synced records that the watermark does not cover.
+    pub(super) fn is_stale(&self, log_bytes: u64) -> bool {
+        self.closed_bytes > 0 && self.closed_bytes != log_bytes
+    }
+
+    /// Reads the file. `None` means that nothing is known about the log: the file is missing,
+    /// unreadable, or belongs to another directory.
+    ///
+    /// A torn line reads as the default. It shows that the log was open during a power loss, so a
+    /// torn tail is expected.
+    pub(super) fn load(disk: &dyn Disk, dir: &Path, directory: Uuid) -> Option<Self> {
+        let path = dir.join(WATERMARK_FILE);
+        let file = disk.open(&path, OpenMode::Read);
+        let mut buffer = [0; READ_BYTES];
+        let content = match file.and_then(|file| file.read_at(&mut buffer, 0)) {
+            Ok(read) => &buffer[..read],
+            Err(error) if error.is_not_found() => return None,
+            Err(error) => {
+                tracing::warn!(%error, "ignoring a metadata log watermark that cannot be read");
+                return None;
+            }
         };
-        let mut content = [0; READ_BYTES];
-        let read = file.read_at(&mut content, 0)?;
-        Ok(Some(Self::parse(&content[..read], directory).unwrap_or_default()))
+        let watermark = Self::parse(content, directory)
+            .or_else(|| Self::is_torn(content, directory).then(Self::default));
+        if watermark.is_none() {
+            let path = path.display();
+            tracing::warn!(%path, "ignoring a malformed or foreign metadata log watermark");
+        }
+        watermark
+    }
+
+    /// Whether `content` can be a mix of two lines of this directory.
+    fn is_torn(content: &[u8], directory: Uuid) -> bool {
+        let line = Self::default().render(directory);
+        let fits = |(found, usual): (&u8, u8)| {
+            *found == usual || (found.is_ascii_hexdigit() && usual.is_ascii_hexdigit())
+        };
+        content.len() == line.len()
+            && content.starts_with(format!("0 {directory} ").as_bytes())
+            && content.iter().zip(line.bytes()).all(fits)
     }
 
     /// One line of a fixed length: version, directory ID, the fields, a checksum.

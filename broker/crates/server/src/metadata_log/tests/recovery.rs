@@ -94,6 +94,16 @@ fn remove_watermark(disk: &SimDisk) {
     disk.remove_file(&Path::new(ROOT).join(WATERMARK_FILE)).unwrap();
 }
 
+fn overwrite_watermark(disk: &SimDisk, position: u64, bytes: &[u8]) {
+    let file = disk.open(&Path::new(ROOT).join(WATERMARK_FILE), OpenMode::Write).unwrap();
+    file.write_at(&[IoSlice::new(bytes)], position).unwrap();
+}
+
+/// Flips a bit in the batch at an offset of the first segment.
+fn damage(disk: &SimDisk, offset: u64) {
+    disk.flip_bit(&files(disk, ".log")[0], offset * one_batch(0, 1).len() as u64 + 30, 0);
+}
+
 /// Everything that changes the files. `committed` follows what must survive.
 fn workload(disk: &SimDisk, committed: &mut i64) -> Result<(), MetadataError> {
     let mut log = open(disk)?;
@@ -198,6 +208,63 @@ fn a_watermark_that_another_release_did_not_update_rejects_nothing() {
     let file = disk.open(&files(&disk, ".log")[0], OpenMode::Write).unwrap();
     file.truncate(4 * one_batch(0, 1).len() as u64 + 20).unwrap();
     assert_eq!(open(&disk).unwrap().end().offset, 4);
+}
+
+#[test]
+fn an_unreadable_or_foreign_watermark_neither_rejects_a_log_nor_excuses_damage() {
+    let spoilers: [fn(&SimDisk); 4] = [
+        |disk| overwrite_watermark(disk, 2, b"another"),
+        |disk| overwrite_watermark(disk, 30, &[0; 8]),
+        |disk| overwrite_watermark(disk, 200, b"longer"),
+        |disk| {
+            let (path, kind) = (WATERMARK_FILE, FaultKind::Io);
+            disk.inject(Fault { operation: "read", path, after: 0, times: 1, kind });
+        },
+    ];
+    for spoil in spoilers {
+        let (disk, _) = synced(8);
+        spoil(&disk);
+        assert_eq!(open(&disk).unwrap().end().offset, 8);
+        spoil(&disk);
+        damage(&disk, 1);
+        assert!(rejection(&disk).contains("offset 1"));
+    }
+}
+
+#[test]
+fn a_torn_watermark_lets_a_torn_tail_be_truncated() {
+    let (disk, log) = synced(3);
+    append(&log, 3, 1).unwrap();
+    damage(&disk, 4);
+    // A digit of the committed offset that the checksum does not match.
+    overwrite_watermark(&disk, 30, b"7");
+    assert_eq!(open(&disk).unwrap().end().offset, 4);
+}
+
+#[test]
+fn a_stale_watermark_does_not_excuse_damage_in_what_another_release_appended() {
+    let (disk, mut log) = synced(3);
+    log.close(Some(3)).unwrap();
+    let file = disk.open(&files(&disk, ".log")[0], OpenMode::Write).unwrap();
+    for offset in 3..8 {
+        file.write_at(&[IoSlice::new(&one_batch(offset, 1))], file.size().unwrap()).unwrap();
+    }
+    assert_eq!(open(&disk.restart(CrashKind::Kill, 0)).unwrap().end().offset, 8);
+    let disk = disk.restart(CrashKind::Kill, 0);
+    damage(&disk, 5);
+    assert!(rejection(&disk).contains("offset 5"));
+}
+
+#[test]
+fn the_watermark_of_a_start_covers_the_log_after_a_power_loss() {
+    for seed in 0..8 {
+        let (disk, _) = synced(8);
+        remove_watermark(&disk);
+        let _log = open(&disk).unwrap();
+        let disk = disk.restart(CrashKind::Power, seed);
+        damage(&disk, 7);
+        assert!(rejection(&disk).contains("offset 7"), "{seed}");
+    }
 }
 
 #[test]
