@@ -11,6 +11,9 @@ const TICKS: u64 = 8;
 pub enum Stall {
     /// The node knows no voter and no bootstrap server.
     NobodyToAsk,
+    /// The node takes long to load its first image and to recover the logs in it. That is no
+    /// failure, and no reason to fence the node.
+    Loading,
     /// The metadata thread does not respond.
     Blocked,
     /// The controller responds to heartbeats, but no metadata arrives.
@@ -27,6 +30,10 @@ impl Stall {
             Self::NobodyToAsk => {
                 "no controller to fetch metadata from: this node is not a voter and knows no \
                  other; set controller.quorum.bootstrap.servers or controller.quorum.voters"
+            }
+            Self::Loading => {
+                "starting: still loading metadata and recovering logs; if this does not end, check \
+                 the volumes of metadata.log.dir and log.dirs"
             }
             Self::Blocked => {
                 "metadata is stalled: the metadata thread is blocked; check the volume of \
@@ -125,7 +132,8 @@ impl StallDetector {
         self.since_step >= TICKS
     }
 
-    /// Returns the stall, if there is one. It lasts until the node has caught up.
+    /// Returns the stall, if there is one. It lasts until the node has caught up;
+    /// [`Stall::Loading`] ends with its cause.
     pub fn observe(&mut self, now: Observation) -> Option<Stall> {
         let last = std::mem::replace(&mut self.last, now);
         let count = |ticks: u64, goes_on: bool| if goes_on { ticks.saturating_add(1) } else { 0 };
@@ -138,9 +146,12 @@ impl StallDetector {
         let is_unchanged = (now.applied, now.replicas) == (last.applied, last.replicas);
         let is_behind = now.applied.max(0) < last.fetch.published;
         self.unapplied = count(self.unapplied, is_unchanged && is_behind);
-        self.blocked = count(self.blocked, !now.is_responsive);
+        let has_loaded = last.applied < 0 && now.applied >= 0;
+        self.blocked = count(self.blocked, !now.is_responsive && !has_loaded);
         if let Some(cause) = self.cause() {
             (self.stall, self.target) = (Some(cause), None);
+        } else if self.stall == Some(Stall::Loading) {
+            self.stall = None;
         } else if self.stall.is_some() {
             if has_stepped && now.fetch.is_current {
                 self.target.get_or_insert(now.fetch.published);
@@ -153,8 +164,10 @@ impl StallDetector {
     }
 
     fn cause(&self) -> Option<Stall> {
+        let is_busy = self.blocked >= TICKS || self.unapplied >= TICKS;
         let causes = [
             (self.last.fetch.has_nobody_to_ask, Stall::NobodyToAsk),
+            (is_busy && self.last.applied < 0, Stall::Loading),
             (self.blocked >= TICKS, Stall::Blocked),
             (self.unapplied >= TICKS, Stall::Apply),
             (self.unfetched >= TICKS, Stall::Fetch),
@@ -237,7 +250,20 @@ mod tests {
         assert_eq!(broker.run(100, |_| {}), None);
         assert!(broker.detector.is_out_of_contact());
         assert_eq!(broker.run(100, transfer), None);
-        assert_eq!(broker.run(TICKS + 1, fetch), Some(Stall::Apply));
+    }
+
+    #[test]
+    fn a_long_start_is_loading_and_ends_with_the_first_image() {
+        for is_responsive in [false, true] {
+            let fetch = FetchProgress { published: 5, ..FetchProgress::default() };
+            let now = Observation { fetch, is_responsive, applied: -1, ..Observation::default() };
+            let mut broker = Broker { detector: StallDetector::new(9_000, 2_000), now };
+            assert_eq!(broker.run(TICKS + 1, |_| {}), Some(Stall::Loading));
+            for _ in 0..100 {
+                assert_eq!(broker.run(1, |_| {}), Some(Stall::Loading));
+            }
+            assert_eq!(broker.run(1, |now| now.applied = 5), None);
+        }
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
+use barnabas_quorum::Stall;
 use barnabas_runtime::Unpoisoned;
 
 /// Where a broker is in its life (Kafka: `BrokerState`).
@@ -27,6 +28,7 @@ pub enum BrokerState {
 pub struct Health {
     state: AtomicU8,
     is_fenced: AtomicBool,
+    is_loading: AtomicBool,
     heartbeats: AtomicU64,
     /// Why the metadata does not advance.
     stall: Mutex<Option<&'static str>>,
@@ -99,6 +101,11 @@ impl Health {
         self.heartbeats.load(Ordering::Relaxed)
     }
 
+    /// Sets whether the node is [`Stall::Loading`]: not ready, but not stalled either.
+    pub fn set_loading(&self, is_loading: bool) {
+        self.is_loading.store(is_loading, Ordering::Release);
+    }
+
     /// Sets the reason why the node's metadata does not advance, or clears it.
     pub fn set_stall(&self, reason: Option<&'static str>) {
         *self.stall.lock().unpoisoned() = reason;
@@ -113,7 +120,10 @@ impl Health {
     /// Whether clients are served.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.state() == BrokerState::Running && !self.is_fenced() && !self.is_stalled()
+        self.state() == BrokerState::Running
+            && !self.is_fenced()
+            && !self.is_stalled()
+            && !self.is_loading()
     }
 
     /// What the probe says.
@@ -123,11 +133,16 @@ impl Health {
             return reason;
         }
         match self.state() {
+            _ if self.is_loading() => Stall::Loading.description(),
             BrokerState::Running if self.is_fenced() => {
                 "fenced by the controller: other brokers lead its partitions"
             }
             state => state.description(),
         }
+    }
+
+    fn is_loading(&self) -> bool {
+        self.is_loading.load(Ordering::Acquire)
     }
 
     fn is_fenced(&self) -> bool {

@@ -57,6 +57,11 @@ async fn probes_and_metrics_are_served_until_the_node_stops() {
     let fenced = get(address, "/readyz").await;
     assert!(fenced.starts_with("HTTP/1.1 503") && fenced.contains("fenced"), "{fenced}");
     node.health.set_fenced(false);
+    node.health.set_loading(true);
+    let loading = get(address, "/readyz").await;
+    assert!(loading.starts_with("HTTP/1.1 503") && loading.contains("still loading"), "{loading}");
+    assert!(!node.health.is_stalled());
+    node.health.set_loading(false);
     assert!(get(address, "/readyz").await.starts_with("HTTP/1.1 200"));
     node.health.set(BrokerState::ShuttingDown);
     assert!(get(address, "/readyz").await.starts_with("HTTP/1.1 503"));

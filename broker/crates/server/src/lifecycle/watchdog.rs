@@ -83,7 +83,9 @@ impl Watchdog {
             applied,
             replicas: self.node.upgrade().map_or(0, |node| node.partitions.all().len()),
         });
-        self.health.set_stall(stall.map(Stall::description));
+        let is_loading = stall == Some(Stall::Loading);
+        self.health.set_loading(is_loading);
+        self.health.set_stall(stall.filter(|_| !is_loading).map(Stall::description));
         let now = (stall, stall.is_none() && self.detector.is_out_of_contact());
         self.ticks_since_logged += 1;
         if now == self.logged && (now == (None, false) || self.ticks_since_logged < REMINDER_TICKS)
@@ -93,6 +95,7 @@ impl Watchdog {
         (self.logged, self.ticks_since_logged) = (now, 0);
         let last_failure = self.last_failure.borrow().clone();
         match now {
+            (Some(Stall::Loading), _) => tracing::info!("{}", Stall::Loading.description()),
             (Some(stall), _) => tracing::error!(applied, last_failure, "{}", stall.description()),
             (None, true) => tracing::warn!(
                 applied,
