@@ -28,6 +28,7 @@ pub enum BrokerState {
 pub struct Health {
     state: AtomicU8,
     is_fenced: AtomicBool,
+    is_fenced_in_image: AtomicBool,
     is_loading: AtomicBool,
     heartbeats: AtomicU64,
     /// Why the metadata does not advance.
@@ -90,6 +91,12 @@ impl Health {
         self.is_fenced.swap(is_fenced, Ordering::AcqRel) != is_fenced
     }
 
+    /// Sets whether the metadata shows this broker as fenced or unregistered. A broker whose
+    /// heartbeats do not arrive learns of that only there.
+    pub fn set_fenced_in_image(&self, is_fenced: bool) {
+        self.is_fenced_in_image.store(is_fenced, Ordering::Release);
+    }
+
     /// Counts a heartbeat that the controller has accepted.
     pub fn count_heartbeat(&self) {
         self.heartbeats.fetch_add(1, Ordering::Relaxed);
@@ -146,6 +153,6 @@ impl Health {
     }
 
     fn is_fenced(&self) -> bool {
-        self.is_fenced.load(Ordering::Acquire)
+        self.is_fenced.load(Ordering::Acquire) || self.is_fenced_in_image.load(Ordering::Acquire)
     }
 }

@@ -32,6 +32,7 @@ pub(super) fn start(
                 return;
             }
             let end_offset = image.provenance.end_offset();
+            node.health.set_fenced_in_image(is_fenced(&node, &image));
             node.apply(&image, &changes).await;
             applied.send_replace(end_offset);
         }
@@ -44,6 +45,12 @@ fn is_replaced(node: &Node, image: &Image) -> bool {
     let own = *node.broker_epoch.borrow();
     let registered = image.cluster.broker(node.identity.node_id);
     own >= 0 && registered.is_some_and(|broker| broker.epoch > own)
+}
+
+/// Whether this process has registered as a broker, and the image has it fenced or not at all.
+fn is_fenced(node: &Node, image: &Image) -> bool {
+    let registered = image.cluster.broker(node.identity.node_id);
+    *node.broker_epoch.borrow() >= 0 && registered.is_none_or(|broker| broker.fenced)
 }
 
 /// The next image; or once more the last one, for partitions that could not be opened.

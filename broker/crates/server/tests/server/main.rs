@@ -14,6 +14,7 @@ mod disks;
 mod groups;
 mod lifecycle;
 mod protocol_page;
+mod readiness;
 mod replicas;
 mod seams;
 mod support;

@@ -1,0 +1,35 @@
+//! What the readiness of a running broker follows.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use barnabas_runtime::SystemClock;
+use barnabas_server::metadata_log::MetadataOptions;
+use barnabas_storage::SimDisk;
+use barnabas_wire::Uuid;
+use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
+
+use super::support::Alone;
+
+#[tokio::test]
+async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_response() {
+    let (disk, clock) = (Arc::new(SimDisk::new(1)), Arc::new(SystemClock::default()));
+    let id = Uuid([7; 16]);
+    let metadata = MetadataOptions::alone(disk, clock, "/metadata".into(), id);
+    // This broker sends no heartbeats of its own once it runs.
+    let broker = Alone::start(&[(Path::new("/a"), id)], metadata).await;
+    assert!(broker.node.health.is_ready());
+    for want_fence in [true, false] {
+        let request = BrokerHeartbeatRequest {
+            broker_id: 1,
+            broker_epoch: broker.lifecycle.broker_epoch(),
+            current_metadata_offset: i64::MAX,
+            want_fence,
+            ..BrokerHeartbeatRequest::default()
+        };
+        broker.node.controller.ask(request).await.unwrap();
+        broker.until(|image| image.cluster.broker(1).unwrap().fenced == want_fence).await;
+        assert_eq!(broker.node.health.is_ready(), !want_fence);
+    }
+    broker.stop().await;
+}
