@@ -10,6 +10,7 @@ mod voters;
 pub use cluster::ClusterController;
 pub use handle::ControllerHandle;
 pub(crate) use handle::answer;
+pub(crate) use voters::add_voter_wait;
 pub use voters::{VoterChange, VoterChanged};
 
 use std::fmt::Debug;

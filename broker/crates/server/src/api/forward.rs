@@ -43,7 +43,8 @@ pub(super) async fn forward<R: Repeat>(
         Some(link) if ctx.connection.role == ListenerRole::Broker => link,
         _ => return handle(node, ctx, request).await,
     };
-    let deadline = Instant::now() + node.controller_dialer.timeouts().request.unwrap_or(TRY);
+    let limit = node.controller_dialer.timeouts().request.unwrap_or(TRY);
+    let deadline = Instant::now() + limit.max(request.least_wait());
     let before = node.image.load_full();
     let mut sent = request.clone();
     // Whether an earlier attempt may have done what is asked.

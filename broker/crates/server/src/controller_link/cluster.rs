@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::remote::{Remote, Verdict};
-use super::voters::{change_here, change_there};
+use super::voters::{add_voter_wait, change_here, change_there};
 use super::{
     ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach, VoterChange, VoterChanged,
 };
@@ -51,6 +51,8 @@ pub struct ClusterController {
     health: Arc<Health>,
     /// [`SOON`], or `controller.quorum.request.timeout.ms` if that is longer.
     soon: Duration,
+    /// `request.timeout.ms`, or [`ASK`] if that is not set.
+    limit: Duration,
 }
 
 impl ClusterController {
@@ -75,6 +77,7 @@ impl ClusterController {
             health: Arc::clone(health),
             remote: Remote::new(dialer, id, soon),
             soon,
+            limit: dialer.timeouts().request.unwrap_or(ASK),
         }
     }
 
@@ -107,7 +110,7 @@ impl ClusterController {
     }
 
     async fn ask_anywhere(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
+        let deadline = Instant::now() + self.limit;
         let mut leadership = self.leadership.clone();
         let before = self.image.load_full();
         // Whether an earlier attempt may have done what is asked.
@@ -205,11 +208,19 @@ impl ClusterController {
         delivery
     }
 
+    async fn change_here(&self, change: VoterChange) -> VoterChanged {
+        change_here(&self.link, self.remote.dialer.as_ref(), change, self.soon).await
+    }
+
     async fn change_anywhere(
         &self,
         change: VoterChange,
     ) -> Result<VoterChanged, ControllerUnavailable> {
-        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
+        let wait = match &change {
+            VoterChange::Add(request) => self.limit.max(add_voter_wait(request)),
+            VoterChange::Remove(_) => self.limit,
+        };
+        let deadline = Instant::now() + wait;
         let mut leadership = self.leadership.clone();
         let peers = &self.remote.others;
         while Instant::now() < deadline {
@@ -217,7 +228,7 @@ impl ClusterController {
             let left = deadline.saturating_duration_since(Instant::now());
             let changed = match (now.leader, now.endpoint) {
                 (Some(leader), _) if leader == self.id => {
-                    Some(change_here(&self.link, self.remote.dialer.as_ref(), change.clone()).await)
+                    Some(self.change_here(change.clone()).await)
                 }
                 (Some(NodeId(id)), Some(endpoint)) => {
                     let to = PeerAddress { id, host: endpoint.host, port: endpoint.port };
@@ -234,7 +245,7 @@ impl ClusterController {
     }
 
     async fn describe_anywhere(&self) -> Result<QuorumView, ControllerUnavailable> {
-        let deadline = Instant::now() + self.remote.others.request_timeout_or(ASK);
+        let deadline = Instant::now() + self.limit;
         let mut leadership = self.leadership.clone();
         while Instant::now() < deadline {
             let now = leadership.borrow_and_update().clone();
@@ -353,7 +364,7 @@ impl ControllerLink for ClusterController {
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         Box::pin(async move {
             if reach == Reach::Process {
-                return Ok(change_here(&self.link, self.remote.dialer.as_ref(), change).await);
+                return Ok(self.change_here(change).await);
             }
             self.change_anywhere(change).await
         })

@@ -10,13 +10,14 @@ use barnabas_runtime::network::Dialer;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::add_raft_voter::AddRaftVoterRequest;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
+use tokio::time::Instant;
 
 use crate::metadata_log::MetadataLink;
 
 /// The feature whose range a voter must support.
 const KRAFT_VERSION: &str = "kraft.version";
-/// How long a new voter may take to say what it supports.
-const ASK_VERSIONS: Duration = Duration::from_secs(2);
+/// Time beyond a request's own timeout for the leader's response to arrive.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 
 /// What is wanted.
 #[derive(Clone, Debug)]
@@ -49,15 +50,22 @@ impl VoterChanged {
     }
 }
 
-/// Hands a change to the quorum of this process.
+/// The least time for which a node that forwards the request waits for the leader's response.
+pub(crate) fn add_voter_wait(request: &AddRaftVoterRequest) -> Duration {
+    Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)) + RESPONSE_MARGIN
+}
+
+/// Hands a change to the quorum of this process. A new voter has `probe_limit` to respond to
+/// ApiVersions.
 pub(super) async fn change_here(
     link: &MetadataLink,
     dialer: &dyn Dialer,
     change: VoterChange,
+    probe_limit: Duration,
 ) -> VoterChanged {
     let not_leader = "this node does not lead the metadata quorum";
     let asked = match change {
-        VoterChange::Add(request) => match addition(dialer, request).await {
+        VoterChange::Add(request) => match addition(dialer, request, probe_limit).await {
             Ok(asked) => asked,
             Err(refused) => return refused,
         },
@@ -80,6 +88,7 @@ pub(super) async fn change_here(
 async fn addition(
     dialer: &dyn Dialer,
     request: AddRaftVoterRequest,
+    probe_limit: Duration,
 ) -> Result<Request, VoterChanged> {
     let refuse = |code, message: &str| Err(VoterChanged::of(code, message));
     if request.voter_id < 0 || request.voter_directory_id.is_zero() {
@@ -89,9 +98,11 @@ async fn addition(
         return refuse(ErrorCode::INVALID_REQUEST, "a voter has an endpoint");
     };
     let to = PeerAddress { id: request.voter_id, host: listener.host.clone(), port: listener.port };
-    let Ok(voter) = Probe::open_unnamed(dialer, &to, ASK_VERSIONS).await else {
+    let began = Instant::now();
+    let Ok(voter) = Probe::open_unnamed(dialer, &to, probe_limit).await else {
         return refuse(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
     };
+    let probed_ms = i32::try_from(began.elapsed().as_millis()).unwrap_or(i32::MAX);
     let (min, max) = voter.feature(KRAFT_VERSION).map_or((0, 0), |known| (known.min, known.max));
     let endpoints = request.listeners.into_iter().map(|listener| Endpoint {
         listener: listener.name,
@@ -100,7 +111,7 @@ async fn addition(
     });
     Ok(Request::AddVoter(AddVoterRequest {
         cluster_id: request.cluster_id,
-        timeout_ms: request.timeout_ms,
+        timeout_ms: request.timeout_ms.saturating_sub(probed_ms).max(0),
         voter: Voter {
             key: ReplicaKey::new(NodeId(request.voter_id), request.voter_directory_id),
             endpoints: endpoints.collect(),

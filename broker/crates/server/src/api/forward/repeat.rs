@@ -1,5 +1,7 @@
 //! Requests that are sent once more because nobody knows whether the controller heard them.
 
+use std::time::Duration;
+
 use barnabas_controller::{Question, resend};
 use barnabas_metadata::Image;
 use barnabas_wire::Request;
@@ -12,9 +14,16 @@ use barnabas_wire::api::{
     RenewDelegationTokenRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 
+use crate::controller_link::add_voter_wait;
+
 /// A request that brokers forward. What follows is [`resend`]'s, if the controller core knows the
 /// request.
 pub(in crate::api) trait Repeat: Request + Clone {
+    /// The least time to wait for the response, if the controller may hold the request.
+    fn least_wait(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// The request as it may be sent again: `before` is the metadata from when it was sent first.
     fn again(self, _before: &Image) -> Self {
         self
@@ -27,7 +36,11 @@ pub(in crate::api) trait Repeat: Request + Clone {
 }
 
 // The quorum decides about these.
-impl Repeat for AddRaftVoterRequest {}
+impl Repeat for AddRaftVoterRequest {
+    fn least_wait(&self) -> Duration {
+        add_voter_wait(self)
+    }
+}
 impl Repeat for DescribeQuorumRequest {}
 impl Repeat for RemoveRaftVoterRequest {}
 
@@ -72,4 +85,17 @@ decided_by_controller! {
     ListPartitionReassignmentsRequest
     UnregisterBrokerRequest
     UpdateFeaturesRequest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_forwarded_add_raft_voter_is_awaited_beyond_its_own_timeout() {
+        let request =
+            |timeout_ms| AddRaftVoterRequest { timeout_ms, ..AddRaftVoterRequest::default() };
+        assert!(request(90_000).least_wait() > Duration::from_secs(90));
+        assert_eq!(request(-1).least_wait(), request(0).least_wait());
+    }
 }

@@ -30,7 +30,7 @@ impl Dialer for Prepared {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_voter_is_asked_what_it_supports_and_gets_no_password() {
+async fn a_slow_new_voter_is_asked_what_it_supports_and_gets_no_password() {
     let (near, mut far) = tokio::io::duplex(1 << 16);
     let password = Secret::new("pencil");
     let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
@@ -39,6 +39,7 @@ async fn a_new_voter_is_asked_what_it_supports_and_gets_no_password() {
     let listener =
         Listener { name: "CONTROLLER".to_owned(), host: "anywhere".to_owned(), port: 9093 };
     let request = AddRaftVoterRequest {
+        timeout_ms: 10_000,
         voter_id: 7,
         voter_directory_id: Uuid([1; 16]),
         listeners: vec![listener],
@@ -57,12 +58,15 @@ async fn a_new_voter_is_asked_what_it_supports_and_gets_no_password() {
         };
         let (version, id) = (header.api_version, header.correlation_id);
         let frame = encode_response(ApiKey::ApiVersions, version, id, &response).unwrap();
+        tokio::time::sleep(Duration::from_secs(3)).await;
         far.write_all(&frame.bytes).await.unwrap();
         let mut rest = Vec::new();
         far.read_to_end(&mut rest).await.unwrap();
         assert!(rest.is_empty(), "nothing else is said");
     };
-    let (asked, ()) = tokio::join!(addition(dialer.as_ref(), request), serve);
+    let (asked, ()) =
+        tokio::join!(addition(dialer.as_ref(), request, Duration::from_secs(10)), serve);
     let Ok(Request::AddVoter(asked)) = asked else { panic!("{asked:?}") };
     assert_eq!((asked.voter.kraft_version_min, asked.voter.kraft_version_max), (0, 1));
+    assert!((6_000..=7_000).contains(&asked.timeout_ms), "the probe counts against the timeout");
 }
