@@ -112,7 +112,7 @@ pub async fn start(
     let link = MetadataLink::new(&thread);
     let id = node.identity.node_id;
     let (image, dialer) = (&node.image, &node.controller_dialer);
-    let controller = ClusterController::new(id, image, &thread, watcher.clone(), dialer, &health);
+    let controller = ClusterController::new(id, image, &thread, watcher.clone(), dialer);
     // A node is brought into the cluster once.
     let _ = node.controller.set(Arc::new(controller));
     let MetadataThread { published, leadership, failure, .. } = thread;

@@ -10,9 +10,8 @@ use barnabas_controller::{Request, Response, resend};
 use barnabas_metadata::Image;
 use barnabas_quorum::{Leadership, NodeId, QuorumView};
 use barnabas_runtime::network::Dialer;
+use barnabas_wire::ApiKey;
 use barnabas_wire::api::EnvelopeRequest;
-use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
-use barnabas_wire::{ApiKey, ErrorCode};
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -22,7 +21,6 @@ use super::voters::{add_voter_wait, change_here, change_there};
 use super::{
     ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach, VoterChange, VoterChanged,
 };
-use crate::http::Health;
 use crate::metadata_log::{MetadataLink, MetadataThread};
 
 /// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
@@ -48,7 +46,6 @@ pub struct ClusterController {
     /// The end of the image that is in effect on this node.
     applied: watch::Receiver<i64>,
     remote: Remote,
-    health: Arc<Health>,
     /// [`SOON`], or `controller.quorum.request.timeout.ms` if that is longer.
     soon: Duration,
     /// `request.timeout.ms`, or [`ASK`] if that is not set.
@@ -64,7 +61,6 @@ impl ClusterController {
         thread: &MetadataThread,
         applied: watch::Receiver<i64>,
         dialer: &Arc<dyn Dialer>,
-        health: &Arc<Health>,
     ) -> Self {
         let soon = SOON.max(Duration::from_millis(thread.timeouts.request_ms));
         Self {
@@ -74,7 +70,6 @@ impl ClusterController {
             leadership: thread.leadership.clone(),
             kraft_version: thread.kraft_version.clone(),
             applied,
-            health: Arc::clone(health),
             remote: Remote::new(dialer, id, soon),
             soon,
             limit: dialer.timeouts().request.unwrap_or(ASK),
@@ -93,20 +88,6 @@ impl ClusterController {
         if timeout(APPLY, visible).await.is_err() {
             tracing::warn!(offset = end_offset, "metadata is applied slowly");
         }
-    }
-
-    /// Sends a heartbeat of this node's broker, which asks to be fenced while its metadata is
-    /// stalled. An accepted heartbeat shows that the controller is reachable.
-    async fn heartbeat(
-        &self,
-        mut request: BrokerHeartbeatRequest,
-    ) -> Result<Response, ControllerUnavailable> {
-        request.want_fence |= self.health.is_stalled();
-        let response = self.ask_anywhere(Request::BrokerHeartbeat(request)).await?;
-        if matches!(&response, Response::BrokerHeartbeat(it) if it.error_code == ErrorCode::NONE) {
-            self.health.count_heartbeat();
-        }
-        Ok(response)
     }
 
     async fn ask_anywhere(&self, request: Request) -> Result<Response, ControllerUnavailable> {
@@ -320,9 +301,6 @@ impl ControllerLink for ClusterController {
                 _ if reach == Reach::Process => {
                     let answer = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
                     Ok(answer.response)
-                }
-                Request::BrokerHeartbeat(request) if request.broker_id == self.id.0 => {
-                    self.heartbeat(request).await
                 }
                 _ => self.ask_anywhere(request).await,
             }

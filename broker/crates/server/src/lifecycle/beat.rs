@@ -221,7 +221,7 @@ impl Beats {
             broker_id: self.node.identity.node_id,
             broker_epoch: self.epoch.load(Ordering::Acquire),
             current_metadata_offset: *self.applied.borrow() - 1,
-            want_fence: false,
+            want_fence: self.health.is_stalled(),
             want_shut_down,
             offline_log_dirs: offline.iter().map(|dir| dir.id).collect(),
             cordoned_log_dirs: self.cordoned(),
@@ -230,6 +230,7 @@ impl Beats {
         };
         match self.node.controller.ask(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
+                self.health.count_heartbeat();
                 offline.iter().for_each(|dir| dir.set_reported());
                 Beat::Heard(response)
             }
