@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_runtime::machine;
-use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
+use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Renewal};
 use barnabas_security::sasl::{LoginError, Proof, random_text};
 use barnabas_wire::api::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use barnabas_wire::{
@@ -93,6 +93,10 @@ impl Dialer for SaslDialer {
         port: u16,
     ) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         self.inner.dial_unnamed(host, port)
+    }
+
+    fn timeouts(&self) -> PeerTimeouts {
+        self.inner.timeouts()
     }
 }
 

@@ -323,7 +323,10 @@ async fn configured_timeouts_replace_the_defaults() {
     let properties =
         [("socket.connection.setup.timeout.ms", "45000"), ("request.timeout.ms", "90000")];
     let properties = properties.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let peers = Peers::new(ConfiguredDialer::over(dialer, &properties), "test".to_owned());
+    let dialer = ConfiguredDialer::over(dialer, &properties);
+    let token = Credentials::TokenFile("unread".into());
+    assert_eq!(SaslDialer::over(Arc::clone(&dialer), Some(&token)).timeouts(), dialer.timeouts());
+    let peers = Peers::new(dialer, "test".to_owned());
     let limit = peers.request_timeout_or(LIMIT);
     assert_eq!(limit, Duration::from_secs(90));
     let late = peers.call(&address(), FetchRequest::default(), limit).await;

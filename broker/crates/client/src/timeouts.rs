@@ -8,7 +8,7 @@ use std::time::Duration;
 use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts};
 use futures::future::BoxFuture;
 
-/// Adds [`PeerTimeouts`] to a dialer. It must be the outermost one.
+/// Adds [`PeerTimeouts`] to a dialer. It must wrap a TLS dialer, which does not forward them.
 #[derive(Debug)]
 pub struct ConfiguredDialer {
     inner: Arc<dyn Dialer>,
