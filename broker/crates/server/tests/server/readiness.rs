@@ -11,7 +11,7 @@ use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 
 use super::support::Alone;
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_response() {
     let (disk, clock) = (Arc::new(SimDisk::new(1)), Arc::new(SystemClock::default()));
     let id = Uuid([7; 16]);
