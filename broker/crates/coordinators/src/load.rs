@@ -17,10 +17,14 @@ pub(super) const BATCH_MAX_BYTES: usize = 100 << 20;
 pub(super) enum LoadError {
     #[error(transparent)]
     Batch(#[from] BatchError),
+    #[error("the batch at offset {offset} is damaged: {error}")]
+    Damaged { offset: i64, error: BatchError },
     #[error(transparent)]
     Disk(#[from] DiskError),
     #[error("the log ends at offset {0} before its end")]
     Gap(i64),
+    #[error("the batch after offset {0} is damaged: its offsets are out of order")]
+    Order(i64),
     #[error(transparent)]
     Read(#[from] ReadError),
 }
@@ -30,7 +34,11 @@ impl LoadError {
     pub(super) fn disk(&self) -> Option<&DiskError> {
         match self {
             Self::Disk(error) | Self::Read(ReadError::Disk(error)) => Some(error),
-            Self::Batch(_) | Self::Gap(_) | Self::Read(_) => None,
+            Self::Batch(_)
+            | Self::Damaged { .. }
+            | Self::Gap(_)
+            | Self::Order(_)
+            | Self::Read(_) => None,
         }
     }
 }
@@ -52,7 +60,10 @@ impl<C: Core> Loaded<C> {
     /// Takes over the rest of the log, up to its end as it is now.
     pub(super) fn load(mut self, log: &Log, buffer_bytes: usize) -> Result<Self, LoadError> {
         let (start, end) = (log.start_offset(), log.end_offset());
-        for_each_batch(log, self.end_offset.max(start)..end, buffer_bytes, |batch| {
+        let mut next = self.end_offset.max(start);
+        for_each_batch(log, next..end, buffer_bytes, |batch| {
+            check(batch, next..end)?;
+            next = batch.header.next_offset();
             let left_out = is_seeded(Bug::LoadOffsetsInPart) && batch.header.next_offset() == end;
             if batch.header.is_control() {
                 end_transaction(&mut self.core, batch)?;
@@ -88,6 +99,17 @@ pub(super) fn for_each_batch(
         if offset <= before {
             return Err(LoadError::Gap(offset));
         }
+    }
+    Ok(())
+}
+
+/// Checks that a batch is intact and ends within the `unread` offsets. The CRC does not cover the
+/// base offset, and one that is too high would make the load skip the batches below it.
+fn check(batch: &RecordBatch, unread: Range<i64>) -> Result<(), LoadError> {
+    let offset = batch.header.base_offset;
+    batch.verify().map_err(|error| LoadError::Damaged { offset, error })?;
+    if !unread.contains(&batch.header.last_offset()) {
+        return Err(LoadError::Order(unread.start - 1));
     }
     Ok(())
 }
@@ -128,4 +150,27 @@ fn replay<C: Core>(
         core.replay(LogRecord { offset: record.offset, transaction_of, key, value }, notes);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_records::{BatchBuilder, BatchOptions};
+
+    use super::*;
+
+    #[test]
+    fn a_batch_has_to_end_within_the_unread_offsets() {
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.append(0, Some(b"a"), None);
+        builder.append(0, Some(b"b"), None);
+        let mut encoded = builder.build();
+        encoded.set_base_offset(5);
+        let batch = RecordBatch::parse(&encoded.to_bytes()).unwrap();
+        for unread in [0..7, 5..9, 6..7] {
+            check(&batch, unread).unwrap();
+        }
+        for unread in [0..6, 7..9] {
+            assert!(matches!(check(&batch, unread), Err(LoadError::Order(_))));
+        }
+    }
 }

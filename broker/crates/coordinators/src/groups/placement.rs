@@ -71,7 +71,7 @@ fn look_at(
     evidence: &mut Evidence,
 ) -> Result<(), LoadError> {
     for_each_batch(&replica.log, offsets, buffer_bytes, |batch| {
-        if batch.header.is_control() {
+        if batch.header.is_control() || batch.verify().is_err() {
             return Ok(());
         }
         let payload = batch.decompress(BATCH_MAX_BYTES)?;

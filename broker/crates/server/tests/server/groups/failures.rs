@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::path::Path;
+use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
-use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_records::{BatchBuilder, BatchOptions, HEADER_LEN};
 use barnabas_storage::disk::{Fault, FaultKind};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_groups::DescribeGroupsRequest;
@@ -26,6 +28,7 @@ use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
 use super::client::{
     GROUP, commit, committed, fetch_response, join, join_request, loaded, newest, sync,
 };
+use crate::support::Log;
 
 async fn find(broker: &Broker, key_type: i8) -> (ErrorCode, i32) {
     let request = FindCoordinatorRequest {
@@ -281,6 +284,27 @@ async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() 
     broker.elect(NODE).await;
     let replica = broker.node.partitions.named(&broker.node.image.load(), OFFSETS_TOPIC, 0);
     let dir = replica.unwrap().dir();
-    let offline = tokio::time::timeout(std::time::Duration::from_secs(20), dir.offline());
+    let offline = tokio::time::timeout(Duration::from_secs(20), dir.offline());
     offline.await.expect("the controller can elect another replica");
+}
+
+#[tokio::test]
+async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
+    let broker = Broker::start().await;
+    loaded(&broker).await;
+    assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
+    broker.elect(-1).await;
+    let replicas = broker.node.partitions.all();
+    let partition = replicas.iter().find(|it| it.log.end_offset() > 0).unwrap().key.partition;
+    let segment = format!("/data/{OFFSETS_TOPIC}-{partition}/{:020}.log", 0);
+    broker.disk.flip_bit(Path::new(&segment), u64::try_from(HEADER_LEN).unwrap() + 10, 0);
+    let log = Log::start();
+    broker.elect(NODE).await;
+    let reported = async {
+        while !log.lines("barnabas_coordinators::shard").iter().any(|it| it.contains("checksum")) {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(20), reported).await.expect("the damage is logged");
+    assert_eq!(commit(&broker, GROUP, TOPIC, 2).await, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
 }
