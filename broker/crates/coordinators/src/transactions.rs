@@ -19,6 +19,7 @@ pub use self::topic::{TRANSACTIONS_TOPIC, transaction_partition_for};
 pub(crate) use self::unknown::Suspects;
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
@@ -190,6 +191,21 @@ impl TransactionCoordinator {
         Ok(listed)
     }
 
+    /// Returns when a broker that was unfenced in `before` is fenced, unregistered or registered
+    /// again. A request to it need not wait for the timeout then: a crashed host does not close its
+    /// connections.
+    async fn fenced(&self, broker: i32, before: &Image, images: &(dyn Fn() -> Arc<Image> + Sync)) {
+        let Some(epoch) = live_epoch(before, broker) else { return std::future::pending().await };
+        loop {
+            let mut applied = pin!(self.applied.notified());
+            applied.as_mut().enable();
+            if live_epoch(&images(), broker) != Some(epoch) {
+                return;
+            }
+            applied.await;
+        }
+    }
+
     async fn keep_ending_decided(self: &Arc<Self>, image: &Images) {
         loop {
             let changed = self.shards.changed().await;
@@ -214,4 +230,9 @@ impl TransactionShard {
     pub fn census(&self) -> (BTreeMap<&'static str, usize>, u64) {
         self.inspect(|core| (core.states(), core.timed_out())).unwrap_or_default()
     }
+}
+
+/// The epoch of a broker that is registered and not fenced.
+fn live_epoch(image: &Image, broker: i32) -> Option<i64> {
+    image.cluster.broker(broker).filter(|it| !it.fenced).map(|it| it.epoch)
 }

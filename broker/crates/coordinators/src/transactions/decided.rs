@@ -6,7 +6,6 @@
 //! records there or share the request.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -94,10 +93,11 @@ impl TransactionCoordinator {
             Destination::Nowhere => (markers.clone(), Vec::new()),
             Destination::Offline => (Vec::new(), markers.clone()),
             Destination::Leader(leader) => {
+                let ends_early = !is_seeded(Bug::CreditLateMarkers);
                 let response = tokio::select! {
                     biased;
                     response = self.send(leader, &delivery) => response,
-                    () = self.fenced(leader, &delivery.image, &images) => {
+                    () = self.fenced(leader, &delivery.image, &*images), if ends_early => {
                         needs_backoff = false;
                         None
                     }
@@ -123,23 +123,6 @@ impl TransactionCoordinator {
         }
         let channel = self.channels.take(leader, sequence);
         channel.brokers.ask(&delivery.image, leader, request).await
-    }
-
-    /// Returns when a broker that was unfenced in `before` is fenced or unregistered. Its
-    /// partitions have other leaders by then, so their markers need not wait for the timeout.
-    async fn fenced(&self, broker: i32, before: &Image, images: &Images) {
-        let is_live = |image: &Image| image.cluster.broker(broker).is_some_and(|it| !it.fenced);
-        if !is_live(before) || is_seeded(Bug::CreditLateMarkers) {
-            return std::future::pending().await;
-        }
-        loop {
-            let mut applied = pin!(self.applied.notified());
-            applied.as_mut().enable();
-            if !is_live(&images()) {
-                return;
-            }
-            applied.await;
-        }
     }
 
     /// Records that partitions have their markers, and releases these. Returns false, with the

@@ -64,9 +64,13 @@ impl TransactionCoordinator {
 
     /// Asks the coordinator of a transaction, for partitions that this broker leads and that may
     /// get its first records. Returns the errors of those that must not.
+    ///
+    /// `images` returns the current metadata. If it shows that the coordinator's broker was fenced
+    /// or replaced, the wait ends with NETWORK_EXCEPTION.
     pub async fn join(
         &self,
         image: &Image,
+        images: &(dyn Fn() -> Arc<Image> + Sync),
         (transactional_id, producer): (&str, Producer),
         partitions: &[TopicPartition],
         joining: Joining,
@@ -82,7 +86,7 @@ impl TransactionCoordinator {
         let retry_max_ms = i64::try_from(self.settings.retry_max.as_millis()).unwrap_or(i64::MAX);
         let retry_until_ms = clock.monotonic_ms().saturating_add(retry_max_ms);
         loop {
-            let mut refused = self.ask_coordinator(image, request.clone()).await;
+            let mut refused = self.ask_coordinator(image, images, request.clone()).await;
             // The markers of the transaction before are on their way. For the client, to send the
             // records again would take longer.
             let is_retriable = joining == Joining::Add
@@ -160,6 +164,7 @@ impl TransactionCoordinator {
     async fn ask_coordinator(
         &self,
         image: &Image,
+        images: &(dyn Fn() -> Arc<Image> + Sync),
         transaction: AddPartitionsToTxnTransaction,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let topic = image.topics.by_name(TRANSACTIONS_TOPIC);
@@ -177,7 +182,12 @@ impl TransactionCoordinator {
         let topics = transaction.topics.clone();
         let request =
             AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() };
-        let Some(mut response) = self.coordinators.ask(image, leader, request).await else {
+        let response = tokio::select! {
+            biased;
+            () = self.fenced(leader, image, images) => None,
+            response = self.coordinators.ask(image, leader, request) => response,
+        };
+        let Some(mut response) = response else {
             return refused(&topics, ErrorCode::NETWORK_EXCEPTION);
         };
         match (response.error_code, response.results_by_transaction.pop()) {

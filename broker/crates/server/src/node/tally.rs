@@ -23,7 +23,9 @@ impl Node {
         joining: Joining,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let began_ms = self.clock.monotonic_ms();
-        let refused = self.transactions.join(image, transaction, partitions, joining).await;
+        let images = || self.image.load_full();
+        let refused =
+            self.transactions.join(image, &images, transaction, partitions, joining).await;
         let ms = self.clock.monotonic_ms() - began_ms;
         self.metrics.coordinators.verified(ms, refused.len());
         refused

@@ -1,7 +1,10 @@
 //! Late markers, responses and verifications, for producers that keep their epoch.
 
+use std::time::Duration;
+
+use barnabas_coordinators::Joining;
 use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
-use barnabas_transactions::Producer;
+use barnabas_transactions::{Producer, TopicPartition};
 use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
     AddPartitionsToTxnTopic,
@@ -187,7 +190,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
         elect(&broker, state_id, THIRD_NODE).await;
         let coordinators = async {
             // If the second request asks the new coordinator, it gets its response first.
-            let pause = std::time::Duration::from_millis(200);
+            let pause = Duration::from_millis(200);
             if let Ok(second) = tokio::time::timeout(pause, requests.next()).await {
                 second.respond(&verified);
                 tokio::time::sleep(pause).await;
@@ -207,4 +210,30 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
     };
     broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     assert_eq!(committed(&broker, GROUP).await, 9);
+}
+
+#[tokio::test]
+async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
+    let registered = || records::broker(OTHER_NODE, "host", 9092);
+    let fenced = RegisterBrokerRecord { fenced: true, ..registered() };
+    let broker_epoch = records::epoch_of(OTHER_NODE) + 1;
+    let replaced = RegisterBrokerRecord { broker_epoch, ..registered() };
+    for registration in [fenced, replaced] {
+        let (broker, mut requests) = with_peers().await;
+        broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[OTHER_NODE])).await;
+        let image = broker.node.image.load_full();
+        let transaction = ("app", Producer { id: 7, epoch: 0 });
+        let partitions = [TopicPartition { topic: TOPIC.into(), partition: 0 }];
+        let verify =
+            broker.node.join_transaction(&image, transaction, &partitions, Joining::Verify);
+        // Less than the timeout of requests between brokers.
+        let verify = tokio::time::timeout(Duration::from_secs(20), verify);
+        let fail = async {
+            let unanswered = requests.next().await;
+            broker.apply(vec![registration.into()]).await;
+            unanswered
+        };
+        let (errors, _unanswered) = tokio::join!(verify, fail);
+        assert_eq!(errors.expect("the wait ends")[&partitions[0]], ErrorCode::NETWORK_EXCEPTION);
+    }
 }
