@@ -6,6 +6,7 @@ mod completions;
 mod decided;
 mod in_flight;
 mod markers;
+mod overdue;
 mod participants;
 mod sequences;
 mod settings;
@@ -39,6 +40,7 @@ use tokio::sync::Notify;
 use self::channels::Channels;
 use self::completions::Completions;
 use self::in_flight::InFlight;
+use self::overdue::Warnings;
 use self::sequences::Sequences;
 use crate::brokers::Brokers;
 use crate::shards::Shards;
@@ -64,6 +66,7 @@ pub struct TransactionCoordinator {
     /// Asks about transactions: that does not wait behind markers.
     coordinators: Brokers,
     in_flight: InFlight,
+    warnings: Warnings,
     /// The number of the next WriteTxnMarkers request that this broker sends. It restarts at 0 with
     /// the broker, which then coordinates in higher epochs.
     next_sequence: AtomicI64,
@@ -102,6 +105,7 @@ impl TransactionCoordinator {
             channels: Channels::new(|| brokers("txn-marker-sender")),
             coordinators: brokers("add-partitions-to-txn"),
             in_flight: InFlight::default(),
+            warnings: Warnings::default(),
             next_sequence: AtomicI64::new(0),
             sequences: Sequences::default(),
             applied: Notify::new(),

@@ -22,12 +22,16 @@ use barnabas_wire::api::write_txn_markers::{
 
 use super::in_flight::{Destination, Route};
 use super::{Images, TransactionCoordinator, TransactionShard};
+use crate::brokers::NoResponse;
 
 /// Backoff before markers that could not be written are retried.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Partitions, each with the id of a producer.
 type Endings = BTreeSet<(i64, TopicPartition)>;
+
+/// The result of a WriteTxnMarkers request.
+pub(super) type Outcome = Result<WriteTxnMarkersResponse, NoResponse>;
 
 /// Claimed markers that go to one destination.
 struct Delivery {
@@ -78,6 +82,7 @@ impl TransactionCoordinator {
         // A loading shard needs no retry: it counts as changed when it has loaded.
         let is_due = scanned == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         if is_due {
+            self.warn_of_shard(&shard);
             tokio::time::sleep(RETRY).await;
         }
         if self.in_flight.end_scan(shard.partition()) || is_due {
@@ -91,7 +96,10 @@ impl TransactionCoordinator {
         let mut needs_backoff = true;
         let (done, mut rest) = match route.destination {
             Destination::Nowhere => (markers.clone(), Vec::new()),
-            Destination::Offline => (Vec::new(), markers.clone()),
+            Destination::Offline => {
+                self.warn_of_markers(route.destination, markers, &Err(NoResponse::NoLeader));
+                (Vec::new(), markers.clone())
+            }
             Destination::Leader(leader) => {
                 let ends_early = !is_seeded(Bug::CreditLateMarkers);
                 let response = tokio::select! {
@@ -99,10 +107,13 @@ impl TransactionCoordinator {
                     response = self.send(leader, &delivery) => response,
                     () = self.fenced(leader, &delivery.image, &*images), if ends_early => {
                         needs_backoff = false;
-                        None
+                        Err(NoResponse::Fenced)
                     }
                 };
-                split(markers, &response.map(written).unwrap_or_default())
+                let ended = response.as_ref().map(written).unwrap_or_default();
+                let (done, rest) = split(markers, &ended);
+                self.warn_of_markers(route.destination, &rest, &response);
+                (done, rest)
             }
         };
         if !done.is_empty() && !self.record(shard, &done).await {
@@ -115,14 +126,14 @@ impl TransactionCoordinator {
         self.shards.look_again(route.shard);
     }
 
-    async fn send(&self, leader: i32, delivery: &Delivery) -> Option<WriteTxnMarkersResponse> {
+    async fn send(&self, leader: i32, delivery: &Delivery) -> Outcome {
         let sequence = self.next_sequence.fetch_add(1, Ordering::Relaxed);
         let request = request(delivery, sequence);
         if leader == self.coordinators.node_id {
-            return Some(self.write_markers(&delivery.image, request).await);
+            return Ok(self.write_markers(&delivery.image, request).await);
         }
         let channel = self.channels.take(leader, sequence);
-        channel.brokers.ask(&delivery.image, leader, request).await
+        channel.brokers.try_ask(&delivery.image, leader, request).await
     }
 
     /// Records that partitions have their markers, and releases these. Returns false, with the
@@ -219,10 +230,10 @@ fn split(markers: &[Marker], done: &Endings) -> (Vec<Marker>, Vec<Marker>) {
 }
 
 /// The partitions of a response that have the marker.
-fn written(response: WriteTxnMarkersResponse) -> Endings {
+fn written(response: &WriteTxnMarkersResponse) -> Endings {
     let mut done = Endings::new();
-    for marker in response.markers {
-        for topic in marker.topics {
+    for marker in &response.markers {
+        for topic in &marker.topics {
             let has_ended = topic.partitions.iter().filter(|result| has_ended(result.error_code));
             done.extend(has_ended.map(|result| {
                 let (topic, partition) = (topic.name.clone(), result.partition_index);
