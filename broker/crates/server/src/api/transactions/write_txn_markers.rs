@@ -16,13 +16,20 @@ use crate::node::Node;
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
-    request: WriteTxnMarkersRequest,
+    mut request: WriteTxnMarkersRequest,
 ) -> WriteTxnMarkersResponse {
     let is_administrator = ctx.shows(node, Operation::Alter, Resource::Cluster);
     if !is_administrator && !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         let markers = request.markers.into_iter().map(|marker| refused(marker, error_code));
         return WriteTxnMarkersResponse { markers: markers.collect() };
+    }
+    // Only coordinators number their markers. The leader remembers a number even if it rejects the
+    // marker, and a high one would block the producer's real markers.
+    if !ctx.shows(node, Operation::ClusterAction, Resource::Cluster) {
+        for marker in &mut request.markers {
+            marker.sequence = -1;
+        }
     }
     let aborts: Vec<bool> = request.markers.iter().map(|it| !it.transaction_result).collect();
     let response = node.transactions.write_markers(&node.image.load_full(), request).await;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use barnabas_coordinators::Joining;
 use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
+use barnabas_server::access::{Operation, ResourceType};
 use barnabas_transactions::{Producer, TopicPartition};
 use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
@@ -148,6 +149,17 @@ async fn a_leader_rejects_a_marker_that_arrives_after_its_retry() {
     assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
     assert!(!appends(&broker, 6, TOPIC_ID, 0).await);
     assert!(appends(&broker, 7, TOPIC_ID, 0).await);
+}
+
+#[tokio::test]
+async fn the_number_of_an_administrators_marker_does_not_block_the_coordinator() {
+    let broker = Broker::with_acls().await;
+    let grant = |id, operation| records::grant(id, operation, ResourceType::Cluster, "*");
+    broker.apply(vec![grant(1, Operation::Alter).into()]).await;
+    assert!(appends(&broker, i64::MAX, TOPIC_ID, 0).await);
+    broker.apply(vec![grant(2, Operation::ClusterAction).into()]).await;
+    assert!(appends(&broker, 6, TOPIC_ID, 0).await);
+    assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
 }
 
 #[tokio::test]
