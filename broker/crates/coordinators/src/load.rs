@@ -62,7 +62,7 @@ impl<C: Core> Loaded<C> {
         let (start, end) = (log.start_offset(), log.end_offset());
         let mut next = self.end_offset.max(start);
         for_each_batch(log, next..end, buffer_bytes, |batch| {
-            check(batch, next..end)?;
+            check(batch, &(next..end))?;
             next = batch.header.next_offset();
             let left_out = is_seeded(Bug::LoadOffsetsInPart) && batch.header.next_offset() == end;
             if batch.header.is_control() {
@@ -105,7 +105,7 @@ pub(super) fn for_each_batch(
 
 /// Checks that a batch is intact and ends within the `unread` offsets. The CRC does not cover the
 /// base offset, and one that is too high would make the load skip the batches below it.
-fn check(batch: &RecordBatch, unread: Range<i64>) -> Result<(), LoadError> {
+fn check(batch: &RecordBatch, unread: &Range<i64>) -> Result<(), LoadError> {
     let offset = batch.header.base_offset;
     batch.verify().map_err(|error| LoadError::Damaged { offset, error })?;
     if !unread.contains(&batch.header.last_offset()) {
@@ -167,10 +167,10 @@ mod tests {
         encoded.set_base_offset(5);
         let batch = RecordBatch::parse(&encoded.to_bytes()).unwrap();
         for unread in [0..7, 5..9, 6..7] {
-            check(&batch, unread).unwrap();
+            check(&batch, &unread).unwrap();
         }
         for unread in [0..6, 7..9] {
-            assert!(matches!(check(&batch, unread), Err(LoadError::Order(_))));
+            assert!(matches!(check(&batch, &unread), Err(LoadError::Order(_))));
         }
     }
 }

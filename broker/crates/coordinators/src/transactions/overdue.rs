@@ -122,7 +122,7 @@ mod tests {
     fn an_overdue_marker_is_logged_at_intervals_and_a_fail_over_is_not() {
         let warnings = Warnings::default();
         let is_due = |leader, ms| warnings.is_due(Destination::Leader(leader), ms, ms);
-        let logged: Vec<i64> = (0..80).filter(|second| is_due(2, second * 1_000)).collect();
+        let logged: Vec<i64> = (0..80).filter(|second| is_due(2, *second * 1_000)).collect();
         assert_eq!(logged, [15, 45, 75]);
         assert!(is_due(3, 80_000), "one leader does not hide another");
     }
