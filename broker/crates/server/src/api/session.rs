@@ -89,7 +89,8 @@ impl Session for Client {
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch
 /// that outlived its connection would lock records that nobody receives. An InitProducerId could
-/// finish after its retry, bump the epoch again and fence the live producer.
+/// finish after its retry, bump the epoch again and fence the live producer. A ShareAcknowledge
+/// acts before it waits, and would delay the release of its member's other records.
 fn may_act_after_waiting(key: ApiKey) -> bool {
     let is_long_poll = matches!(
         key,
@@ -99,7 +100,8 @@ fn may_act_after_waiting(key: ApiKey) -> bool {
             | ApiKey::ShareFetch
             | ApiKey::SyncGroup
     );
-    !is_long_poll && key != ApiKey::InitProducerId && !questions::only_asks(key)
+    let must_end = matches!(key, ApiKey::InitProducerId | ApiKey::ShareAcknowledge);
+    !is_long_poll && !must_end && !questions::only_asks(key)
 }
 
 #[cfg(test)]
@@ -108,8 +110,8 @@ mod tests {
 
     #[test]
     fn writes_outlive_their_connection_and_reads_do_not() {
-        use ApiKey::{CreateTopics, DeleteGroups, Envelope, Produce, ShareAcknowledge};
-        let writes = [CreateTopics, DeleteGroups, Envelope, Produce, ShareAcknowledge];
+        use ApiKey::{CreateTopics, DeleteGroups, Envelope, Produce};
+        let writes = [CreateTopics, DeleteGroups, Envelope, Produce];
         assert!(writes.into_iter().all(may_act_after_waiting));
         let reads = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::Metadata];
         assert!(!reads.into_iter().any(may_act_after_waiting));
@@ -118,5 +120,10 @@ mod tests {
     #[test]
     fn an_abandoned_init_producer_id_is_cancelled() {
         assert!(!may_act_after_waiting(ApiKey::InitProducerId));
+    }
+
+    #[test]
+    fn a_waiting_share_acknowledge_does_not_keep_the_session_of_a_closed_connection() {
+        assert!(!may_act_after_waiting(ApiKey::ShareAcknowledge));
     }
 }
