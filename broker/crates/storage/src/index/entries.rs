@@ -107,8 +107,10 @@ impl<const N: usize> Entries<N> {
             return Ok(());
         }
         let Opened { file, handle } = self.open(partition_dir)?;
-        let bytes = self.pending.as_flattened();
-        let written = file.write_at(&[IoSlice::new(bytes)], self.written * N as u64);
+        let (bytes, end) = (self.pending.as_flattened(), self.written * N as u64);
+        let written = file.write_at(&[IoSlice::new(bytes)], end);
+        // A short write must not stay: `truncate` drops pending entries in memory only.
+        let written = written.or_else(|error| file.truncate(end).and(Err(error)));
         self.unsynced.note(partition_dir, handle);
         written?;
         self.written += self.pending.len() as u64;

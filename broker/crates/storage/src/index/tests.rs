@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::*;
-use crate::disk::{Disk, OpenMode, PartitionDir, SimDisk, read_file};
+use crate::disk::{Disk, Fault, FaultKind, OpenMode, PartitionDir, SimDisk, read_file};
 
 const DIR: &str = "/d";
 
@@ -146,4 +146,22 @@ fn a_torn_index_keeps_its_good_beginning() {
     assert_eq!(content(&partition_dir, "x.index").len(), 16);
     index.keep_below(&partition_dir, 1010).unwrap();
     assert_eq!(index.last(), Some(OffsetEntry { offset: 1004, position: 0 }));
+}
+
+#[test]
+fn a_short_write_leaves_no_entry_behind() {
+    let disk = SimDisk::new(0);
+    disk.create_dir(Path::new(DIR)).unwrap();
+    let partition_dir = PartitionDir::new(Arc::new(disk.clone()), PathBuf::from(DIR));
+    let mut index = TxnIndex::new("x.txnindex".into());
+    let txn = AbortedTxn { producer_id: 7, first_offset: 0, last_offset: 1, last_stable_offset: 2 };
+    index.push(&partition_dir, txn).unwrap();
+    // The simulated disk fails a write as a whole, so the part that was written comes first.
+    store(&partition_dir, "x.txnindex", &[1; 20]);
+    disk.inject(Fault { operation: "write", path: "", after: 0, times: 1, kind: FaultKind::Full });
+    assert!(index.entries.write(&partition_dir).unwrap_err().is_full());
+    assert_eq!(content(&partition_dir, "x.txnindex").len(), 0);
+
+    index.entries.write(&partition_dir).unwrap();
+    assert_eq!(content(&partition_dir, "x.txnindex").len(), 34);
 }
