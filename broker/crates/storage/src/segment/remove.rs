@@ -15,13 +15,15 @@ impl Segment {
         let Some(first) = self.find(offset)? else { return Ok(0) };
         let mut state = self.state.lock().unpoisoned();
         state.load_indexes(&self.partition_dir, self);
-        let kept = state
-            .offsets
-            .truncate_to(&self.partition_dir, first.base_offset)
-            .and_then(|()| state.times.truncate_to(&self.partition_dir, first.base_offset))
-            .and_then(|()| state.txns.truncate_to(&self.partition_dir, first.base_offset));
-        if let Err(IndexError::Disk(error)) = kept {
-            return Err(error.into());
+        // A corrupt index must not keep the others from being truncated.
+        for kept in [
+            state.txns.truncate_to(&self.partition_dir, first.base_offset),
+            state.offsets.truncate_to(&self.partition_dir, first.base_offset),
+            state.times.truncate_to(&self.partition_dir, first.base_offset),
+        ] {
+            if let Err(IndexError::Disk(error)) = kept {
+                return Err(error.into());
+            }
         }
         let old = self.size();
         let Opened { file, handle } = self.opened()?;

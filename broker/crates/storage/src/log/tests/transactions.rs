@@ -273,3 +273,24 @@ fn an_abort_is_refused_if_it_cannot_be_indexed() {
     assert_eq!(end(&log, 1, true), 3);
     assert_eq!(log.aborted_transactions(0, 4).unwrap().len(), 2);
 }
+
+#[test]
+fn a_truncation_drops_an_abort_although_the_offset_index_is_corrupt() {
+    let disk = SimDisk::new(0);
+    let log = open_sim(&disk, options("/d/topic-0"));
+    append(&log, transactional(1, 0));
+    let marker = end(&log, 1, true);
+    log.close().unwrap();
+    let log = open_sim(&disk, options("/d/topic-0"));
+    log.release().unwrap();
+    let index = disk.open(Path::new("/d/topic-0/00000000000000000000.index"), OpenMode::Write);
+    index.unwrap().write_at(&[IoSlice::new(&[0; 3])], 0).unwrap();
+    // Keeps the index from being rebuilt.
+    let (operation, path, kind) = ("truncate", ".index", FaultKind::Full);
+    disk.inject(Fault { operation, path, after: 0, times: u64::MAX, kind });
+    log.truncate_to(marker, 1_000).unwrap();
+    disk.heal();
+
+    end(&log, 1, false);
+    assert_eq!(log.aborted_transactions(0, 2).unwrap(), []);
+}
