@@ -39,6 +39,11 @@ impl TxnIndex {
         Self { entries: Entries::new(name) }
     }
 
+    /// Whether a file of this size ends in part of an entry.
+    pub(crate) fn is_torn(size: u64) -> bool {
+        size % ENTRY as u64 != 0
+    }
+
     /// Adds an entry unless its marker is not above the last one's.
     pub(crate) fn push(
         &mut self,

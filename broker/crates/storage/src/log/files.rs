@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::disk::{DiskError, Entry, OpenMode, PartitionDir};
-use crate::index::{OffsetIndex, TimeIndex};
+use crate::index::{OffsetIndex, TimeIndex, TxnIndex};
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
 /// Segments by base offset and producer snapshots, as left on the disk.
@@ -21,6 +21,7 @@ pub(super) struct FoundSegment {
     /// Bytes of the offset index; `None` if it is missing.
     pub(super) index_size: Option<u64>,
     time_index_size: u64,
+    txn_index_size: u64,
 }
 
 impl FoundSegment {
@@ -84,9 +85,33 @@ impl FoundFiles {
                 self.segments.entry(offset).or_default().time_index_size = entry.metadata.size;
             }
             Suffix::TxnIndex => {
-                self.segments.entry(offset).or_default();
+                self.segments.entry(offset).or_default().txn_index_size = entry.metadata.size;
             }
         }
+    }
+
+    /// Removes torn transaction indexes of the segments that recovery skips, so that they are
+    /// rebuilt. The offset index goes first: after a crash, only its absence asks for the rebuild.
+    pub(super) fn remove_torn_txn_indexes(
+        &mut self,
+        partition_dir: &PartitionDir,
+        recover_from: i64,
+    ) -> Result<(), DiskError> {
+        let mut next_base = i64::MAX;
+        for (&base, segment) in self.segments.iter_mut().rev() {
+            if next_base <= recover_from && TxnIndex::is_torn(segment.txn_index_size) {
+                let path = |suffix| partition_dir.path(&file_name(base, suffix));
+                let torn = path(Suffix::TxnIndex);
+                tracing::warn!(file = %torn.display(), "rebuilding a torn transaction index");
+                if segment.index_size.take().is_some() {
+                    partition_dir.disk().remove_file(&path(Suffix::OffsetIndex))?;
+                }
+                partition_dir.sync()?;
+                partition_dir.disk().remove_file(&torn)?;
+            }
+            next_base = base;
+        }
+        Ok(())
     }
 }
 

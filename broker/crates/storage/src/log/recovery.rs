@@ -49,8 +49,9 @@ impl<'a> Recovery<'a> {
     pub(super) fn new(
         partition_dir: &'a Arc<PartitionDir>,
         options: &'a OpenOptions,
-        found: FoundFiles,
+        mut found: FoundFiles,
     ) -> Result<Self, LogError> {
+        found.remove_torn_txn_indexes(partition_dir, first_unsynced(options))?;
         let open = |(base, found): (&i64, &FoundSegment)| {
             Arc::new(Segment::open(Arc::clone(partition_dir), *base, found.size, found.modified_ms))
         };
@@ -83,8 +84,7 @@ impl<'a> Recovery<'a> {
         self.convert_messages()?;
         let rebuild_epochs = self.epochs.is_none();
         let mut epochs = self.epochs.take().unwrap_or_default();
-        let recover_from =
-            if self.options.clean_shutdown { i64::MAX } else { self.options.recovery_point };
+        let recover_from = first_unsynced(self.options);
         // The file may be from before a truncation: above the recovery point the batches count.
         // Records in remote storage have none here.
         let local_start = if self.options.config.is_tiered { self.segments[0].base() } else { 0 };
@@ -297,4 +297,9 @@ impl<'a> Recovery<'a> {
     fn walk_error(&self, error: crate::segment::WalkError) -> LogError {
         LogError::from_walk(self.partition_dir.dir(), error)
     }
+}
+
+/// The offset from which recovery checks the batches.
+fn first_unsynced(options: &OpenOptions) -> i64 {
+    if options.clean_shutdown { i64::MAX } else { options.recovery_point }
 }

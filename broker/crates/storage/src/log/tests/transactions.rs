@@ -294,3 +294,27 @@ fn a_truncation_drops_an_abort_although_the_offset_index_is_corrupt() {
     end(&log, 1, false);
     assert_eq!(log.aborted_transactions(0, 2).unwrap(), []);
 }
+
+#[test]
+fn a_torn_transaction_index_below_the_recovery_point_is_rebuilt() {
+    for (clean_shutdown, rolls) in [(true, false), (true, true), (false, true)] {
+        let disk = SimDisk::new(0);
+        let log = open_sim(&disk, options("/d/topic-0"));
+        for sequence in 0..2 {
+            append(&log, transactional(1, sequence));
+            end(&log, 1, true);
+        }
+        if rolls {
+            log.roll(1_000).unwrap();
+        }
+        let expected = log.aborted_transactions(0, 4).unwrap();
+        assert_eq!(expected.len(), 2);
+        log.close().unwrap();
+        let path = Path::new("/d/topic-0/00000000000000000000.txnindex");
+        disk.open(path, OpenMode::Write).unwrap().truncate(40).unwrap();
+
+        let again = OpenOptions { clean_shutdown, recovery_point: 4, ..options("/d/topic-0") };
+        let log = open_sim(&disk, again);
+        assert_eq!(log.aborted_transactions(0, 4).unwrap(), expected, "{clean_shutdown} {rolls}");
+    }
+}
