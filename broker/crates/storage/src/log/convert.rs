@@ -60,13 +60,6 @@ impl Recovery<'_> {
     /// Writes a segment anew and puts that in its place. Batches that were messages get the leader
     /// epoch before them, else 0: followers ask for an epoch that a batch of theirs has.
     fn convert(&self, old: &Segment, epochs: &mut EpochCache) -> Result<Segment, LogError> {
-        let dir = self.partition_dir.dir();
-        tracing::info!(
-            dir = %dir.display(),
-            segment = old.base(),
-            bytes = old.size(),
-            "converting records of a format from before Kafka 0.11"
-        );
         sweep(self.partition_dir)?;
         let staged = Staged::create(self.partition_dir, old.base(), old.created_ms())?;
         let written = self.write_batches(old, &staged.segment, epochs).and_then(|()| {
@@ -94,11 +87,16 @@ impl Recovery<'_> {
         old.aborted(old.base(), i64::MAX, &mut aborted)?;
         aborted.into_iter().for_each(|txn| output.add_aborted(txn));
         let (mut pending, mut pending_bytes, mut next) = (Vec::new(), 0, old.base());
+        let mut is_announced = false;
         loop {
             let position = frames.position();
             let epoch = epochs.latest().map_or(0, |latest| latest.epoch);
             let batches = match frames.next() {
                 Ok(Some(Stored::Message(message))) => {
+                    // Only the checksum tells a message from a batch whose magic byte was zeroed.
+                    if !std::mem::replace(&mut is_announced, true) {
+                        self.announce(old);
+                    }
                     next = message.offset.saturating_add(1);
                     let added = converter.add(&message, epoch);
                     added.map_err(|reason| WalkError::Invalid { position, reason })
@@ -135,6 +133,16 @@ impl Recovery<'_> {
             epochs.assign(header.partition_leader_epoch, header.base_offset);
         }));
         self.write(output, &mut pending)
+    }
+
+    fn announce(&self, old: &Segment) {
+        let dir = self.partition_dir.dir();
+        tracing::info!(
+            dir = %dir.display(),
+            segment = old.base(),
+            bytes = old.size(),
+            "converting records of a format from before Kafka 0.11"
+        );
     }
 
     /// Whether what follows an offset was never durable: then a crash may have left it in part.
