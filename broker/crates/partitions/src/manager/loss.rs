@@ -51,9 +51,11 @@ pub(super) fn counts_as_complete(partition: &PartitionImage, me: i32) -> bool {
 
 /// Whether a broker that cannot open a possibly intact log should give way to another replica.
 /// Otherwise it keeps its place in the ISR or the ELR, since it may have the only complete log.
+/// Outside the ISR it holds nothing up, and a report would only take it out of the ELR.
 /// `has_active_elr` is whether a member of the ELR could lead right now.
 pub(super) fn should_give_way(partition: &PartitionImage, me: i32, has_active_elr: bool) -> bool {
-    partition.isr.iter().any(|member| *member != me) || (partition.leader == me && has_active_elr)
+    partition.isr.contains(&me)
+        && (partition.isr.len() > 1 || (partition.leader == me && has_active_elr))
 }
 
 #[cfg(test)]
@@ -101,7 +103,8 @@ mod tests {
             let (isr, elr, is_active) = (isr.to_vec(), elr.to_vec(), elr.contains(&1));
             should_give_way(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0, is_active)
         };
-        assert!(with(0, &[0, 1], &[]) && with(1, &[1], &[0]) && with(0, &[0], &[1]));
+        assert!(with(0, &[0, 1], &[]) && with(1, &[1, 0], &[]) && with(0, &[0], &[1]));
+        assert!(!with(1, &[1], &[0]) && !with(1, &[1], &[]));
         assert!(!with(0, &[0], &[]) && !with(-1, &[], &[0, 1]));
         // Only broker 1 is active.
         assert!(!with(0, &[0], &[2]));

@@ -1,5 +1,8 @@
 //! Opening the logs of partitions that were assigned to this broker.
 
+#[cfg(test)]
+mod tests;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,10 +40,6 @@ pub(super) struct Opening {
 }
 
 impl Opening {
-    fn should_give_way(&self, me: i32) -> bool {
-        should_give_way(&self.image, me, self.has_active_elr)
-    }
-
     fn partition(&self) -> TopicPartition {
         TopicPartition { topic: Arc::clone(&self.topic), partition: self.key.partition }
     }
@@ -129,7 +128,8 @@ impl Partitions {
         self.insert(key, Arc::clone(&replica));
         self.waiters.lags(&replica);
         here.release(&job.partition);
-        if directory != Some(here.id) && self.assigns_directories() {
+        let gave_way = self.unopened.take_gave_way(&key);
+        if (gave_way || directory != Some(here.id)) && self.assigns_directories() {
             self.assignments.note(key, here.id);
         }
         self.resume_move(&replica);
@@ -150,7 +150,7 @@ impl Partitions {
                 }
                 // The remedy also depends on topic configs, whose changes open nothing.
                 self.unopened.note_failed(key);
-                self.report(opening, Uuid::LOST_DIR);
+                self.report_loss(opening);
             }
             OpenError::Log(LogError::Disk(error)) => {
                 tracing::error!(partition = %key, %error, "partition is offline");
@@ -158,8 +158,8 @@ impl Partitions {
                 self.unopened.note_failed(key);
                 if dir.is_offline() {
                     self.report(opening, dir.id);
-                } else if opening.should_give_way(self.node_id) {
-                    self.report(opening, Uuid::LOST_DIR);
+                } else {
+                    self.give_way_or_withdraw(opening);
                 }
             }
             OpenError::Log(error) => {
@@ -169,8 +169,31 @@ impl Partitions {
                     "partition is offline; to replicate it anew, stop the broker and remove the \
                      partition directory"
                 );
-                self.report(opening, Uuid::LOST_DIR);
+                self.report_loss(opening);
             }
+        }
+    }
+
+    /// Reports a log that is known to be incomplete or damaged. This report is not withdrawn.
+    fn report_loss(&self, opening: &Opening) {
+        self.unopened.take_gave_way(&opening.key);
+        self.report(opening, Uuid::LOST_DIR);
+    }
+
+    /// Reports a possibly intact log as lost if another replica should take over. Otherwise
+    /// replaces such a report that the metadata does not show yet.
+    fn give_way_or_withdraw(&self, opening: &Opening) {
+        // Before this process is registered, the metadata may be old.
+        if !self.has_started() || !self.assigns_directories() {
+            return;
+        }
+        if should_give_way(&opening.image, self.node_id, opening.has_active_elr) {
+            self.unopened.note_gave_way(opening.key);
+            self.report(opening, Uuid::LOST_DIR);
+        } else if self.unopened.take_gave_way(&opening.key)
+            && let Some(directory) = opening.directory.filter(|id| *id != Uuid::LOST_DIR)
+        {
+            self.assignments.note(opening.key, directory);
         }
     }
 
@@ -260,11 +283,16 @@ impl Partitions {
             | DirectoryChoice::New(nth) => nth,
             DirectoryChoice::Unknown => {
                 let partition = &opening.key;
-                tracing::error!(%partition, "the log directory of a partition is offline");
-                self.unopened.note_unknown(*partition);
+                if self.unopened.note_unknown(*partition) {
+                    tracing::error!(%partition, "the log directory of a partition is offline");
+                }
                 // The controller takes a replica without a directory for online.
-                if assigned == AssignedDirectory::None && opening.should_give_way(me) {
-                    self.report(opening, Uuid::LOST_DIR);
+                if assigned == AssignedDirectory::None {
+                    self.give_way_or_withdraw(opening);
+                    if opening.image.leader == me {
+                        // The return of an ELR member does not change the partition.
+                        self.unopened.note_failed(*partition);
+                    }
                 }
                 return None;
             }

@@ -14,6 +14,8 @@ pub(super) struct Unopened {
     failed: Mutex<BTreeSet<PartitionKey>>,
     /// An earlier process may have had a log: it is in an offline directory, or incomplete.
     unknown: Mutex<BTreeSet<PartitionKey>>,
+    /// It was reported as lost although its log may be intact.
+    gave_way: Mutex<BTreeSet<PartitionKey>>,
 }
 
 impl Unopened {
@@ -30,6 +32,15 @@ impl Unopened {
         lock(&self.unknown).contains(key)
     }
 
+    pub(super) fn note_gave_way(&self, key: PartitionKey) {
+        lock(&self.gave_way).insert(key);
+    }
+
+    /// Returns whether the replica gave way, and forgets that.
+    pub(super) fn take_gave_way(&self, key: &PartitionKey) -> bool {
+        lock(&self.gave_way).remove(key)
+    }
+
     /// It is tried again.
     pub(super) fn retry(&self, key: &PartitionKey) {
         lock(&self.failed).remove(key);
@@ -39,6 +50,7 @@ impl Unopened {
     pub(super) fn forget(&self, key: &PartitionKey) {
         self.retry(key);
         lock(&self.unknown).remove(key);
+        lock(&self.gave_way).remove(key);
     }
 
     pub(super) fn have_failed(&self) -> bool {
