@@ -345,6 +345,7 @@ impl Partitions {
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, resolver),
                 has_active_elr: partition.elr.iter().any(|id| resolver.is_active(*id)),
+                is_active: resolver.is_active(self.node_id),
             }),
         }
     }

@@ -29,9 +29,15 @@ pub(super) enum Remedy {
     Accept,
 }
 
-/// Decides on the remedy for broker `me`. Without a leader, an incomplete log is opened only if the
-/// topic allows unclean elections, or if `me` led last and no other replica has a usable log.
-pub(super) fn remedy(partition: &PartitionImage, me: i32, allows_unclean: bool) -> Remedy {
+/// Decides on the remedy for broker `me`. Without a leader, an incomplete log is opened only if an
+/// unclean election would pick it at once, or if `me` led last and no other replica has a usable
+/// log. A fenced broker waits: another one may be elected first, and a follower keeps its gaps.
+pub(super) fn remedy(
+    partition: &PartitionImage,
+    me: i32,
+    allows_unclean: bool,
+    is_active: bool,
+) -> Remedy {
     let is_lost = |broker: i32| partition.directory(broker) == Some(Uuid::LOST_DIR);
     if !is_lost(me) {
         return Remedy::Wait;
@@ -41,7 +47,7 @@ pub(super) fn remedy(partition: &PartitionImage, me: i32, allows_unclean: bool) 
     }
     let is_last = partition.replicas.iter().copied().all(is_lost)
         && (partition.replicas == [me] || counts_as_complete(partition, me));
-    if is_last || allows_unclean { Remedy::Accept } else { Remedy::Wait }
+    if is_last || (allows_unclean && is_active) { Remedy::Accept } else { Remedy::Wait }
 }
 
 /// Whether the controller may elect the broker without an unclean election being allowed.
@@ -81,19 +87,25 @@ mod tests {
 
     #[test]
     fn an_incomplete_log_stays_closed_until_the_controller_knows() {
-        assert_eq!(remedy(&leaderless(&[ONLINE]), 0, true), Remedy::Wait);
+        assert_eq!(remedy(&leaderless(&[ONLINE]), 0, true, true), Remedy::Wait);
         let led = |directories| PartitionImage { leader: 1, ..leaderless(directories) };
-        assert_eq!(remedy(&led(&[ONLINE, ONLINE]), 0, false), Remedy::Wait);
-        assert_eq!(remedy(&led(&[LOST, ONLINE]), 0, false), Remedy::Replicate);
+        assert_eq!(remedy(&led(&[ONLINE, ONLINE]), 0, false, true), Remedy::Wait);
+        assert_eq!(remedy(&led(&[LOST, ONLINE]), 0, false, true), Remedy::Replicate);
     }
 
     #[test]
     fn the_last_leader_does_not_return_with_an_incomplete_log_while_another_log_exists() {
-        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, false), Remedy::Wait);
-        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST]), 0, false), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 0, false), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 1, false), Remedy::Wait);
+        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, false, true), Remedy::Wait);
+        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true, true), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST]), 0, false, true), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 0, false, true), Remedy::Accept);
+        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 1, false, true), Remedy::Wait);
+    }
+
+    #[test]
+    fn a_fenced_broker_does_not_open_an_incomplete_log_for_an_unclean_election() {
+        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true, false), Remedy::Wait);
+        assert_eq!(remedy(&leaderless(&[LOST]), 0, true, false), Remedy::Accept);
     }
 
     #[test]

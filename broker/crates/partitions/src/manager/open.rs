@@ -37,6 +37,8 @@ pub(super) struct Opening {
     pub(super) settings: Arc<Settings>,
     /// A broker in the ELR is unfenced and not shutting down.
     pub(super) has_active_elr: bool,
+    /// This broker is unfenced and not shutting down.
+    pub(super) is_active: bool,
 }
 
 impl Opening {
@@ -234,7 +236,8 @@ impl Partitions {
         if !self.has_started() {
             return Remedy::Wait;
         }
-        remedy(&opening.image, self.node_id, opening.settings.unclean_leader_election)
+        let allows_unclean = opening.settings.unclean_leader_election;
+        remedy(&opening.image, self.node_id, allows_unclean, opening.is_active)
     }
 
     fn insert(&self, key: PartitionKey, replica: Arc<Replica>) {
