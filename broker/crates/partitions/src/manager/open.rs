@@ -104,6 +104,12 @@ impl Partitions {
             return;
         }
         let job = self.job(&opening, choice, &dir);
+        // Recovering the log again would only find the same end.
+        if job.remedy == Remedy::Wait
+            && let Some(loss) = self.unopened.loss(&opening.key)
+        {
+            return self.not_opened(&opening, &dir, &OpenError::Incomplete(loss));
+        }
         let counters = self.metrics.topics.topic(&opening.topic);
         let log = loop {
             let opened = dir.threads.run({
@@ -150,7 +156,10 @@ impl Partitions {
                          leads; if none can, restore the files or enable unclean leader election"
                     );
                 }
-                // The remedy also depends on topic configs, whose changes open nothing.
+                if matches!(loss, Loss::End { .. }) {
+                    self.unopened.note_loss(key, *loss);
+                }
+                // The remedy also depends on topic configs and fencing, whose changes open nothing.
                 self.unopened.note_failed(key);
                 self.report_loss(opening);
             }

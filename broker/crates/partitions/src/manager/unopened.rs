@@ -1,10 +1,11 @@
 //! Partitions that this broker should hold and has no log of.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 
 use barnabas_runtime::Unpoisoned;
 
+use super::loss::Loss;
 use crate::PartitionKey;
 
 /// Why there is no log.
@@ -16,6 +17,8 @@ pub(super) struct Unopened {
     unknown: Mutex<BTreeSet<PartitionKey>>,
     /// It was reported as lost although its log may be intact.
     gave_way: Mutex<BTreeSet<PartitionKey>>,
+    /// Losses that only the recovery of the log shows.
+    losses: Mutex<BTreeMap<PartitionKey, Loss>>,
 }
 
 impl Unopened {
@@ -41,6 +44,14 @@ impl Unopened {
         lock(&self.gave_way).remove(key)
     }
 
+    pub(super) fn note_loss(&self, key: PartitionKey, loss: Loss) {
+        self.losses.lock().unpoisoned().insert(key, loss);
+    }
+
+    pub(super) fn loss(&self, key: &PartitionKey) -> Option<Loss> {
+        self.losses.lock().unpoisoned().get(key).copied()
+    }
+
     /// It is tried again.
     pub(super) fn retry(&self, key: &PartitionKey) {
         lock(&self.failed).remove(key);
@@ -51,6 +62,7 @@ impl Unopened {
         self.retry(key);
         lock(&self.unknown).remove(key);
         lock(&self.gave_way).remove(key);
+        self.losses.lock().unpoisoned().remove(key);
     }
 
     pub(super) fn have_failed(&self) -> bool {

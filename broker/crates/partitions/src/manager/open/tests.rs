@@ -7,6 +7,7 @@ use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord, PartitionRec
 use barnabas_metrics::Metrics;
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::SystemClock;
+use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
@@ -102,4 +103,22 @@ async fn a_leader_whose_log_may_be_in_an_absent_directory_keeps_looking_for_a_su
     partitions.set_started();
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[1]).await;
     assert!(partitions.have_failed() && !partitions.assignments.has_lost());
+}
+
+#[tokio::test]
+async fn a_log_that_ends_too_early_is_not_recovered_again_while_it_waits() {
+    let disk = stopped().await;
+    let synced = [(TopicPartition::new("t", 0), 5)].into_iter().collect();
+    OffsetCheckpoint::RecoveryPoint.store(&disk, Path::new(DIR), &synced).unwrap();
+    let partitions = start(&disk, Vec::new());
+    partitions.set_started();
+    apply(&partitions, DIR_ID, &[2]).await;
+    assert!(partitions.assignments.has_lost());
+    fail_to_open(&disk);
+    apply(&partitions, DIR_ID, &[2]).await;
+    assert_eq!(disk.failures(), 0);
+
+    disk.heal();
+    apply(&partitions, Uuid::LOST_DIR, &[2]).await;
+    assert!(partitions.get(&KEY).is_some());
 }
