@@ -41,7 +41,7 @@ impl TxnIndex {
 
     /// Whether a file of this size ends in part of an entry.
     pub(crate) fn is_torn(size: u64) -> bool {
-        size % ENTRY as u64 != 0
+        !size.is_multiple_of(ENTRY as u64)
     }
 
     /// Adds an entry unless its marker is not above the last one's.
