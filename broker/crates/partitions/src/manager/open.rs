@@ -185,6 +185,22 @@ impl Partitions {
         }
     }
 
+    /// Handles a log that may be in an offline directory. `is_assigned`: the metadata names one.
+    fn not_found(&self, opening: &Opening, is_assigned: bool) {
+        let key = opening.key;
+        if self.unopened.note_unknown(key) {
+            tracing::error!(partition = %key, "the log directory of a partition is offline");
+        }
+        // The controller takes a replica without a directory for online.
+        if !is_assigned {
+            self.give_way_or_withdraw(opening);
+            if opening.image.leader == self.node_id {
+                // The return of an ELR member does not change the partition.
+                self.unopened.note_failed(key);
+            }
+        }
+    }
+
     /// Reports a log that is known to be incomplete or damaged. This report is not withdrawn.
     fn report_loss(&self, opening: &Opening) {
         self.unopened.take_gave_way(&opening.key);
@@ -294,18 +310,7 @@ impl Partitions {
             | DirectoryChoice::Copy(nth)
             | DirectoryChoice::New(nth) => nth,
             DirectoryChoice::Unknown => {
-                let partition = &opening.key;
-                if self.unopened.note_unknown(*partition) {
-                    tracing::error!(%partition, "the log directory of a partition is offline");
-                }
-                // The controller takes a replica without a directory for online.
-                if assigned == AssignedDirectory::None {
-                    self.give_way_or_withdraw(opening);
-                    if opening.image.leader == me {
-                        // The return of an ELR member does not change the partition.
-                        self.unopened.note_failed(*partition);
-                    }
-                }
+                self.not_found(opening, assigned != AssignedDirectory::None);
                 return None;
             }
             DirectoryChoice::TakenAway if !self.has_started() => {
