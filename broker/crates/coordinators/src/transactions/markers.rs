@@ -107,7 +107,7 @@ impl TransactionCoordinator {
             is_committed: marker.transaction_result,
             transaction_version: marker.transaction_version,
         };
-        let waiting = if marker.sequence < 0 {
+        let waiting = if marker.sequence < 0 || is_seeded(Bug::AcceptRepeatedMarkers) {
             self.end_if(&replica, ending, &|| true)?
         } else {
             let target = targets.get(&replica.key).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
