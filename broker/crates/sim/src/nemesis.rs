@@ -4,6 +4,7 @@ mod act;
 mod damage;
 mod lasting;
 mod links;
+mod split_votes;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ use crate::scenario::{Scenario, Target, Traffic};
 use act::Act;
 use damage::Damage;
 use lasting::Lasting;
+use split_votes::SplitVotes;
 use upkeep::{Upkeep, Work};
 
 /// Operations within which a disk that is to crash does so.
@@ -64,6 +66,7 @@ pub struct Nemesis {
     /// The index of the scenario's victim among the hosts.
     victim: usize,
     lasting: Option<Lasting>,
+    split_votes: Option<SplitVotes>,
     /// The traffic that is still to be made flaky.
     flaky_traffic: Option<Traffic>,
     upkeep: Upkeep,
@@ -85,6 +88,7 @@ impl Nemesis {
             is_lurking: false,
             victim,
             lasting: Lasting::new(scenario.faults, victim, scenario.seconds, &random),
+            split_votes: SplitVotes::new(scenario),
             flaky_traffic: scenario.mix.flaky_traffic.filter(|_| scenario.faults.flaky),
             upkeep: Upkeep::new(random.fork(), history),
             healed_at: None,
@@ -103,6 +107,9 @@ impl Nemesis {
         while Instant::now() < until {
             if let Some(lasting) = &mut self.lasting {
                 lasting.begin(cluster, &self.random);
+            }
+            if let Some(split_votes) = &mut self.split_votes {
+                split_votes.poll(cluster);
             }
             tokio::time::sleep(STEP).await;
             self.bury(cluster).await;
@@ -126,6 +133,7 @@ impl Nemesis {
     /// Ends the fault phase: takes back all faults but a lasting one, and starts all nodes.
     pub async fn heal(&mut self, cluster: &mut Cluster) {
         self.acts.clear();
+        self.split_votes = None;
         self.is_lurking = false;
         self.healed_at = Some(Instant::now());
         cluster.world().trace.event(|| "the faults end".to_owned());

@@ -87,6 +87,8 @@ pub struct Faults {
     pub moves: bool,
     /// Controllers stop to vote, and vote again.
     pub voters: bool,
+    /// Two controllers become candidates of the same epoch.
+    pub split_votes: bool,
     /// Bits flip on a disk.
     pub rot: bool,
     /// Voters move from the settings into the log.
@@ -219,10 +221,10 @@ impl Scenario {
         let dynamic = choices.may("dynamic voters", 0.75);
         let replication = nodes.min(3);
         let min_isr = if replication == 3 { 2 } else { 1 };
-        let mut faults = faults(choices, nodes);
+        let controllers = members.iter().filter(|member| member.controller).count();
+        let mut faults = faults(choices, nodes, controllers);
         let synced = !(faults.power || faults.blackout) || choices.may("synced", 0.8);
         faults.deletion &= synced;
-        let controllers = members.iter().filter(|member| member.controller).count();
         faults.voters &= dynamic && controllers > LEAST_VOTERS;
         faults.upgrade &= !dynamic;
         faults.data_loss &= synced && min_isr > 1;
@@ -453,7 +455,7 @@ fn length(choices: Choices, workload: &Workload) -> u64 {
 }
 
 /// What may happen if nothing else speaks against it.
-fn faults(choices: Choices, nodes: i32) -> Faults {
+fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
     let may = |fault, probability| choices.may(fault, probability);
     let data_loss = may("data loss", 0.3);
     // A replica that copies its lost log at full speed is incomplete only for a moment.
@@ -474,6 +476,7 @@ fn faults(choices: Choices, nodes: i32) -> Faults {
         clock: may("clock", 0.5),
         moves: nodes > 1 && may("moves", 0.4),
         voters: may("voters", 0.4),
+        split_votes: controllers > 2 && may("split votes", 0.12),
         rot: may("rot", 0.4),
         upgrade: may("upgrade", 0.4),
         deletion: may("deletion", 0.4),

@@ -95,7 +95,14 @@ pub(super) fn withhold_metadata(cluster: &Cluster, one: usize, duration: Duratio
     shape(cluster, Some(one), Apis::METADATA_FETCHES, Effect::Stalled, duration);
 }
 
-fn shape(cluster: &Cluster, one: Option<usize>, apis: Apis, effect: Effect, duration: Duration) {
+/// Applies an effect to the requests of one host, or of all.
+pub(super) fn shape(
+    cluster: &Cluster,
+    one: Option<usize>,
+    apis: Apis,
+    effect: Effect,
+    duration: Duration,
+) {
     let sender = one.map(|one| cluster.hosts[one].address);
     let world = cluster.world();
     world.trace.event(|| format!("requests of {sender:?}: {effect:?} for {duration:?}, {apis:x?}"));

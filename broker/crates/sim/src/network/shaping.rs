@@ -26,6 +26,8 @@ impl Apis {
         of_brokers: 0,
         of_controllers: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
     };
+    /// Vote, including pre-votes.
+    pub const VOTES: Self = Self { of_brokers: 0, of_controllers: 1 << ApiKey::Vote as i16 };
     /// WriteTxnMarkers.
     pub const MARKERS: Self =
         Self { of_brokers: 1 << ApiKey::WriteTxnMarkers as i16, of_controllers: 0 };
@@ -62,6 +64,8 @@ pub enum Effect {
     },
     /// No response arrives before the rule ends.
     Stalled,
+    /// No request arrives before the rule ends.
+    Held,
     /// Each connection carries so many bytes of responses per second.
     Narrow(u64),
 }
@@ -120,10 +124,12 @@ impl Shaping {
                     }
                     fate.resets |= is_request && random.chance(*reset);
                 }
-                Effect::Stalled if !is_request => {
-                    fate.delay = fate.delay.max(rule.until - Instant::now());
+                effect @ (Effect::Stalled | Effect::Held) => {
+                    if is_request == matches!(effect, Effect::Held) {
+                        fate.delay = fate.delay.max(rule.until - Instant::now());
+                    }
                 }
-                Effect::Stalled | Effect::Narrow(_) => {}
+                Effect::Narrow(_) => {}
             }
         }
         fate
