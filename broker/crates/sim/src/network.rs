@@ -36,7 +36,7 @@ use crate::trace::Trace;
 use hub::{Attempt, Hub};
 pub use shaping::{Apis, Effect, Rule};
 pub use stream::SimStream;
-pub use tap::{Heard, VoterKey};
+pub use tap::{Heard, VoterChange, VoterKey};
 
 /// Port of the clients' listener.
 pub const CLIENT_PORT: u16 = 9092;

@@ -17,6 +17,7 @@ mod progress;
 mod snapshots;
 #[cfg(test)]
 mod tests;
+mod voters;
 
 pub use progress::{Excused, Goal};
 
@@ -40,6 +41,7 @@ use images::Images;
 use leaders::{Leaders, Marks};
 use progress::NodeState;
 use snapshots::Snapshots;
+use voters::Voters;
 
 /// Something that is wrong.
 type Finding = (Kind, String);
@@ -48,6 +50,7 @@ type Finding = (Kind, String);
 #[derive(Debug, Default)]
 pub struct Observer {
     elections: Elections,
+    voters: Voters,
     leaders: Leaders,
     committed: Committed,
     changes: Changes,
@@ -65,7 +68,7 @@ impl Observer {
     pub fn look(&mut self, cluster: &Cluster, history: &History) {
         let mut findings = Vec::new();
         for heard in cluster.world().network.heard() {
-            findings.extend(self.hear(heard));
+            findings.extend(self.hear(heard, history));
         }
         let nodes = running(cluster);
         let before = Arc::clone(&self.newest);
@@ -132,7 +135,7 @@ impl Observer {
         }
     }
 
-    fn hear(&mut self, heard: Heard) -> Option<Finding> {
+    fn hear(&mut self, heard: Heard, history: &History) -> Option<Finding> {
         match heard {
             Heard::Voted { voter, epoch, candidate } => {
                 self.elections.voted(voter, epoch, candidate)
@@ -140,11 +143,17 @@ impl Observer {
             Heard::Leads { epoch, leader } => self.elections.leads(epoch, leader),
             Heard::Fetches { node, epoch, committed } => {
                 self.snapshots.fetches(node, epoch, committed);
+                self.voters.fetched();
                 None
             }
             Heard::FetchesSnapshot { node, epoch, end } => {
                 self.snapshots.fetches_snapshot(node, epoch, end)
             }
+            Heard::VotersRequested(change) => {
+                self.voters.requested(change);
+                None
+            }
+            Heard::VotersChanged(change) => self.voters.changed(change, history.voter_removals()),
             Heard::Altered { topic, wanted, made } => {
                 let key = PartitionKey { topic, partition: wanted.partition_index };
                 self.changes.altered(key, wanted, &made)

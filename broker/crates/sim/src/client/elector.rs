@@ -142,6 +142,7 @@ impl Elector {
     }
 
     async fn remove(&mut self, voter: &Voter) {
+        self.history.removing_voter(voter.key.id.0);
         let request = RemoveRaftVoterRequest {
             cluster_id: None,
             voter_id: voter.key.id.0,

@@ -1,6 +1,8 @@
 //! What administrators were told: acknowledged metadata stays, and a topic is only rejected for its
 //! replication factor when brokers are missing.
 
+use std::collections::BTreeSet;
+
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use tokio::time::Instant;
@@ -37,6 +39,8 @@ pub(super) struct Catalog {
     acknowledged: Vec<Fact>,
     /// Since when every broker has been able to take replicas, as far as the observer can tell.
     placeable_since: Option<Instant>,
+    /// The voters whose removal was requested.
+    removed_voters: BTreeSet<i32>,
 }
 
 impl Fact {
@@ -70,6 +74,17 @@ impl History {
         if let Some(text) = lost.map(|fact| format!("{fact:?} was acknowledged and is gone")) {
             state.accuse(Kind::MetadataLost, text);
         }
+    }
+
+    /// An administrator is about to request the removal of a voter.
+    pub fn removing_voter(&self, id: i32) {
+        self.state().catalog.removed_voters.insert(id);
+    }
+
+    /// The number of different voters whose removal was requested so far.
+    #[must_use]
+    pub fn voter_removals(&self) -> usize {
+        self.state().catalog.removed_voters.len()
     }
 
     /// The observer reports whether every broker could take replicas since its last look.

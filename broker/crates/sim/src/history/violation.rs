@@ -86,6 +86,8 @@ pub enum Kind {
     TwoControllers,
     /// An acknowledged change of the voters is gone.
     VoterLost,
+    /// A change of the voters was acknowledged before it was committed.
+    VotersChangedEarly,
     /// A change of an ISR was made though it was based on an older one.
     StaleChange,
     /// A reassignment ended before its replicas were in sync.

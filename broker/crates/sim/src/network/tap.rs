@@ -3,21 +3,36 @@
 use std::collections::BTreeMap;
 
 use barnabas_partitions::PartitionKey;
+use barnabas_wire::api::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, RequestPartitionData, ResponsePartitionData,
 };
 use barnabas_wire::api::begin_quorum_epoch::BeginQuorumEpochRequest;
+use barnabas_wire::api::envelope::{EnvelopeRequest, EnvelopeResponse};
 use barnabas_wire::api::fetch::FetchRequest;
 use barnabas_wire::api::fetch_snapshot::FetchSnapshotRequest;
+use barnabas_wire::api::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use barnabas_wire::api::vote::{VoteRequest, VoteResponse};
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, ResponseHeader, Uuid};
 use bytes::{Buf, Bytes, BytesMut};
+use tokio::time::Instant;
 
 /// Length of a frame's length.
 const PREFIX: usize = 4;
 
 /// A voter of the metadata quorum: its id and its log directory.
 pub type VoterKey = (i32, Uuid);
+
+/// A request to add or remove a voter whose response has to wait for the commit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct VoterChange {
+    /// The voter's node id.
+    pub voter: i32,
+    /// Whether the voter is added.
+    pub adds: bool,
+    /// When the request was sent; distinguishes it from its retries.
+    pub sent: Instant,
+}
 
 /// What was said.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +71,10 @@ pub enum Heard {
         /// The end offset of the snapshot.
         end: i64,
     },
+    /// A controller is asked to change the voters.
+    VotersRequested(VoterChange),
+    /// The controller responds with success.
+    VotersChanged(VoterChange),
     /// The active controller accepted a change of an ISR.
     Altered {
         /// Id of the topic.
@@ -88,6 +107,9 @@ pub(super) struct Tap {
 enum Question {
     Vote(VoteRequest),
     Alter(AlterPartitionRequest),
+    Voters(VoterChange),
+    /// In an Envelope, with the version of the request inside.
+    ForwardedVoters(VoterChange, i16),
 }
 
 impl Tap {
@@ -135,6 +157,19 @@ impl Tap {
                 ApiKey::AlterPartition => {
                     Question::Alter(AlterPartitionRequest::decode(&mut decoder, version).ok()?)
                 }
+                ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter => {
+                    let change = voter_change(&header, &mut decoder)?;
+                    heard.push(Heard::VotersRequested(change));
+                    Question::Voters(change)
+                }
+                ApiKey::Envelope => {
+                    let envelope = EnvelopeRequest::decode(&mut decoder, version).ok()?;
+                    let mut inside = Decoder::new(envelope.request_data.0);
+                    let forwarded = RequestHeader::decode(&mut inside).ok()?;
+                    let change = voter_change(&forwarded, &mut inside)?;
+                    heard.push(Heard::VotersRequested(change));
+                    Question::ForwardedVoters(change, forwarded.api_version)
+                }
                 _ => return None,
             };
         self.asked.insert(header.correlation_id, (version, question));
@@ -155,6 +190,13 @@ impl Tap {
                 ResponseHeader::decode(&mut decoder, ApiKey::AlterPartition, version).ok()?;
                 let response = AlterPartitionResponse::decode(&mut decoder, version).ok()?;
                 heard.extend(changes(request, &response));
+            }
+            Question::Voters(change) => heard.extend(voters_changed(change, version, &mut decoder)),
+            Question::ForwardedVoters(change, forwarded_version) => {
+                ResponseHeader::decode(&mut decoder, ApiKey::Envelope, version).ok()?;
+                let envelope = EnvelopeResponse::decode(&mut decoder, version).ok()?;
+                let mut inside = Decoder::new(envelope.response_data?.0);
+                heard.extend(voters_changed(change, forwarded_version, &mut inside));
             }
         }
         Some(())
@@ -204,6 +246,35 @@ fn votes(request: &VoteRequest, response: &VoteResponse) -> impl Iterator<Item =
         epoch: asked.replica_epoch,
         candidate: (asked.replica_id, asked.replica_directory_id),
     })
+}
+
+/// `None` for other APIs, and for auto-join, whose addition is acknowledged before the commit.
+fn voter_change(header: &RequestHeader, body: &mut Decoder) -> Option<VoterChange> {
+    let (version, sent) = (header.api_version, Instant::now());
+    match header.api_key {
+        ApiKey::AddRaftVoter => {
+            let request = AddRaftVoterRequest::decode(body, version).ok()?;
+            let change = VoterChange { voter: request.voter_id, adds: true, sent };
+            request.ack_when_committed.then_some(change)
+        }
+        ApiKey::RemoveRaftVoter => {
+            let request = RemoveRaftVoterRequest::decode(body, version).ok()?;
+            Some(VoterChange { voter: request.voter_id, adds: false, sent })
+        }
+        _ => None,
+    }
+}
+
+/// Reads the response to a change, header included.
+fn voters_changed(change: VoterChange, version: i16, response: &mut Decoder) -> Option<Heard> {
+    let code = if change.adds {
+        ResponseHeader::decode(response, ApiKey::AddRaftVoter, version).ok()?;
+        AddRaftVoterResponse::decode(response, version).ok()?.error_code
+    } else {
+        ResponseHeader::decode(response, ApiKey::RemoveRaftVoter, version).ok()?;
+        RemoveRaftVoterResponse::decode(response, version).ok()?.error_code
+    };
+    (code == ErrorCode::NONE).then_some(Heard::VotersChanged(change))
 }
 
 fn changes(request: AlterPartitionRequest, response: &AlterPartitionResponse) -> Vec<Heard> {

@@ -2,7 +2,7 @@ use barnabas_wire::api::vote::{
     RequestPartitionData as Wanted, RequestTopicData, ResponsePartitionData as Given,
     ResponseTopicData,
 };
-use barnabas_wire::{Frame, encode_request, encode_response};
+use barnabas_wire::{Frame, SecretBytes, encode_request, encode_response};
 
 use super::*;
 
@@ -53,4 +53,27 @@ fn a_vote_is_heard_however_the_bytes_are_cut() {
 #[test]
 fn a_pre_vote_is_no_vote() {
     assert_eq!(hear(&request(true), &response(true)), []);
+}
+
+#[test]
+fn a_forwarded_change_of_the_voters_is_heard() {
+    let inside = |frame: Frame| SecretBytes(frame.bytes.slice(PREFIX..));
+    let hear = |error_code| {
+        let request = AddRaftVoterRequest { voter_id: 3, ..AddRaftVoterRequest::default() };
+        let request_data = inside(encode_request(0, 9, Some("test"), &request).unwrap());
+        let request = EnvelopeRequest { request_data, ..EnvelopeRequest::default() };
+        let response = AddRaftVoterResponse { error_code, ..AddRaftVoterResponse::default() };
+        let response = inside(encode_response(ApiKey::AddRaftVoter, 0, 9, &response).unwrap());
+        let response =
+            EnvelopeResponse { response_data: Some(response), error_code: ErrorCode::NONE };
+        let (mut tap, mut heard) = (Tap::default(), Vec::new());
+        tap.sent(0, &encode_request(0, 5, Some("test"), &request).unwrap().bytes, &mut heard);
+        tap.sent(1, &encode_response(ApiKey::Envelope, 0, 5, &response).unwrap().bytes, &mut heard);
+        heard
+    };
+    let heard = hear(ErrorCode::NONE);
+    let Heard::VotersRequested(change) = heard[0] else { panic!("{heard:?}") };
+    assert_eq!((change.voter, change.adds), (3, true));
+    assert_eq!(heard[1..], [Heard::VotersChanged(change)]);
+    assert_eq!(hear(ErrorCode::DUPLICATE_VOTER).len(), 1);
 }
