@@ -442,6 +442,8 @@ fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
 fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults) -> Workload {
     let mut workload = Workload::new(choices.0, nodes, is_durable);
     workload.transactions |= is_durable && faults.small_volume;
+    // A leader forgets the sequence of a producer whose records are deleted.
+    workload.corrupt_batches &= !faults.deletion;
     faults.flaky |= workload.epoch_keepers;
     faults.metadata_lag |= workload.long_transactions;
     workload

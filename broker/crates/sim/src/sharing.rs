@@ -72,6 +72,7 @@ pub fn start(
             guarantee: Guarantee { acks: -1, idempotent: true },
             pause_ms: PAUSE_MS,
             burst_bytes: 0,
+            corrupts: false,
             stop: stop.clone(),
         };
         let producers = Arc::clone(&group.producers);

@@ -26,6 +26,8 @@ pub struct Workload {
     pub administration: bool,
     /// Members of a consumer group commit, leave and disconnect without waiting for responses.
     pub hang_ups: bool,
+    /// One more idempotent producer sends some batches with a wrong checksum.
+    pub corrupt_batches: bool,
     /// Size of the large records that one more producer per partition writes; 0 for none.
     pub burst_bytes: usize,
     /// `log.cleaner.backoff.ms` if the seed has `compaction`.
@@ -53,6 +55,7 @@ impl Workload {
             throttles: brokers > 1 && may("throttles", 0.25),
             administration: may("administration", 0.4),
             hang_ups: may("hang-ups", 0.15),
+            corrupt_batches: is_durable && may("corrupt batches", 0.15),
             burst_bytes: choice("bursts").pick(&[0, 0, 0, 0, 0, 0, 4_000, 16_000]),
             cleaner_backoff_ms: choice("cleaner backoff").within(100..500),
         }

@@ -29,6 +29,8 @@ const REQUEST: Duration = Duration::from_secs(10);
 const DELIVERY: Duration = Duration::from_secs(40);
 /// Large and small records alternate in runs of this many.
 const BURST_RECORDS: u32 = 32;
+/// Share of batches with a wrong checksum, for a producer that sends any.
+const CORRUPT_SHARE: f64 = 0.1;
 
 /// Produces values that are never repeated, until it is stopped.
 #[derive(Debug)]
@@ -47,6 +49,9 @@ pub struct Producer {
     pub pause_ms: u64,
     /// Size to which the values of a burst are padded; 0 for no bursts.
     pub burst_bytes: usize,
+    /// Whether some batches have a wrong checksum at the first attempt. The broker has to reject
+    /// them, and the batches that are in flight behind them.
+    pub corrupts: bool,
     /// Says when to stop.
     pub stop: watch::Receiver<bool>,
 }
@@ -58,6 +63,8 @@ struct Batch {
     since: Instant,
     /// Whether a broker may have appended it.
     uncertain: bool,
+    /// Whether the next attempt has a wrong checksum.
+    is_corrupt: bool,
 }
 
 /// Producer id and epoch, and what follows in sequence.
@@ -164,7 +171,11 @@ impl Producer {
             let values: Vec<Value> = values.collect();
             let sequence = session.next_sequence;
             session.next_sequence += i32::try_from(values.len()).unwrap_or(0);
-            window.push_back(Batch { values, sequence, since: Instant::now(), uncertain: false });
+            // A leader accepts any sequence from a producer of which it has no batch yet.
+            let is_known = window.front().map_or(sequence, |first| first.sequence) > 0;
+            let is_corrupt = self.corrupts && is_known && random.chance(CORRUPT_SHARE);
+            let since = Instant::now();
+            window.push_back(Batch { values, sequence, since, uncertain: false, is_corrupt });
         }
     }
 
@@ -178,7 +189,10 @@ impl Producer {
         let mut answers: Vec<Answer<ProduceRequest>> = Vec::new();
         let mut failed = None;
         for batch in window.iter_mut() {
-            let request = self.request(batch, fields);
+            let mut request = self.request(batch, fields);
+            if std::mem::take(&mut batch.is_corrupt) {
+                corrupt(&mut request);
+            }
             let sent = tokio::time::timeout(REQUEST, connection.send(VERSION, &request)).await;
             match sent {
                 Ok(Ok(answer)) => answers.push(answer),
@@ -275,6 +289,19 @@ pub(super) fn produce_request(
             ..TopicProduceData::default()
         }],
         ..ProduceRequest::default()
+    }
+}
+
+/// Flips a bit in the last value. Only the checksum reveals that.
+fn corrupt(request: &mut ProduceRequest) {
+    let partitions = request.topic_data.iter_mut().flat_map(|topic| &mut topic.partition_data);
+    for records in partitions.filter_map(|partition| partition.records.as_mut()) {
+        let mut bytes = records.to_vec();
+        // The last byte is the record's number of headers.
+        if let [.., byte, _] = bytes.as_mut_slice() {
+            *byte ^= 1;
+        }
+        *records = bytes.into();
     }
 }
 

@@ -23,6 +23,10 @@ const SUBSCRIBER_PAUSE_MS: u64 = 100;
 const FIRST_BURSTER: u32 = 40_000;
 /// Mean pause of a producer of large records, ms.
 const BURST_PAUSE_MS: u64 = 500;
+/// The number of the producer of corrupt batches.
+const CORRUPTER: u32 = 50_000;
+/// Its mean pause, ms.
+const CORRUPTER_PAUSE_MS: u64 = 300;
 
 /// Everybody who talks to the cluster.
 #[derive(Default)]
@@ -52,6 +56,7 @@ impl Run<'_> {
                     guarantee: *guarantee,
                     pause_ms: self.scenario.pause_ms,
                     burst_bytes: 0,
+                    corrupts: false,
                     stop: stop.clone(),
                 };
                 clients.workers.spawn(producer.run());
@@ -96,6 +101,7 @@ impl Run<'_> {
         }
         self.administrators(cluster, &mut clients, stop);
         self.workloads(cluster, &mut clients, stop);
+        self.corrupter(cluster, &mut clients, stop);
         clients
     }
 
@@ -144,10 +150,28 @@ impl Run<'_> {
                     guarantee: Guarantee { acks: -1, idempotent: true },
                     pause_ms: BURST_PAUSE_MS,
                     burst_bytes: workload.burst_bytes,
+                    corrupts: false,
                     stop: stop.clone(),
                 };
                 clients.workers.spawn(producer.run());
             }
+        }
+    }
+
+    fn corrupter(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        if self.scenario.workload.corrupt_batches {
+            let producer = Producer {
+                router: self.router(cluster),
+                history: Arc::clone(self.history),
+                number: CORRUPTER,
+                partition: Partition::new(&self.scenario.topics[0].name, 0),
+                guarantee: Guarantee { acks: -1, idempotent: true },
+                pause_ms: CORRUPTER_PAUSE_MS,
+                burst_bytes: 0,
+                corrupts: true,
+                stop: stop.clone(),
+            };
+            clients.workers.spawn(producer.run());
         }
     }
 
