@@ -15,6 +15,7 @@ mod leaders;
 mod placement;
 mod progress;
 mod snapshots;
+mod syncs;
 #[cfg(test)]
 mod tests;
 mod voters;
@@ -41,6 +42,7 @@ use images::Images;
 use leaders::{Leaders, Marks};
 use progress::NodeState;
 use snapshots::Snapshots;
+use syncs::Syncs;
 use voters::Voters;
 
 /// Something that is wrong.
@@ -52,6 +54,7 @@ pub struct Observer {
     elections: Elections,
     voters: Voters,
     leaders: Leaders,
+    syncs: Syncs,
     committed: Committed,
     changes: Changes,
     images: Images,
@@ -199,6 +202,10 @@ impl Observer {
                     log_start: replica.log.start_offset(),
                 };
                 findings.extend(self.leaders.leads(replica.key, epoch.0, id, now));
+                if replica.settings().syncs_every_append() && !replica.is_offline() {
+                    let (key, synced) = (replica.key, replica.log.recovery_point());
+                    findings.extend(self.syncs.leads(key, epoch.0, now.high_watermark, synced));
+                }
                 let partition = Partition::new(replica.topic(), replica.key.partition);
                 // A former leader may append markers that are never committed.
                 if now.high_watermark == replica.log.end_offset() {

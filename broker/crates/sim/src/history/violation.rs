@@ -8,6 +8,8 @@ use serde::Serialize;
 pub enum Kind {
     /// An acknowledged value is nowhere.
     AckedLost,
+    /// A leader that has to sync every append committed records before it had synced them.
+    CommittedUnsynced,
     /// A value of an idempotent producer is at two offsets.
     Duplicate,
     /// A record of a transaction that was not committed was read as committed.

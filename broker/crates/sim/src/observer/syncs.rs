@@ -1,0 +1,51 @@
+//! With `flush.messages=1`, a leader raises its high watermark only over records that it has
+//! synced. Clients notice a violation only after a power loss before the sync.
+
+use std::collections::BTreeMap;
+
+use barnabas_partitions::PartitionKey;
+
+use super::Finding;
+use crate::history::Kind;
+
+#[derive(Debug, Default)]
+pub(super) struct Syncs {
+    /// The last high watermark, by partition and leader epoch.
+    high_watermarks: BTreeMap<(PartitionKey, i32), i64>,
+}
+
+impl Syncs {
+    /// The leader of an epoch has synced its log below `synced`. The high watermark that it has
+    /// taken over from its predecessor is not judged.
+    pub(super) fn leads(
+        &mut self,
+        partition: PartitionKey,
+        epoch: i32,
+        high_watermark: i64,
+        synced: i64,
+    ) -> Option<Finding> {
+        let before = self.high_watermarks.insert((partition, epoch), high_watermark)?;
+        (high_watermark > before.max(synced)).then(|| {
+            let text = format!("{partition}: {high_watermark} is committed, {synced} is synced");
+            (Kind::CommittedUnsynced, text)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_wire::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_leader_commits_only_what_it_has_synced() {
+        let partition = PartitionKey { topic: Uuid([7; 16]), partition: 0 };
+        let mut syncs = Syncs::default();
+        assert_eq!(syncs.leads(partition, 1, 5, 4), None);
+        assert_eq!(syncs.leads(partition, 1, 5, 4), None);
+        assert_eq!(syncs.leads(partition, 1, 8, 8), None);
+        let kind = syncs.leads(partition, 1, 9, 8).map(|(kind, _)| kind);
+        assert_eq!(kind, Some(Kind::CommittedUnsynced));
+    }
+}
