@@ -15,6 +15,7 @@ mod leaders;
 mod placement;
 mod progress;
 mod snapshots;
+mod strays;
 mod syncs;
 #[cfg(test)]
 mod tests;
@@ -42,6 +43,7 @@ use images::Images;
 use leaders::{Leaders, Marks};
 use progress::NodeState;
 use snapshots::Snapshots;
+use strays::Strays;
 use syncs::Syncs;
 use voters::Voters;
 
@@ -60,6 +62,7 @@ pub struct Observer {
     images: Images,
     durability: Durability,
     snapshots: Snapshots,
+    strays: Strays,
     decisions: Decisions,
     newest: Arc<Image>,
     /// Ids of topics that were deleted.
@@ -73,6 +76,7 @@ impl Observer {
         for heard in cluster.world().network.heard() {
             findings.extend(self.hear(heard, history));
         }
+        findings.extend(cluster.hosts.iter().filter_map(|host| self.strays.look(host)));
         let nodes = running(cluster);
         let before = Arc::clone(&self.newest);
         for (id, node) in &nodes {

@@ -82,6 +82,8 @@ pub enum Kind {
     Stalled,
     /// A topic has the id of one that was deleted.
     TopicIdReused,
+    /// A broker set aside the log of a partition that it still has to replicate.
+    SetAside,
     /// A voter of the metadata quorum gave its vote to two candidates of one epoch.
     VotedTwice,
     /// Two nodes led the metadata quorum in one epoch.
