@@ -32,7 +32,13 @@ pub fn group(scenario: &Scenario) -> Option<ShareGroup> {
         (0..PARTITIONS).map(|number| Partition::new(TOPIC, number)).collect();
     let producers = Arc::new(AtomicUsize::new(partitions.len()));
     let renewals = Random::named(scenario.seed, "renewals");
-    let group = ShareGroup { name: GROUP.to_owned(), partitions, producers, renewals };
+    let group = ShareGroup {
+        name: GROUP.to_owned(),
+        partitions,
+        producers,
+        renewals,
+        is_slow: scenario.workload.slow_sharers,
+    };
     (scenario.sharers > 0).then_some(group)
 }
 

@@ -28,6 +28,8 @@ pub struct Workload {
     pub hang_ups: bool,
     /// One more idempotent producer sends some batches with a wrong checksum.
     pub corrupt_batches: bool,
+    /// Members of the share group, if there is one, often need longer than a lock lasts.
+    pub slow_sharers: bool,
     /// Size of the large records that one more producer per partition writes; 0 for none.
     pub burst_bytes: usize,
     /// `log.cleaner.backoff.ms` if the seed has `compaction`.
@@ -56,6 +58,7 @@ impl Workload {
             administration: may("administration", 0.4),
             hang_ups: may("hang-ups", 0.15),
             corrupt_batches: is_durable && may("corrupt batches", 0.15),
+            slow_sharers: may("slow sharers", 0.4),
             burst_bytes: choice("bursts").pick(&[0, 0, 0, 0, 0, 0, 4_000, 16_000]),
             cleaner_backoff_ms: choice("cleaner backoff").within(100..500),
         }

@@ -24,6 +24,8 @@ const PAUSE_MS: u64 = 200;
 /// How late a member is that has a record for too long, ms: others have it by then, and are not
 /// done with it.
 const LATE_MS: u64 = 300;
+/// How often a slow member looks whether another one has its record.
+const LOOK: Duration = Duration::from_millis(10);
 /// How long members may take to get everything when all faults have ended.
 const PATIENCE: Duration = Duration::from_secs(100);
 /// After that, what was delivered so often that it may be given up is not waited for.
@@ -40,6 +42,8 @@ pub struct ShareGroup {
     pub producers: Arc<AtomicUsize>,
     /// Decides what members renew.
     pub renewals: Random,
+    /// Whether members often need longer than a lock lasts, with and without a renewal.
+    pub is_slow: bool,
 }
 
 impl ShareGroup {
@@ -133,6 +137,10 @@ impl Sharer {
         if acquired.is_empty() {
             return Ok(0);
         }
+        if !accepts && self.group.is_slow && self.router.random().chance(0.15) {
+            self.overstay(session, acquired[0].first_offset).await?;
+            return Ok(acquired.len());
+        }
         let random = self.router.random();
         let pause = if !accepts && random.chance(0.1) {
             LOCK + random.millis(0..LATE_MS)
@@ -141,13 +149,25 @@ impl Sharer {
         };
         tokio::time::sleep(pause).await;
         let mut intents = self.intents(&acquired, accepts);
-        if !accepts && self.group.renewals.chance(0.1) {
+        let renewal_share = if self.group.is_slow { 0.3 } else { 0.1 };
+        if !accepts && self.group.renewals.chance(renewal_share) {
             intents = self.renew(session, intents).await?;
         }
         if !intents.is_empty() {
             self.acknowledge(session, &intents).await?;
         }
         Ok(acquired.len())
+    }
+
+    /// Accepts a record after its lock has ended, if possible while another member has it.
+    async fn overstay(&mut self, session: &mut Session, offset: i64) -> Result<(), Lost> {
+        let (deadline, member) = (Instant::now() + LOCK + LOCK / 4, self.membership.id);
+        while Instant::now() < deadline
+            && !self.history.is_held_by_another(&session.partition, offset, member)
+        {
+            tokio::time::sleep(LOOK).await;
+        }
+        self.acknowledge(session, &[(offset, session::ACCEPT)]).await.map(drop)
     }
 
     /// Renews the locks of some records and acknowledges the others. Returns what is left to say,
@@ -168,11 +188,13 @@ impl Sharer {
         if later.is_empty() {
             return Ok(intents);
         }
-        tokio::time::sleep(random.millis(0..LOCK_MS)).await;
+        // A slow member renews in time, and always finishes after the first lock would have ended.
+        let pause_ms = if self.group.is_slow { LOCK_MS / 2..LOCK_MS * 3 / 4 } else { 0..LOCK_MS };
+        tokio::time::sleep(random.millis(pause_ms.clone())).await;
         if self.acknowledge(session, &intents).await? == Verdict::NotHeld {
             return Ok(Vec::new());
         }
-        tokio::time::sleep(random.millis(0..LOCK_MS)).await;
+        tokio::time::sleep(random.millis(pause_ms)).await;
         Ok(later)
     }
 

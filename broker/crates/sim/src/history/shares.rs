@@ -151,6 +151,15 @@ impl History {
         self.state().shares.of(partition).acknowledge(offset, member, acknowledged);
     }
 
+    /// Whether the latest delivery of a record went to another member, which has not acknowledged
+    /// it yet.
+    #[must_use]
+    pub fn is_held_by_another(&self, partition: &Partition, offset: i64, member: u64) -> bool {
+        let mut state = self.state();
+        let last = state.shares.of(partition).records.get(&offset).and_then(|all| all.last());
+        last.is_some_and(|(delivery, said)| delivery.member != member && said.is_none())
+    }
+
     /// The first record that has to be delivered again, or for the first time. `forgives` counts
     /// deliveries that nobody heard of.
     #[must_use]
@@ -240,6 +249,17 @@ impl SharePartition {
                 let text = format!("went to {:x} while {member:x} had it", other.member);
                 return Some((Kind::TwoHolders, text));
             }
+            let intrudes = |(other, its): &&(Delivery, Option<Acknowledged>)| {
+                let kept = its.filter(|it| it.verdict == Verdict::Kept).map(|it| it.said);
+                other.member != member
+                    && other.broker == broker
+                    && kept.is_some_and(|it| given.is_before(it) && it.is_before(acknowledged.said))
+            };
+            if let Some((other, _)) = deliveries.iter().find(intrudes) {
+                let other = other.member;
+                let text = format!("was acknowledged by {other:x} while {member:x} had it");
+                return Some((Kind::TwoHolders, text));
+            }
         }
         let pairs = certain.iter().flat_map(|first| certain.iter().map(move |next| (first, next)));
         let mut later = pairs.filter(|((_, said), (next, _))| said.said.is_before(next.given));
@@ -326,6 +346,16 @@ mod tests {
         assert_eq!(judged(&[(A, 0, 1, done(100, Unknown)), second]), [], "the leader is replaced");
         assert_eq!(judged(&[(A, 0, 1, None), second]), [], "it may have gone");
         assert_eq!(judged(&[(A, 90_000, 1, done(100, NotHeld))]), [], "nobody saw who led");
+    }
+
+    #[test]
+    fn only_the_member_that_has_a_record_can_acknowledge_it() {
+        use Verdict::{Kept, NotHeld};
+        let late = |after_ms, verdict| (A, 0, 1, Some((LOCK_MS + after_ms, Intent::Done, verdict)));
+        let second = (B, LOCK_MS + 10, 2, Some((100, Intent::Done, Kept)));
+        assert_eq!(judged(&[late(50, NotHeld), second]), []);
+        assert_eq!(judged(&[late(50, Kept), second]), [Kind::TwoHolders]);
+        assert_eq!(judged(&[late(200, Kept), second]), [], "the record is done by then");
     }
 
     #[test]
