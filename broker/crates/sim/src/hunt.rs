@@ -1,5 +1,6 @@
 //! Whether the simulator finds every seeded bug, and after how many seeds.
 
+mod needs;
 mod search;
 
 use std::collections::BTreeMap;
@@ -110,8 +111,9 @@ fn remember(path: &Path, mut memory: Memory, bugs: &[Hunted]) {
 impl Hunt<'_> {
     /// Takes one seed after the other, until all bugs are found or the search is over.
     fn work(&self, bugs: &[Bug]) {
+        let suits = |index: usize, number: u64| needs::are_met(bugs[index], &self.scenario(number));
         while !self.arguments.is_over() {
-            let next = self.search.lock().unpoisoned().next();
+            let next = self.search.lock().unpoisoned().next(suits);
             let Some((index, seed)) = next else { return };
             let begin = Instant::now();
             let violation = self.violation(seed, Some(bugs[index]));
@@ -144,10 +146,14 @@ impl Hunt<'_> {
     /// The first thing that is wrong in the simulation of a seed.
     fn violation(&self, number: u64, bug: Option<Bug>) -> Option<Violation> {
         seed(bug);
-        let scale = Scale { nodes: self.arguments.nodes, seconds: self.arguments.seconds };
-        let outcome = simulate(&Scenario::new(number, scale), false);
+        let outcome = simulate(&self.scenario(number), false);
         seed(None);
         outcome.violations.into_iter().next()
+    }
+
+    fn scenario(&self, number: u64) -> Scenario {
+        let scale = Scale { nodes: self.arguments.nodes, seconds: self.arguments.seconds };
+        Scenario::new(number, scale)
     }
 }
 

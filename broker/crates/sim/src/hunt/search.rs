@@ -3,6 +3,9 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+/// Seeds that one turn skips at most: with `--nodes`, an endless range may have none that suits.
+const SKIPPED_MAX: usize = 2_000;
+
 /// Gives each bug one seed in turn: those that are hard to find leave the others their time. The
 /// first turns are for the seeds that found the bugs before.
 #[derive(Debug)]
@@ -29,13 +32,15 @@ impl Search {
         Self { left: kept.map(seeds).collect(), turn: 0 }
     }
 
-    /// The bug whose turn it is, and a seed. None when no bug has a seed left.
-    pub(super) fn next(&mut self) -> Option<(usize, u64)> {
+    /// The bug whose turn it is, and a seed. None when no bug has a seed left. Seeds that do not
+    /// suit the bug are skipped, unless they found it before.
+    pub(super) fn next(&mut self, suits: impl Fn(usize, u64) -> bool) -> Option<(usize, u64)> {
         (0..self.left.len()).find_map(|_| {
             let bug = self.turn;
             self.turn = (bug + 1) % self.left.len();
-            let seeds = self.left[bug].as_mut()?;
-            Some((bug, seeds.kept.pop_front().or_else(|| seeds.others.next())?))
+            let Seeds { kept, others } = self.left[bug].as_mut()?;
+            let other = || others.by_ref().take(SKIPPED_MAX).find(|seed| suits(bug, *seed));
+            Some((bug, kept.pop_front().or_else(other)?))
         })
     }
 
@@ -53,9 +58,18 @@ mod tests {
     fn seeds_that_found_a_bug_come_first_and_the_rest_is_shared() {
         let kept = [vec![7, 7], vec![], vec![8, 9]];
         let mut search = Search::new(kept.into_iter(), &(0..2));
-        assert_eq!([(); 3].map(|()| search.next()), [Some((0, 7)), Some((1, 0)), Some((2, 8))]);
+        let first = [(); 3].map(|()| search.next(|_, _| true));
+        assert_eq!(first, [Some((0, 7)), Some((1, 0)), Some((2, 8))]);
         search.found(0);
-        let rest: Vec<_> = std::iter::from_fn(|| search.next()).collect();
+        let rest: Vec<_> = std::iter::from_fn(|| search.next(|_, _| true)).collect();
         assert_eq!(rest, [(1, 1), (2, 9), (2, 0), (2, 1)]);
+    }
+
+    #[test]
+    fn a_seed_that_does_not_suit_is_skipped_unless_it_found_the_bug() {
+        let mut search = Search::new([vec![7]].into_iter(), &(0..u64::MAX));
+        let suits = |_: usize, seed: u64| seed == 3;
+        let seeds: Vec<_> = std::iter::from_fn(|| search.next(suits)).collect();
+        assert_eq!(seeds, [(0, 7), (0, 3)]);
     }
 }

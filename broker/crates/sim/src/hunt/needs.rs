@@ -1,0 +1,177 @@
+//! What a scenario must have for a seeded bug to show. Computing a scenario is almost free, so the
+//! hunt simulates only the seeds that have it.
+
+use barnabas_bugs::Bug;
+use barnabas_sim::Scenario;
+use barnabas_sim::scenario::Traffic;
+
+/// A condition, and the bugs that need it.
+type Need = (fn(&Scenario) -> bool, &'static [Bug]);
+
+/// A bug needs every condition that lists it. Any seed may find a bug that none lists.
+const NEEDS: &[Need] = &[
+    // Replication and storage.
+    (
+        |it| it.brokers().len() > 1,
+        &[
+            Bug::AbortOnEmptyList,
+            Bug::AcceptRepeatedMarkers,
+            Bug::AckWithoutReplicas,
+            Bug::AcknowledgeFailures,
+            Bug::CleanMarkersEarly,
+            Bug::CommitWithoutReplicas,
+            Bug::CreditLateMarkers,
+            Bug::CutToHighWatermark,
+            Bug::ElectAnybody,
+            Bug::ExpandBehind,
+            Bug::FetchMetadataTwice,
+            Bug::FollowWithoutProducers,
+            Bug::ForgetPendingShrink,
+            Bug::HideDivergence,
+            Bug::HighWatermarkAlone,
+            Bug::IgnoreBrokerEpochs,
+            Bug::IgnoreMinIsr,
+            Bug::IgnorePartitionEpochs,
+            Bug::MarkWithoutReplicas,
+            Bug::ReadUncommitted,
+            Bug::ShowPastMetadata,
+            Bug::SkipStoppedBrokers,
+            Bug::StaleLeaderAppends,
+        ],
+    ),
+    (
+        |it| it.promise.durable,
+        &[
+            Bug::AckWithoutReplicas,
+            Bug::AcknowledgeFailures,
+            Bug::CommitWithoutReplicas,
+            Bug::CutToHighWatermark,
+            Bug::ElectAnybody,
+            Bug::ExpandBehind,
+            Bug::ForgetPendingShrink,
+            Bug::HighWatermarkAlone,
+            Bug::IgnoreMinIsr,
+            Bug::LoadOffsetsInPart,
+            Bug::ReadUncommitted,
+            Bug::SkipSync,
+            Bug::SkipSyncBeforeAck,
+        ],
+    ),
+    (|it| it.faults.power || it.faults.blackout, &[Bug::SkipMetadataSync, Bug::SkipSync]),
+    // Otherwise the leader has usually synced by the time that its followers have.
+    (|it| it.brokers().len() == 1 || it.faults.slow_disk, &[Bug::SkipSyncBeforeAck]),
+    (|it| it.faults.moves, &[Bug::CompleteMovesEarly]),
+    (|it| it.faults.deletion, &[Bug::LowerLogStart]),
+    (|it| it.faults.removed_log_dirs, &[Bug::KeepLostReplicaEligible]),
+    (|it| it.faults.lasting_narrow_link, &[Bug::LimitWholeFetch]),
+    (|it| it.workload.compaction, &[Bug::CleanMarkersEarly]),
+    (|it| it.workload.corrupt_batches, &[Bug::IgnoreSequences]),
+    // Metadata.
+    (|it| it.faults.voters, &[Bug::AcknowledgeVotersEarly]),
+    (|it| it.faults.split_votes, &[Bug::VoteTwice]),
+    (|it| it.faults.lasting_metadata_failure, &[Bug::IgnoreMetadataWriteErrors]),
+    (|it| it.mix.flaky_traffic == Some(Traffic::Metadata), &[Bug::FetchMetadataTwice]),
+    (damages_metadata, &[Bug::ReplayWithoutSnapshot]),
+    (|it| snapshot_bytes(it).is_some(), &[Bug::LoseRecordOfSnapshot]),
+    (restarts_from_old_snapshots, &[Bug::ShowPastMetadata]),
+    (|it| it.workload.administration, &[Bug::SkipStoppedBrokers]),
+    (|it| it.faults.access, &[Bug::IgnoreDenials, Bug::KeepCredentials, Bug::LoseAclsOfSnapshot]),
+    // Transactions.
+    (
+        |it| it.workload.transactions,
+        &[
+            Bug::AcceptRepeatedMarkers,
+            Bug::CommitAbortedOffsets,
+            Bug::CompleteWithoutMarkers,
+            Bug::EndLaterTransaction,
+            Bug::ForgetAbortedTransactions,
+            Bug::ForgetDecisions,
+            Bug::JoinWithOldEpoch,
+            Bug::KeepOpenTransactions,
+            Bug::MarkWithoutReplicas,
+            Bug::ReadUnstable,
+            Bug::RejectMarkersWhenFull,
+            Bug::ReuseEpochs,
+            Bug::ShowUnstableOffsets,
+            Bug::SkipVerification,
+        ],
+    ),
+    (
+        |it| it.faults.late,
+        &[
+            Bug::AcceptRepeatedMarkers,
+            Bug::EndLaterTransaction,
+            Bug::JoinWithOldEpoch,
+            Bug::SkipVerification,
+        ],
+    ),
+    (|it| it.faults.orphans, &[Bug::KeepOpenTransactions]),
+    (|it| it.faults.small_volume, &[Bug::RejectMarkersWhenFull]),
+    (|it| it.workload.epoch_keepers, &[Bug::CreditLateMarkers]),
+    (|it| it.workload.long_transactions, &[Bug::AbortOnEmptyList]),
+    // Groups.
+    (
+        |it| it.subscribers + it.streams_members > 0,
+        &[
+            Bug::AssignTaken,
+            Bug::HideRevocations,
+            Bug::IgnoreEpochsOfCommits,
+            Bug::IgnoreMemberEpochs,
+            Bug::KeepSilentMembers,
+            Bug::TakeWithoutWaiting,
+        ],
+    ),
+    (
+        |it| it.sharers > 0,
+        &[
+            Bug::AcknowledgeSharesEarly,
+            Bug::ArchiveReleased,
+            Bug::EndLocksEarly,
+            Bug::ForgetDeliveryCounts,
+            Bug::ForgetShareUpdates,
+            Bug::IgnoreHolders,
+            Bug::IgnoreRenewals,
+            Bug::KeepLocks,
+            Bug::SkipHeldRecords,
+        ],
+    ),
+    (|it| it.workload.slow_sharers, &[Bug::IgnoreHolders, Bug::IgnoreRenewals]),
+];
+
+/// Whether the scenario has everything that the bug needs.
+pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
+    NEEDS.iter().all(|(holds, bugs)| !bugs.contains(&bug) || holds(scenario))
+}
+
+fn damages_metadata(scenario: &Scenario) -> bool {
+    scenario.faults.data_loss && !scenario.faults.removed_log_dirs && scenario.may_lose_metadata()
+}
+
+/// A broker restarts from a snapshot that has an earlier topic of the same name.
+fn restarts_from_old_snapshots(scenario: &Scenario) -> bool {
+    let faults = scenario.faults;
+    let restarts = faults.kill || faults.restart || faults.power || faults.blackout;
+    faults.remaking && restarts && snapshot_bytes(scenario).is_some_and(|bytes| bytes >= 1_000)
+}
+
+/// `None` for the default, with which no simulation lasts until the first snapshot.
+fn snapshot_bytes(scenario: &Scenario) -> Option<u64> {
+    scenario.setting("metadata.log.max.record.bytes.between.snapshots")?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_sim::scenario::Scale;
+
+    use super::*;
+
+    #[test]
+    fn the_seeds_of_a_hunt_meet_the_needs_of_every_bug() {
+        let scenarios: Vec<_> =
+            (0..1_000).map(|seed| Scenario::new(seed, Scale::default())).collect();
+        for bug in Bug::ALL {
+            let count = scenarios.iter().filter(|scenario| are_met(*bug, scenario)).count();
+            assert!(count >= 20, "{bug:?}: {count} seeds");
+        }
+    }
+}
