@@ -24,6 +24,7 @@ mod sharer;
 mod subscriber;
 mod throttler;
 mod transactor;
+mod tuner;
 mod upgrader;
 mod user;
 
@@ -50,6 +51,7 @@ pub use sharer::{ShareGroup, Sharer, begin_share_group};
 pub use subscriber::{Membership, Protocol, Subscriber, Subscription};
 pub use throttler::Throttler;
 pub use transactor::{Habits, Late, Transactor};
+pub use tuner::{FETCHERS, tune_fetchers};
 pub use upgrader::Upgrader;
 
 use std::net::IpAddr;

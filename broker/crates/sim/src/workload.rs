@@ -22,6 +22,8 @@ pub struct Workload {
     pub leader_rotation: bool,
     /// Replication throttles are set, changed and removed.
     pub throttles: bool,
+    /// `num.replica.fetchers` changes every few seconds.
+    pub fetcher_changes: bool,
     /// Topics and partitions are created, configs changed and preferred leaders elected.
     pub administration: bool,
     /// Members of a consumer group commit, leave and disconnect without waiting for responses.
@@ -55,6 +57,7 @@ impl Workload {
             compaction,
             leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.8),
             throttles: brokers > 1 && may("throttles", 0.25),
+            fetcher_changes: brokers > 1 && may("fetcher changes", 0.12),
             administration: may("administration", 0.4),
             hang_ups: may("hang-ups", 0.15),
             corrupt_batches: is_durable && may("corrupt batches", 0.15),

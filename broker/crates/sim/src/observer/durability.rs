@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use barnabas_metadata::Image;
 
 use super::Finding;
-use crate::client::REMADE_TOPIC;
+use crate::client::{FETCHERS, REMADE_TOPIC};
 use crate::history::{Fact, Kind};
 
 #[derive(Debug, Default)]
@@ -51,7 +51,7 @@ fn facts(image: &Image) -> Vec<Fact> {
         }));
     }
     for (resource, configs) in image.configs.iter().filter(|(it, _)| it.name != REMADE_TOPIC) {
-        let lasting = configs.iter().filter(|(name, _)| !name.contains(".throttled."));
+        let lasting = configs.iter().filter(|(name, _)| !is_changed(name));
         facts.extend(lasting.map(|(name, value)| Fact::Config {
             resource: resource.clone(),
             name: name.clone(),
@@ -59,4 +59,9 @@ fn facts(image: &Image) -> Vec<Fact> {
         }));
     }
     facts
+}
+
+/// Whether clients set a config more than once.
+fn is_changed(config: &str) -> bool {
+    config.contains(".throttled.") || config == FETCHERS
 }

@@ -11,7 +11,7 @@ use super::Run;
 use crate::client::{
     Administrator, Committer, Consumer, Deleter, Elector, Granter, Leaver, Member, Membership,
     Mover, Producer, Protocol, REMADE_TOPIC, Remaker, Repeater, Rotator, Subscriber, Subscription,
-    Throttler, TopicPlan, Upgrader,
+    Throttler, TopicPlan, Upgrader, tune_fetchers,
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
@@ -134,6 +134,9 @@ impl Run<'_> {
                 stop: stop.clone(),
             };
             clients.background.spawn(throttler.run());
+        }
+        if workload.fetcher_changes {
+            clients.workers.spawn(tune_fetchers(router(), stop.clone()));
         }
         if workload.hang_ups {
             let partition = Partition::new(&first.name, 0);
