@@ -414,11 +414,14 @@ impl Nemesis {
 
     fn damage_files(&mut self, host: &mut Host, index: usize) {
         let of_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
-        let damage = self.random.pick(if of_metadata {
+        let damages: &[Damage] = if self.scenario.faults.segment_loss {
+            &Damage::OF_SEGMENTS
+        } else if of_metadata {
             &Damage::OF_METADATA
         } else {
             &Damage::OF_PARTITIONS
-        });
+        };
+        let damage = self.random.pick(damages);
         // A broker cannot know that a segment is gone after a clean shutdown.
         let is_serving = host.is_running() && host.node().is_some() && !host.is_stopping();
         if damage == Damage::ActiveSegment && !is_serving {

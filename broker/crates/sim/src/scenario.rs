@@ -121,6 +121,8 @@ pub struct Faults {
     pub data_loss: bool,
     /// The only data that the victim loses are log directories that are removed from `log.dirs`.
     pub removed_log_dirs: bool,
+    /// The only single files that the victim loses are inner segments and transaction indexes.
+    pub segment_loss: bool,
     /// The victim replicates over a narrow link, also after the other faults have ended.
     pub lasting_narrow_link: bool,
     /// The victim cannot write its metadata log, also after the other faults have ended.
@@ -495,6 +497,7 @@ fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
         failed_volumes: may("failed volumes", 0.25),
         data_loss,
         removed_log_dirs: may("removed log directories", 0.3),
+        segment_loss: data_loss && may("segment loss", 0.25),
         lasting_narrow_link: lasting == 0,
         lasting_metadata_failure: lasting == 1,
         small_volume: lasting == 2,

@@ -144,7 +144,9 @@ pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
 }
 
 fn damages_metadata(scenario: &Scenario) -> bool {
-    scenario.faults.data_loss && !scenario.faults.removed_log_dirs && scenario.may_lose_metadata()
+    let faults = scenario.faults;
+    let damages_files = faults.data_loss && !faults.removed_log_dirs && !faults.segment_loss;
+    damages_files && scenario.may_lose_metadata()
 }
 
 /// A broker restarts from a snapshot that has an earlier topic of the same name.

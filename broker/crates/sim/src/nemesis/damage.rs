@@ -26,6 +26,10 @@ pub(super) enum Damage {
     Checkpoint,
     /// The active segment of a partition is missing after a crash.
     ActiveSegment,
+    /// The `.log` file of a segment between two others is missing. Its indexes reveal that.
+    InnerSegment,
+    /// The `.txnindex` of a segment is missing. So is its `.index`, which reveals that.
+    TransactionIndex,
     /// All snapshots of the metadata log are missing.
     MetadataSnapshots,
     /// A bit is flipped in the newest snapshot of the metadata log.
@@ -38,6 +42,8 @@ pub(super) enum Damage {
 impl Damage {
     pub(super) const OF_PARTITIONS: [Self; 3] =
         [Self::DerivedFiles, Self::Checkpoint, Self::ActiveSegment];
+    /// Not combined with [`Self::DerivedFiles`], which could remove the evidence.
+    pub(super) const OF_SEGMENTS: [Self; 2] = [Self::InnerSegment, Self::TransactionIndex];
     pub(super) const OF_METADATA: [Self; 3] =
         [Self::MetadataSnapshots, Self::MetadataSnapshotBit, Self::MetadataLogBit];
 
@@ -62,6 +68,14 @@ impl Damage {
             }
             Self::ActiveSegment => {
                 partition().iter().filter_map(|dir| entries(disk, dir, is_segment).pop()).collect()
+            }
+            Self::InnerSegment => one_of(inner_segments(disk, log_dir), random),
+            Self::TransactionIndex => {
+                let indexes =
+                    |dir: PathBuf| entries(disk, &dir, |name| name.ends_with(".txnindex"));
+                let all = uncompacted(disk, log_dir).into_iter().flat_map(indexes).collect();
+                let both = |path: PathBuf| [path.with_extension("index"), path];
+                one_of(all, random).into_iter().flat_map(both).collect()
             }
             Self::MetadataSnapshots => entries(disk, &metadata, is_snapshot),
             Self::MetadataSnapshotBit => {
@@ -102,6 +116,28 @@ impl Damage {
 /// Whether the name is that of a current partition directory: not deleted, stray or moving.
 fn has_partition_number(name: &str) -> bool {
     name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<i32>().is_ok())
+}
+
+/// The partition directories of the clients' uncompacted topics. After a crash, a broker takes a
+/// gap in a compacted log for the cleaner's work.
+fn uncompacted(disk: &SimDisk, log_dir: &Path) -> Vec<PathBuf> {
+    let is_uncompacted = |name: &str| name.starts_with("topic") || name.starts_with("transfers");
+    entries(disk, log_dir, |name| is_uncompacted(name) && has_partition_number(name))
+}
+
+/// The `.log` files that are neither the first nor the last of their log, and have both indexes.
+fn inner_segments(disk: &SimDisk, log_dir: &Path) -> Vec<PathBuf> {
+    let has = |log: &Path, extension: &str| {
+        matches!(disk.metadata(&log.with_extension(extension)), Ok(Some(_)))
+    };
+    let mut inner = Vec::new();
+    for dir in uncompacted(disk, log_dir) {
+        let mut logs = entries(disk, &dir, |name| name.ends_with(".log"));
+        logs.pop();
+        let later = logs.into_iter().skip(1);
+        inner.extend(later.filter(|log| has(log, "index") && has(log, "timeindex")));
+    }
+    inner
 }
 
 /// The matching entries of a directory, sorted by name.
@@ -147,6 +183,23 @@ mod tests {
         assert_eq!(inflict(Damage::ActiveSegment), [Path::new(active)]);
         let exists = |path: &str| disk.metadata(Path::new(path)).unwrap().is_some();
         assert!(spared.into_iter().all(exists) && !exists(snapshot) && !exists(active));
+    }
+
+    #[test]
+    fn a_segment_loses_only_files_whose_loss_a_broker_notices() {
+        let path = |base: u8, extension: &str| format!("/data/transfers-0/{base:020}.{extension}");
+        let disk = SimDisk::new(0);
+        for base in 0..4 {
+            write(&disk, &path(base, "log"), 10).unwrap();
+            write(&disk, &path(base, "index"), 10).unwrap();
+            write(&disk, &path(base, "timeindex"), 10).unwrap();
+        }
+        write(&disk, &path(1, "txnindex"), 10).unwrap();
+        let inflict = |damage: Damage| damage.inflict(&disk, &Layout::single(), &Random::new(0));
+        let indexes = [path(1, "index"), path(1, "txnindex")].map(PathBuf::from);
+        assert_eq!(inflict(Damage::TransactionIndex), indexes);
+        assert_eq!(inflict(Damage::InnerSegment), [PathBuf::from(path(2, "log"))]);
+        assert!(inflict(Damage::InnerSegment).is_empty());
     }
 
     #[test]
