@@ -34,6 +34,7 @@ pub fn group(scenario: &Scenario) -> Option<ShareGroup> {
     let renewals = Random::named(scenario.seed, "renewals");
     let group = ShareGroup {
         name: GROUP.to_owned(),
+        churns: scenario.workload.sharer_churn,
         partitions,
         producers,
         renewals,

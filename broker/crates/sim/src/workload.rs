@@ -20,6 +20,8 @@ pub struct Workload {
     pub compaction: bool,
     /// The leaders of transactional and compacted partitions change about once a second.
     pub leader_rotation: bool,
+    /// Members of the share group, if there is one, quit with records, and its leaders change.
+    pub sharer_churn: bool,
     /// Replication throttles are set, changed and removed.
     pub throttles: bool,
     /// `num.replica.fetchers` changes every few seconds.
@@ -56,6 +58,7 @@ impl Workload {
             long_transactions,
             compaction,
             leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.8),
+            sharer_churn: may("sharer churn", 0.3),
             throttles: brokers > 1 && may("throttles", 0.25),
             fetcher_changes: brokers > 1 && may("fetcher changes", 0.12),
             administration: may("administration", 0.4),

@@ -36,6 +36,8 @@ const QUIET: Duration = Duration::from_secs(20);
 pub struct ShareGroup {
     /// The group id that the members join with.
     pub name: String,
+    /// Whether members often quit while they have records.
+    pub churns: bool,
     /// What it consumes: all partitions of one topic.
     pub partitions: Vec<Partition>,
     /// How many producers still write there.
@@ -137,6 +139,10 @@ impl Sharer {
         if acquired.is_empty() {
             return Ok(0);
         }
+        if !accepts && self.group.churns && self.router.random().chance(0.08) {
+            self.quit(session).await;
+            return Err(Lost);
+        }
         if !accepts && self.group.is_slow && self.router.random().chance(0.15) {
             self.overstay(session, acquired[0].first_offset).await?;
             return Ok(acquired.len());
@@ -213,6 +219,15 @@ impl Sharer {
             Some((offset, kind))
         };
         offsets.filter_map(intent).collect()
+    }
+
+    /// Disconnects without an acknowledgement, usually after leaving the group. A new member joins.
+    async fn quit(&mut self, session: &Session) {
+        if self.router.random().chance(0.7) {
+            self.membership.leave(&mut self.router, &self.group).await;
+        }
+        session.connection.close();
+        self.membership = Membership::new(self.router.random());
     }
 
     /// Another one comes. The coordinator keeps this one until its session ends.

@@ -117,8 +117,8 @@ impl Run<'_> {
         if workload.compaction {
             compaction::start(self.history, router, stop, &mut clients.workers);
         }
-        if workload.leader_rotation {
-            let topics = self.rotated_topics();
+        let topics = self.rotated_topics();
+        if !topics.is_empty() {
             clients.workers.spawn(Rotator { router: router(), topics, stop: stop.clone() }.run());
         }
         if workload.administration {
@@ -191,6 +191,10 @@ impl Run<'_> {
             topics.extend(compaction::topic(self.scenario).map(|topic| (topic.name, 0.3)));
             let share = if workload.long_transactions { 0.05 } else { 0.15 };
             topics.push((transfers::STATE_TOPIC.to_owned(), share));
+        }
+        let has_churn = self.scenario.sharers > 0 && self.scenario.workload.sharer_churn;
+        if has_churn && self.scenario.brokers().len() > 1 {
+            topics.push((sharing::TOPIC.to_owned(), 0.4));
         }
         topics
     }
