@@ -74,7 +74,7 @@ pub fn start(
             late: faults.late.then(Late::default),
             dies: faults.orphans,
             pause_ms: PAUSE_MS,
-            ..transactor(number, Habits::default())
+            ..transactor(number, Habits { bumps_epoch: workload.epoch_bumps, ..Habits::default() })
         };
         clients.spawn(transactor.run());
     }

@@ -12,6 +12,8 @@ pub const LONG_TRANSACTION_MS: i32 = 30_000;
 pub struct Workload {
     /// Transactional producers write to several partitions and commit offsets.
     pub transactions: bool,
+    /// These producers recover by bumping their epoch with InitProducerId (KIP-360).
+    pub epoch_bumps: bool,
     /// Further transactional producers keep their epoch across transactions (EndTxn before v5).
     pub epoch_keepers: bool,
     /// Further transactional producers keep their transactions open for many seconds.
@@ -54,6 +56,7 @@ impl Workload {
         let is_rotation_useful = epoch_keepers || long_transactions || compaction;
         Self {
             transactions,
+            epoch_bumps: transactions && may("epoch bumps", 0.25),
             epoch_keepers,
             long_transactions,
             compaction,

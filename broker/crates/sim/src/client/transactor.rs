@@ -89,10 +89,11 @@ impl Transactor {
     /// Runs until it is stopped and has committed a transaction after that.
     pub async fn run(mut self) {
         let (mut session, mut next_value) = (None, 0);
+        let mut known: Option<(i64, i16)> = None;
         loop {
             let is_last = *self.stop.borrow();
             if session.is_none() {
-                session = self.init().await;
+                session = self.init(&mut known).await;
             }
             let Some(mut current) = session.take() else {
                 tokio::time::sleep(BACKOFF).await;
@@ -112,7 +113,13 @@ impl Transactor {
                 tokio::time::sleep(self.router.random().millis(0..self.habits.open_max_ms)).await;
             }
             let commits = is_written && self.router.random().chance(self.habits.commit_probability);
+            if !commits && self.habits.bumps_epoch && self.router.random().chance(0.5) {
+                continue;
+            }
             session = self.end(current, commits).await;
+            if let (Some(known), Some(next)) = (&mut known, &session) {
+                *known = (next.id, next.epoch);
+            }
             if is_last && commits && session.is_some() {
                 while self.habits.commits_offsets && !self.check_offset().await {
                     tokio::time::sleep(BACKOFF).await;
@@ -156,13 +163,22 @@ impl Transactor {
     }
 
     /// Fences whoever had the transactional id before, and aborts what that one left open.
-    async fn init(&mut self) -> Option<Session> {
+    /// `known` is the id and epoch to bump, if any.
+    async fn init(&mut self, known: &mut Option<(i64, i16)>) -> Option<Session> {
+        let (producer_id, producer_epoch) = known.unwrap_or((-1, -1));
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
             transaction_timeout_ms: self.habits.timeout_ms,
+            producer_id,
+            producer_epoch,
             ..InitProducerIdRequest::default()
         };
         let response = self.ask(INIT_VERSION, &request).await.ok();
+        // A bump without a response may still arrive, and would pass for a retry. A new producer
+        // fences it.
+        if response.as_ref().is_none_or(|answer| !answer.error_code.is_retriable()) {
+            *known = None;
+        }
         let Some(response) = response.filter(|answer| answer.error_code == ErrorCode::NONE) else {
             self.router.forget_coordinator(&self.transactional_id);
             return None;
@@ -171,6 +187,7 @@ impl Transactor {
         let keeps_epoch = self.habits.keeps_epoch;
         self.history.transactional_id(&self.transactional_id, response.producer_id, keeps_epoch);
         self.has_stray_request = false;
+        *known = self.habits.bumps_epoch.then_some((response.producer_id, response.producer_epoch));
         Some(Session::new(response.producer_id, response.producer_epoch))
     }
 

@@ -6,6 +6,9 @@ pub struct Habits {
     /// Whether a client from before KIP-890 uses one epoch for many transactions, as librdkafka and
     /// Java before 4.0 do. Otherwise it calls InitProducerId before each.
     pub keeps_epoch: bool,
+    /// Whether InitProducerId names the producer's id and epoch (KIP-360). Such a client also
+    /// aborts some transactions that way.
+    pub bumps_epoch: bool,
     /// Whether each transaction commits an offset.
     pub commits_offsets: bool,
     /// Whether it writes keys and tombstones.
@@ -24,6 +27,7 @@ impl Default for Habits {
     fn default() -> Self {
         Self {
             keeps_epoch: false,
+            bumps_epoch: false,
             commits_offsets: true,
             has_keys: false,
             partition_probability: 0.7,
