@@ -1,5 +1,6 @@
 //! Clients that speak the protocol and write down the answers.
 
+mod abandoner;
 mod admin;
 mod administrator;
 mod auditor;
@@ -28,6 +29,7 @@ mod tuner;
 mod upgrader;
 mod user;
 
+pub use abandoner::Abandoner;
 pub use admin::{TopicPlan, configure_group, create_topics};
 pub use administrator::Administrator;
 pub use auditor::{Auditor, read_committed};

@@ -12,6 +12,7 @@ pub mod client;
 pub mod clock;
 pub mod cluster;
 pub mod compaction;
+pub mod hanging;
 pub mod history;
 pub mod host;
 pub mod identity;

@@ -24,7 +24,7 @@ use crate::random::Random;
 use crate::scenario::Scenario;
 use crate::trace::Trace;
 use crate::workload::LONG_TRANSACTION_MS;
-use crate::{compaction, sharing, transfers};
+use crate::{compaction, hanging, sharing, transfers};
 
 /// How long the cluster gets to work again after all faults ended.
 const RECOVERY: Duration = Duration::from_secs(90);
@@ -150,6 +150,7 @@ impl Run<'_> {
         let mut topics = self.scenario.topics.clone();
         topics.extend(transfers::topic(self.scenario));
         topics.extend(compaction::topic(self.scenario));
+        topics.extend(hanging::topic(self.scenario));
         let created = create_topics(&mut router, &topics);
         if timeout(RECOVERY, created).await.is_err() {
             self.history.unavailable("creating topics");

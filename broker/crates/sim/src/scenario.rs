@@ -448,6 +448,9 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
     workload.corrupt_batches &= !faults.deletion;
     faults.flaky |= workload.epoch_keepers;
     faults.metadata_lag |= workload.long_transactions;
+    // The abort waits for all coordinators, and a small volume brings other transactions.
+    workload.hanging_transaction &=
+        !(faults.lasting_narrow_link || faults.lasting_metadata_failure || faults.small_volume);
     workload
 }
 

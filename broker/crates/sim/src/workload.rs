@@ -38,6 +38,9 @@ pub struct Workload {
     pub slow_sharers: bool,
     /// Size of the large records that one more producer per partition writes; 0 for none.
     pub burst_bytes: usize,
+    /// Leaders do not verify transactions, and a producer leaves one hanging. No other producer is
+    /// transactional then: its late records could join its next transaction.
+    pub hanging_transaction: bool,
     /// `log.cleaner.backoff.ms` if the seed has `compaction`.
     cleaner_backoff_ms: u64,
 }
@@ -69,6 +72,10 @@ impl Workload {
             corrupt_batches: is_durable && may("corrupt batches", 0.15),
             slow_sharers: may("slow sharers", 0.4),
             burst_bytes: choice("bursts").pick(&[0, 0, 0, 0, 0, 0, 4_000, 16_000]),
+            hanging_transaction: is_durable
+                && !transactions
+                && !compaction
+                && may("hanging transaction", 0.25),
             cleaner_backoff_ms: choice("cleaner backoff").within(100..500),
         }
     }
@@ -82,6 +89,11 @@ impl Workload {
         }
         if self.compaction {
             settings.push(("log.cleaner.backoff.ms", self.cleaner_backoff_ms.to_string()));
+        }
+        if self.hanging_transaction {
+            settings.push(("transaction.partition.verification.enable", false.to_string()));
+            // With checks 10 s apart, a new leader aborts the transaction within 30 s.
+            settings.push(("transaction.max.timeout.ms", "5000".to_owned()));
         }
         settings.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }

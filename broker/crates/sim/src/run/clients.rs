@@ -9,13 +9,13 @@ use tokio::task::JoinSet;
 
 use super::Run;
 use crate::client::{
-    Administrator, Committer, Consumer, Deleter, Elector, Granter, Leaver, Member, Membership,
-    Mover, Producer, Protocol, REMADE_TOPIC, Remaker, Repeater, Rotator, Subscriber, Subscription,
-    Throttler, TopicPlan, Upgrader, tune_fetchers,
+    Abandoner, Administrator, Committer, Consumer, Deleter, Elector, Granter, Leaver, Member,
+    Membership, Mover, Producer, Protocol, REMADE_TOPIC, Remaker, Repeater, Rotator, Subscriber,
+    Subscription, Throttler, TopicPlan, Upgrader, tune_fetchers,
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
-use crate::{compaction, sharing, transfers};
+use crate::{compaction, hanging, sharing, transfers};
 
 /// Mean pause between two heartbeats at least, ms: they must not cost more than all the rest.
 const SUBSCRIBER_PAUSE_MS: u64 = 100;
@@ -81,6 +81,7 @@ impl Run<'_> {
             clients.committers.spawn(committer.run());
         }
         self.transfers(cluster, &mut clients, stop);
+        self.abandoner(cluster, &mut clients, stop);
         self.members(cluster, &mut clients, stop);
         for (protocol, group, members) in [
             (Protocol::Consumer, "subscribers", self.scenario.subscribers),
@@ -219,6 +220,14 @@ impl Run<'_> {
             let (network, history) = (self.world.network.clone(), Arc::clone(self.history));
             let repeater = Repeater { router: router(), network, history, stop: stop.clone() };
             clients.workers.spawn(repeater.run());
+        }
+    }
+
+    fn abandoner(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        if self.scenario.workload.hanging_transaction {
+            let (router, history) = (self.router(cluster), Arc::clone(self.history));
+            let abandoner = Abandoner { router, history, partition: hanging::partition() };
+            clients.workers.spawn(abandoner.run(stop.clone()));
         }
     }
 

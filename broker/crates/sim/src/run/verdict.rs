@@ -12,7 +12,7 @@ use super::{RECOVERY, Run};
 use crate::client::{Leaver, REMADE_TOPIC, Router, probe_transactional_id, probe_write, read_all};
 use crate::history::Partition;
 use crate::observer::Excused;
-use crate::{sharing, transfers};
+use crate::{hanging, sharing, transfers};
 
 /// How long clients get to finish what they began: longer than a producer's delivery timeout.
 const FINISH: Duration = Duration::from_secs(150);
@@ -63,6 +63,10 @@ impl Run<'_> {
     /// Checks that the recovered cluster accepts a write to every partition and a new producer for
     /// every transactional id, and that it removes members that leave.
     pub(super) async fn probe(&self, mut router: Router, image: &Image, excused: &Excused) {
+        if self.scenario.workload.hanging_transaction {
+            // Before the writes below, which the history does not know.
+            hanging::judge(self.history, &mut router, RECOVERY).await;
+        }
         let deadline = Instant::now() + RECOVERY;
         // A deletion that timed out may still take effect.
         let is_writable = |name: &str| !is_internal(name) && name != REMADE_TOPIC;

@@ -1,0 +1,33 @@
+//! The topic with a hanging transaction, which its leader has to abort. The progress check waits
+//! for that.
+
+use std::time::Duration;
+
+use crate::client::{Router, TopicPlan, read_committed};
+use crate::history::{History, Partition};
+use crate::scenario::Scenario;
+
+const TOPIC: &str = "hanging";
+
+/// The topic; none in most simulations.
+#[must_use]
+pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
+    let topic = TopicPlan { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
+    scenario.workload.hanging_transaction.then_some(topic)
+}
+
+/// The only partition of the topic.
+#[must_use]
+pub fn partition() -> Partition {
+    Partition::new(TOPIC, 0)
+}
+
+/// Checks that a `read_committed` consumer gets past the transaction without seeing it.
+pub async fn judge(history: &History, router: &mut Router, patience: Duration) {
+    let partition = partition();
+    let end = history.transactional_end(&partition);
+    match read_committed(router, &partition, end, patience).await {
+        Some(reads) => history.read_committed(&partition, &reads, end),
+        None => history.unavailable(&format!("the end of the transaction in {partition}")),
+    }
+}
