@@ -110,6 +110,7 @@ const NEEDS: &[Need] = &[
     (|it| it.workload.epoch_keepers, &[Bug::CreditLateMarkers]),
     (|it| it.workload.long_transactions, &[Bug::AbortOnEmptyList]),
     // Groups.
+    (|it| it.subscribers > 0, &[Bug::KeepSilentMembers]),
     (
         |it| it.subscribers + it.streams_members > 0,
         &[
@@ -117,7 +118,6 @@ const NEEDS: &[Need] = &[
             Bug::HideRevocations,
             Bug::IgnoreEpochsOfCommits,
             Bug::IgnoreMemberEpochs,
-            Bug::KeepSilentMembers,
             Bug::TakeWithoutWaiting,
         ],
     ),
