@@ -153,7 +153,8 @@ impl Partitions {
                         partition = %key,
                         %loss,
                         "the replica has lost records and stays offline until another replica \
-                         leads; if none can, restore the files or enable unclean leader election"
+                         leads; if none can, stop the broker and restore the files, or enable \
+                         unclean leader election"
                     );
                 }
                 if matches!(loss, Loss::End { .. }) {
