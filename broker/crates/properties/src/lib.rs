@@ -1,4 +1,12 @@
-//! Java properties files (`java.util.Properties.load`).
+//! Java properties files (`java.util.Properties.load`), JAAS files, and their encodings.
+
+mod encoding;
+mod jaas;
+mod java_options;
+
+pub use encoding::{EncodingError, decode, decode_as_java};
+pub use jaas::{JaasEntry, JaasFile, JaasFileError};
+pub use java_options::JavaOptions;
 
 use std::iter::Peekable;
 use std::str::Chars;
@@ -25,13 +33,14 @@ pub struct SyntaxError {
 }
 
 /// Parses a properties file: `#` and `!` comments, `=`, `:` or blanks between name and value, a
-/// backslash at the end of a line that goes on, and Java's escapes.
+/// backslash at the end of a line that goes on, and Java's escapes. Lines end with LF, CRLF or CR.
+/// Byte order marks are skipped.
 ///
 /// # Errors
 /// [`SyntaxError`] for a malformed `\u` escape, the only thing that is not allowed.
 pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
     let mut properties = Vec::new();
-    let mut lines = text.lines().zip(1..).peekable();
+    let mut lines = encoding::lines(text).zip(1..);
     while let Some((first, line)) = lines.next() {
         let first = first.trim_start_matches(is_blank);
         if first.is_empty() || first.starts_with(['#', '!']) {
@@ -169,6 +178,12 @@ mod tests {
         for text in ["#\na=1\nb=\\u12", "#\n\nb=\\uzzzz", "\n\nb=\\uD83Dx"] {
             assert_eq!(parse(text), Err(SyntaxError { line: 3 }), "{text}");
         }
+    }
+
+    #[test]
+    fn a_byte_order_mark_and_carriage_returns_are_not_content() {
+        assert_eq!(pairs("\u{feff}a=b"), pair("a", "b"));
+        assert_eq!(pairs("# c\ra=1,\\\r 2\r"), pair("a", "1,2"));
     }
 
     #[test]
