@@ -14,7 +14,14 @@ enum Rule {
     /// `DEFAULT`: the distinguished name as it is.
     Default,
     /// `RULE:pattern/replacement/[LU]`.
-    Replace { whole: Regex, pattern: Regex, replacement: String, case: Case },
+    Replace { whole: Regex, pattern: Regex, replacement: Vec<Part>, case: Case },
+}
+
+/// An element of a replacement.
+#[derive(Clone, Copy, Debug)]
+enum Part {
+    Literal(char),
+    Group(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +46,15 @@ pub enum InvalidRule {
         pattern: String,
         /// What is wrong, as the library says it.
         reason: String,
+    },
+    /// The replacement refers to a group that the pattern does not have.
+    #[error(
+        "{replacement}: the replacement refers to a group that the pattern does not have: write \
+         $1 for the first group, ${{name}} for a group (?<name>...), or \\$ for a dollar sign"
+    )]
+    Reference {
+        /// The replacement of the rule.
+        replacement: String,
     },
 }
 
@@ -96,7 +112,8 @@ fn replace_rule(body: &str) -> Option<Result<(Option<Rule>, &str), InvalidRule>>
     };
     let compiled = compile(pattern).and_then(|pattern_only| {
         let whole = compile(&format!(r"\A(?:{pattern})\z"))?;
-        let replacement = replacement.to_owned();
+        let replacement = parts(replacement, &pattern_only)
+            .ok_or_else(|| InvalidRule::Reference { replacement: replacement.to_owned() })?;
         Ok((Some(Rule::Replace { whole, pattern: pattern_only, replacement, case }), after))
     });
     Some(compiled)
@@ -133,25 +150,48 @@ impl Rule {
     }
 }
 
-/// Fills the groups into a replacement as Java does: `$12` is group 1 and a 2 if there is no group
-/// 12. A reference to no group stands for itself, as in Apache Kafka.
-fn expand(replacement: &str, found: &Captures<'_>) -> String {
+fn expand(replacement: &[Part], found: &Captures<'_>) -> String {
     let mut text = String::new();
-    let mut rest = replacement.chars();
-    while let Some(next) = rest.next() {
-        match next {
-            '\\' => text.extend(rest.next()),
-            '$' => match group(rest.as_str(), found.len()) {
-                Some((group, digits)) => {
-                    text.push_str(found.get(group).map_or("", |found| found.as_str()));
-                    rest = rest.as_str()[digits..].chars();
-                }
-                None => text.push('$'),
-            },
-            other => text.push(other),
+    for part in replacement {
+        match *part {
+            Part::Literal(literal) => text.push(literal),
+            Part::Group(group) => text.push_str(found.get(group).map_or("", |it| it.as_str())),
         }
     }
     text
+}
+
+/// Parses a replacement as Java does: `$12` is group 1 and a 2 if there is no group 12. A number
+/// beyond the last group is literal text, as in Apache Kafka.
+///
+/// Returns `None` for the references that Java rejects. As literal text they would give all clients
+/// the same name.
+fn parts(replacement: &str, pattern: &Regex) -> Option<Vec<Part>> {
+    let groups = pattern.captures_len();
+    let mut parts = Vec::new();
+    let mut rest = replacement.chars();
+    while let Some(next) = rest.next() {
+        let after = rest.as_str();
+        if next == '\\' {
+            parts.extend(rest.next().map(Part::Literal));
+        } else if next != '$' {
+            parts.push(Part::Literal(next));
+        } else if let Some(braced) = after.strip_prefix('{') {
+            let (name, after) = braced.split_once('}')?;
+            parts.push(Part::Group(pattern.capture_names().position(|it| it == Some(name))?));
+            rest = after.chars();
+        } else if let Some((group, digits)) = group(after, groups) {
+            parts.push(Part::Group(group));
+            rest = after[digits..].chars();
+        } else if after.starts_with(char::is_alphabetic)
+            || (groups == 1 && after.starts_with(char::is_numeric))
+        {
+            return None;
+        } else {
+            parts.push(Part::Literal('$'));
+        }
+    }
+    Some(parts)
 }
 
 /// The group that digits name, and how many of them do.
@@ -223,5 +263,23 @@ mod tests {
         }
         let error = SslPrincipalMapper::parse("RULE:^(?!CN)x$//").unwrap_err();
         assert!(error.to_string().contains("look-around"), "{error}");
+    }
+
+    #[test]
+    fn named_groups_are_expanded() {
+        let rules = "RULE:^CN=(?<cn>[^,]+),OU=(?<unit>[^,]+),.*$/${cn}@${unit}-$1/L";
+        assert_eq!(name(rules, DN).as_deref(), Some("duke@serviceusers-duke"));
+        assert_eq!(name(rules, "CN=Bob,OU=Ops,O=Org").as_deref(), Some("bob@ops-bob"));
+        assert_eq!(name(r"RULE:^CN=(?<cn>.*)$/\${cn}/", "CN=a").as_deref(), Some("${cn}"));
+    }
+
+    #[test]
+    fn a_reference_that_java_rejects_is_an_error() {
+        let named = ["${user}", "${CN}", "${1}", "${}", "${cn", "$cn"];
+        let named = named.map(|replacement| format!("RULE:^CN=(?<cn>.*)$/{replacement}/"));
+        for rules in named.iter().map(String::as_str).chain(["RULE:^CN=.*$/$1/"]) {
+            let error = SslPrincipalMapper::parse(rules).unwrap_err();
+            assert!(matches!(error, InvalidRule::Reference { .. }), "{rules}: {error}");
+        }
     }
 }
