@@ -39,6 +39,12 @@ impl LiveConfig {
         }
     }
 
+    /// These configs with other dynamic configs of this broker, to validate a change.
+    #[must_use]
+    pub fn with_broker(&self, broker: ResourceConfigs) -> Self {
+        Self { broker: Arc::new(broker), ..self.clone() }
+    }
+
     /// The layers that DescribeConfigs shows.
     #[must_use]
     pub fn layers(&self) -> Layers<'_> {
@@ -65,18 +71,16 @@ impl LiveConfig {
     }
 
     /// The text of a config as it is for one listener: what is set for that listener alone counts
-    /// before what is set for all. `None` is null.
+    /// before what is set for all. `None` is null. The text is trimmed, as it was for validation.
     #[must_use]
     pub fn of_listener(&self, listener: &str, name: &str) -> Option<String> {
-        let all = || self.layers().get(name).map(|(text, _)| text.to_owned());
-        self.set_for_listener(listener, name).or_else(all)
+        self.set_for_listener(listener, name).or_else(|| self.text(name))
     }
 
     /// What is set for one listener alone.
     #[must_use]
     pub fn set_for_listener(&self, listener: &str, name: &str) -> Option<String> {
-        let name = format!("listener.name.{}.{name}", listener.to_ascii_lowercase());
-        self.layers().get(&name).map(|(text, _)| text.to_owned())
+        self.text(&format!("listener.name.{}.{name}", listener.to_ascii_lowercase()))
     }
 
     /// What is set as `listener.name.<listener>.<config>`, by listener in lower case.
@@ -90,5 +94,24 @@ impl LiveConfig {
             (prefix.name == config).then(|| (prefix.listener.to_owned(), value))
         });
         set.collect()
+    }
+
+    fn text(&self, name: &str) -> Option<String> {
+        self.layers().get(name).map(|(text, _)| text.trim().to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dynamic_values_are_trimmed() {
+        let dynamic =
+            [("listener.name.a.ssl.client.auth", "required "), ("ssl.client.auth", "\trequested")];
+        let dynamic = dynamic.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let live = LiveConfig::new(Arc::default()).with_broker(dynamic.into());
+        assert_eq!(live.of_listener("A", "ssl.client.auth").as_deref(), Some("required"));
+        assert_eq!(live.of_listener("B", "ssl.client.auth").as_deref(), Some("requested"));
     }
 }

@@ -14,7 +14,7 @@ pub(crate) fn versions(
 ) -> Result<Vec<&'static SupportedProtocolVersion>, TlsError> {
     let known = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)];
     let wanted = &settings.protocols;
-    let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name);
+    let is_wanted = |name: &str| wanted.is_empty() || is_listed(wanted, name);
     let offered: Vec<_> =
         known.iter().filter(|(name, _)| is_wanted(name)).map(|(_, version)| *version).collect();
     if offered.is_empty() {
@@ -35,7 +35,7 @@ pub(crate) fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, Tl
     if wanted.is_empty() {
         return Ok(Arc::new(provider));
     }
-    provider.cipher_suites.retain(|suite| wanted.contains(&java_name(suite)));
+    provider.cipher_suites.retain(|suite| is_listed(wanted, &java_name(suite)));
     if provider.cipher_suites.is_empty() {
         let known: Vec<String> = aws_lc_rs::DEFAULT_CIPHER_SUITES.iter().map(java_name).collect();
         let reason = format!(
@@ -46,6 +46,10 @@ pub(crate) fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, Tl
         return Err(TlsError::Settings(reason));
     }
     Ok(Arc::new(provider))
+}
+
+fn is_listed(list: &[String], name: &str) -> bool {
+    list.iter().any(|item| item.eq_ignore_ascii_case(name))
 }
 
 fn java_name(suite: &SupportedCipherSuite) -> String {
@@ -81,5 +85,12 @@ mod tests {
         assert!(versions(&settings).unwrap_err().to_string().contains("add TLSv1.3"));
         let error = provider(&settings).unwrap_err().to_string();
         assert!(error.contains("expected some of TLS_AES_256_GCM_SHA384, "), "{error}");
+    }
+
+    #[test]
+    fn names_are_read_in_any_letter_case() {
+        let settings = settings("tlsv1.3,TLSV1.2", "tls_aes_128_gcm_sha256");
+        assert_eq!(versions(&settings).unwrap(), [&TLS13, &TLS12]);
+        assert_eq!(provider(&settings).unwrap().cipher_suites.len(), 1);
     }
 }

@@ -39,7 +39,7 @@ pub enum KeyStore {
         /// `ssl.key.password`.
         key_password: Option<Secret>,
     },
-    /// A file, in PEM or PKCS#12.
+    /// A file, in PEM, PKCS#12 or JKS.
     File {
         /// `ssl.keystore.location`.
         path: PathBuf,
@@ -55,7 +55,7 @@ pub enum KeyStore {
 pub enum TrustStore {
     /// `ssl.truststore.certificates`: PEM in the configuration.
     Inline(String),
-    /// A file, in PEM or PKCS#12.
+    /// A file, in PEM, PKCS#12 or JKS.
     File {
         /// `ssl.truststore.location`.
         path: PathBuf,
@@ -103,33 +103,52 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// Reads configs by name. `get` answers with their defaults, too.
+    /// Reads configs by name. `get` answers with their defaults, too. All values are trimmed,
+    /// passwords included (`ConfigDef.parseType`).
     ///
     /// # Errors
-    /// [`TlsError::Settings`] for configs that contradict each other.
+    /// [`TlsError::Settings`] for an unknown value, or configs that contradict each other.
     pub fn read(get: impl Fn(&str) -> Option<String>) -> Result<Self, TlsError> {
-        let get = |name: &str| get(name).filter(|value| !value.trim().is_empty());
+        let get = |name: &str| {
+            get(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+        };
         let list = |name: &str| -> Vec<String> {
             let text = get(name).unwrap_or_default();
             text.split(',').map(|item| item.trim().to_owned()).filter(|it| !it.is_empty()).collect()
         };
-        let is_set = |name: &str| get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        let is_set = |name: &str| choice(&get, name, &[("true", true), ("false", false)]);
+        let client_auth = [
+            ("required", ClientAuth::Required),
+            ("requested", ClientAuth::Requested),
+            ("none", ClientAuth::None),
+        ];
         Ok(Self {
             key_store: key_store(&get)?,
             trust_store: trust_store(&get)?,
-            client_auth: match get("ssl.client.auth").as_deref() {
-                Some("required") => ClientAuth::Required,
-                Some("requested") => ClientAuth::Requested,
-                _ => ClientAuth::None,
-            },
+            client_auth: choice(&get, "ssl.client.auth", &client_auth)?,
             protocols: list("ssl.enabled.protocols"),
             cipher_suites: list("ssl.cipher.suites"),
+            // Only an empty value turns the check off.
             verifies_host: get("ssl.endpoint.identification.algorithm").is_some(),
             principal_rules: get("ssl.principal.mapping.rules").unwrap_or_default(),
-            may_change_subject: is_set("ssl.allow.dn.changes"),
-            may_lose_names: is_set("ssl.allow.san.changes"),
+            may_change_subject: is_set("ssl.allow.dn.changes")?,
+            may_lose_names: is_set("ssl.allow.san.changes")?,
         })
     }
+}
+
+/// Reads a config that takes one of a few words, in any letter case.
+fn choice<T: Copy + Default>(
+    get: &dyn Fn(&str) -> Option<String>,
+    name: &str,
+    choices: &[(&str, T)],
+) -> Result<T, TlsError> {
+    let Some(value) = get(name) else { return Ok(T::default()) };
+    let found = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&value));
+    found.map(|(_, meaning)| *meaning).ok_or_else(|| {
+        let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+        TlsError::Settings(format!("{name} is {value:?}: expected one of {}", words.join(", ")))
+    })
 }
 
 fn key_store(get: &dyn Fn(&str) -> Option<String>) -> Result<Option<KeyStore>, TlsError> {
@@ -214,5 +233,42 @@ mod tests {
         ];
         let shown = format!("{:?}", read(&configs).unwrap());
         assert!(!shown.contains("-secret"), "{shown}");
+    }
+
+    #[test]
+    fn surrounding_whitespace_changes_no_value() {
+        let configs = [
+            ("ssl.client.auth", "required"),
+            ("ssl.keystore.location", "keys"),
+            ("ssl.keystore.password", "a"),
+            ("ssl.key.password", "b"),
+            ("ssl.truststore.location", "trust"),
+            ("ssl.truststore.password", "c"),
+            ("ssl.enabled.protocols", "TLSv1.3"),
+            ("ssl.principal.mapping.rules", "DEFAULT"),
+            ("ssl.allow.dn.changes", "true"),
+            ("ssl.allow.san.changes", "true"),
+        ];
+        let padded = configs.map(|(name, value)| (name, format!("\t{value} \r")));
+        let padded: Vec<_> = padded.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        assert_eq!(read(&padded).unwrap(), read(&configs).unwrap());
+    }
+
+    #[test]
+    fn words_are_read_in_any_letter_case() {
+        let configs = [("ssl.client.auth", "REQUIRED"), ("ssl.allow.dn.changes", "True")];
+        let settings = read(&configs).unwrap();
+        assert_eq!(settings.client_auth, ClientAuth::Required);
+        assert!(settings.may_change_subject);
+    }
+
+    #[test]
+    fn an_unknown_value_never_turns_a_check_off() {
+        for name in ["ssl.client.auth", "ssl.allow.dn.changes", "ssl.allow.san.changes"] {
+            let error = read(&[(name, "require")]).unwrap_err().to_string();
+            assert!(error.starts_with(&format!("{name} is \"require\": expected")), "{error}");
+        }
+        let settings = read(&[("ssl.endpoint.identification.algorithm", "none")]).unwrap();
+        assert!(settings.verifies_host);
     }
 }
