@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_parser::asn1_rs::{Any, Tag, ToDer};
-use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate, X509Name, X509Version};
+use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate, X509Name};
 
 /// Attributes that have a name in RFC 2253; the others are written by their numbers.
 const KEYWORDS: &[(&str, &str)] = &[
@@ -29,14 +29,6 @@ pub(crate) struct Owner {
     pub(crate) names: BTreeSet<String>,
 }
 
-/// A certificate of a version that rustls does not take.
-#[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error(
-    "the certificate has X.509 version {0}, and needs version 3: sign it again with `openssl x509 \
-     -req -extfile FILE`, where FILE has a line like subjectAltName=DNS:HOST"
-)]
-pub(crate) struct OldVersion(u32);
-
 /// The subject of a certificate in DER, as `ssl.principal.mapping.rules` see it; none if it cannot
 /// be read.
 #[must_use]
@@ -53,14 +45,6 @@ pub(crate) fn owner(certificate: &CertificateDer<'_>) -> Option<Owner> {
         subject: distinguished_name(certificate.subject())?,
         names: names.into_iter().flatten().collect(),
     })
-}
-
-/// Looks whether a certificate has version 3. One that cannot be read has other faults.
-pub(crate) fn check_version(certificate: &CertificateDer<'_>) -> Result<(), OldVersion> {
-    let Ok((_, certificate)) = X509Certificate::from_der(certificate) else { return Ok(()) };
-    // In the certificate, versions are counted from 0.
-    let X509Version(version) = certificate.version();
-    if version < X509Version::V3.0 { Err(OldVersion(version + 1)) } else { Ok(()) }
 }
 
 /// Whether the time is within those of the certificate.

@@ -4,14 +4,15 @@ use std::path::Path;
 
 use p12_keystore::{Pkcs12Archive, Pkcs12ImportPolicy};
 use rustls::RootCertStore;
+use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
 };
+use rustls::sign::CertifiedKey;
 
-use crate::certificate::check_version;
 use crate::pem::{self, Block};
 use crate::settings::{KeyStore, Secret, TrustStore};
-use crate::{TlsError, encrypted_key};
+use crate::{TlsError, encrypted_key, unsupported};
 
 /// How a JKS store begins.
 const JKS: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
@@ -54,10 +55,26 @@ pub(crate) fn key_pair(store: &KeyStore) -> Result<KeyPair, TlsError> {
             (origin, pair)
         }
     };
-    if let Some(own) = pair.chain.first() {
-        check_version(own).map_err(|old| content(&origin, old.to_string()))?;
-    }
+    check_key_pair(&pair).map_err(|reason| content(&origin, reason))?;
     Ok(pair)
+}
+
+/// Checks that rustls can sign with the key, and that the key belongs to the certificate.
+fn check_key_pair(pair: &KeyPair) -> Result<(), String> {
+    let own = pair.chain.first().ok_or("has no certificate for its key")?;
+    unsupported::check_version(own).map_err(|reason| reason.to_string())?;
+    let provider = aws_lc_rs::default_provider();
+    let Err(error) = CertifiedKey::from_der(pair.chain.clone(), pair.key.clone_key(), &provider)
+    else {
+        return Ok(());
+    };
+    Err(match (unsupported::key(own), error) {
+        (Some(reason), _) => reason.to_string(),
+        (None, rustls::Error::InconsistentKeys(_)) => {
+            "the key does not belong to the first certificate: put its certificate first".to_owned()
+        }
+        (None, error) => format!("the certificate or its key cannot be used: {error}"),
+    })
 }
 
 /// Reads whom to trust.

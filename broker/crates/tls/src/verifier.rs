@@ -15,8 +15,13 @@ use rustls::{
     SignatureScheme,
 };
 
-use crate::certificate::{OldVersion, check_version, is_valid_at};
+use crate::certificate::is_valid_at;
+use crate::unsupported::{Unsupported, check_version, explain_chain, explain_key};
 use crate::{ClientAuth, TlsError};
+
+/// Clients do not send a certificate that the server could not accept.
+const NO_CERTIFICATE: &str = "peer sent no certificates: the client has none, none from a CA in \
+    the trust store, or one with an unsupported key such as RSA-PSS or DSA";
 
 type Trusted = Vec<CertificateDer<'static>>;
 
@@ -48,25 +53,17 @@ pub(crate) fn of_nodes(
     Ok(Arc::new(Nodes { authorities, trusted, verifies_host }))
 }
 
-/// An error of a handshake. If it is about the version of a certificate, it says only that, without
-/// the names of types that rustls puts around it.
+/// Rewrites a handshake error whose cause is known, without the type names that rustls adds.
 pub(crate) fn readable(error: io::Error) -> io::Error {
-    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<Error>());
-    let old = match cause {
+    let kind = error.kind();
+    let rewritten = match error.get_ref().and_then(|cause| cause.downcast_ref::<Error>()) {
         Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => {
-            reason.downcast_ref::<OldVersion>().copied()
+            reason.downcast_ref::<Unsupported>().map(|reason| io::Error::new(kind, *reason))
         }
+        Some(Error::NoCertificatesPresented) => Some(io::Error::new(kind, NO_CERTIFICATE)),
         _ => None,
     };
-    match old {
-        Some(old) => io::Error::new(error.kind(), old),
-        None => error,
-    }
-}
-
-fn refuse_old_version(certificate: &CertificateDer<'_>) -> Result<(), Error> {
-    check_version(certificate)
-        .map_err(|old| CertificateError::Other(OtherError(Arc::new(old))).into())
+    rewritten.unwrap_or(error)
 }
 
 fn roots(trusted: &Trusted) -> Result<RootCertStore, TlsError> {
@@ -110,11 +107,12 @@ impl ClientCertVerifier for Clients {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        refuse_old_version(certificate)?;
+        check_version(certificate)?;
         if is_trusted(&self.trusted, certificate, now)? {
             return Ok(ClientCertVerified::assertion());
         }
-        self.authorities.verify_client_cert(certificate, intermediates, now)
+        let verified = self.authorities.verify_client_cert(certificate, intermediates, now);
+        verified.map_err(|error| explain_chain(error, certificate, intermediates))
     }
 
     fn verify_tls12_signature(
@@ -123,7 +121,8 @@ impl ClientCertVerifier for Clients {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.authorities.verify_tls12_signature(message, certificate, signed)
+        let verified = self.authorities.verify_tls12_signature(message, certificate, signed);
+        verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn verify_tls13_signature(
@@ -132,7 +131,8 @@ impl ClientCertVerifier for Clients {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.authorities.verify_tls13_signature(message, certificate, signed)
+        let verified = self.authorities.verify_tls13_signature(message, certificate, signed);
+        verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -156,13 +156,13 @@ impl ServerCertVerifier for Nodes {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        refuse_old_version(certificate)?;
+        check_version(certificate)?;
         let verified = if is_trusted(&self.trusted, certificate, now)? {
             verify_server_name(&ParsedCertificate::try_from(certificate)?, host)
         } else {
             let verified =
                 self.authorities.verify_server_cert(certificate, intermediates, host, ocsp, now);
-            verified.map(|_| ())
+            verified.map(|_| ()).map_err(|error| explain_chain(error, certificate, intermediates))
         };
         match verified {
             // The name is looked at last: all else is as it should be.
@@ -180,7 +180,8 @@ impl ServerCertVerifier for Nodes {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.authorities.verify_tls12_signature(message, certificate, signed)
+        let verified = self.authorities.verify_tls12_signature(message, certificate, signed);
+        verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn verify_tls13_signature(
@@ -189,7 +190,8 @@ impl ServerCertVerifier for Nodes {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.authorities.verify_tls13_signature(message, certificate, signed)
+        let verified = self.authorities.verify_tls13_signature(message, certificate, signed);
+        verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

@@ -70,8 +70,7 @@ impl Authority {
     }
 }
 
-/// The path of a file that another program wrote. All of them have the same key, and the password
-/// `test-password`.
+/// The path of a file that another program wrote. The password of all stores is `test-password`.
 pub(crate) fn foreign(name: &str) -> String {
     format!("{}/tests/connections/files/{name}", env!("CARGO_MANIFEST_DIR"))
 }

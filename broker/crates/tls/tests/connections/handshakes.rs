@@ -12,12 +12,11 @@ use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
-use crate::authority::{Authority, connect, foreign};
+use crate::authority::{Authority, connect};
 
 #[tokio::test]
 async fn a_response_of_bytes_and_file_ranges_arrives_as_it_is() {
@@ -156,32 +155,6 @@ async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
     let mut received = vec![0; sent.len()];
     stream.read_exact(&mut received).await.unwrap();
     assert!(received == sent);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_client_with_a_certificate_of_version_1_is_refused_for_that_reason() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    let path = foreign("test-version-1.pem");
-    let provider = Arc::new(aws_lc_rs::default_provider());
-    let key = PrivateKeyDer::from_pem_file(&path).unwrap();
-    let key = provider.key_provider.load_private_key(key).unwrap();
-    let shown = CertifiedKey::new(vec![CertificateDer::from_pem_file(&path).unwrap()], key);
-    let mut trusted = RootCertStore::empty();
-    trusted.add(CertificateDer::from(authority.der().to_vec())).unwrap();
-    let client = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_root_certificates(trusted)
-        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(shown)));
-    let listener = authority.listener(&[("ssl.client.auth", "required")]);
-    let (near, far) = tokio::io::duplex(1 << 16);
-    let host = ServerName::try_from("localhost").unwrap();
-    let connector = tokio_rustls::TlsConnector::from(Arc::new(client));
-    let (accepted, _client) =
-        tokio::join!(listener.accept(Box::new(far)), connector.connect(host, near));
-    let reason = accepted.err().unwrap().to_string();
-    assert!(reason.starts_with("the certificate has X.509 version 1"), "{reason}");
 }
 
 #[tokio::test]

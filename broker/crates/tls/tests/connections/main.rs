@@ -9,5 +9,6 @@
 
 mod authority;
 mod handshakes;
+mod rejections;
 mod stores;
 mod tickets;
