@@ -20,14 +20,14 @@ pub enum TlsError {
         /// What the operating system reported.
         source: io::Error,
     },
-    /// A store in Java's own format.
+    /// A store in Java's format for secret keys.
     #[error(
-        "{path} is a JKS store, which only Java reads: convert it with `keytool -importkeystore \
-         -srckeystore {path} -destkeystore {path}.p12 -deststoretype PKCS12`, and name the new \
-         file",
+        "{path} is a JCEKS store, which is not supported: convert it with `keytool \
+         -importkeystore -srckeystore {path} -srcstoretype JCEKS -destkeystore {path}.p12 \
+         -deststoretype PKCS12`, and name the new file",
         path = path.display()
     )]
-    Jks {
+    Jceks {
         /// The store that has to be converted.
         path: PathBuf,
     },

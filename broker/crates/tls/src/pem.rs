@@ -4,7 +4,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-const BEGIN: &str = "-----BEGIN ";
+/// The start of every PEM object.
+pub(crate) const BEGIN: &str = "-----BEGIN ";
 const DASHES: &str = "-----";
 
 /// One object of a PEM text.

@@ -1,8 +1,11 @@
-//! Keys and certificates out of PEM texts and PKCS#12 stores.
+//! Keys and certificates out of PEM texts, PKCS#12 stores and JKS stores.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
 use p12_keystore::{Pkcs12Archive, Pkcs12ImportPolicy};
+use pkcs8::der::{AnyRef, Decode};
 use rustls::RootCertStore;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{
@@ -10,12 +13,13 @@ use rustls::pki_types::{
 };
 use rustls::sign::CertifiedKey;
 
+use crate::jks::{self, Jks};
 use crate::pem::{self, Block};
 use crate::settings::{KeyStore, Secret, TrustStore};
-use crate::{TlsError, encrypted_key, unsupported};
+use crate::{TlsError, certificate, encrypted_key, pkcs12, unsupported};
 
-/// How a JKS store begins.
-const JKS: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
+/// Largest store file. A bundle of all public CAs has about 200 KiB.
+const FILE_BYTES_MAX: usize = 16 << 20;
 /// How a JCEKS store begins.
 const JCEKS: [u8; 4] = [0xCE, 0xCE, 0xCE, 0xCE];
 /// How an ASN.1 sequence begins, such as a PKCS#12 store.
@@ -32,6 +36,7 @@ pub(crate) struct KeyPair {
 enum Content {
     Pem(String),
     Pkcs12(Vec<u8>),
+    Jks(Vec<u8>),
 }
 
 /// Reads the own key.
@@ -51,6 +56,9 @@ pub(crate) fn key_pair(store: &KeyStore) -> Result<KeyPair, TlsError> {
                     key: private_key(&origin, &text, key_password.as_ref())?,
                 },
                 Content::Pkcs12(store) => pkcs12_key_pair(&origin, &store, password.as_ref())?,
+                Content::Jks(store) => {
+                    jks_key_pair(&origin, &store, password.as_ref(), key_password.as_ref())?
+                }
             };
             (origin, pair)
         }
@@ -87,6 +95,7 @@ pub(crate) fn trusted(store: &TrustStore) -> Result<Vec<CertificateDer<'static>>
             match read(path)? {
                 Content::Pem(text) => certificates(&origin, &text),
                 Content::Pkcs12(store) => pkcs12_trusted(&origin, &store, password.as_ref()),
+                Content::Jks(store) => jks_trusted(&origin, &store, password.as_ref()),
             }
         }
     }
@@ -105,25 +114,65 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, TlsError> {
 }
 
 fn read(path: &Path) -> Result<Content, TlsError> {
-    let bytes =
-        std::fs::read(path).map_err(|source| TlsError::Read { path: path.to_owned(), source })?;
-    if bytes.starts_with(&JKS) || bytes.starts_with(&JCEKS) {
-        return Err(TlsError::Jks { path: path.to_owned() });
+    let invalid = |reason: &str| content(&path.display().to_string(), reason);
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|source| TlsError::Read { path: path.to_owned(), source })?;
+    if bytes.len() > FILE_BYTES_MAX {
+        return Err(invalid("is larger than 16 MiB: name a key store or a trust store"));
+    }
+    if bytes.starts_with(&jks::MAGIC) {
+        return Ok(Content::Jks(bytes));
+    }
+    if bytes.starts_with(&JCEKS) {
+        return Err(TlsError::Jceks { path: path.to_owned() });
+    }
+    // The text between PEM objects can have any encoding.
+    let text = String::from_utf8_lossy(&bytes).into_owned();
+    if text.contains(pem::BEGIN) {
+        return Ok(Content::Pem(text));
+    }
+    if certificate::owner(&CertificateDer::from(bytes.as_slice())).is_some() {
+        return Err(invalid(
+            "is a certificate in DER: convert it to PEM with `openssl x509 -inform DER`",
+        ));
+    }
+    if pkcs12::is_other_der(&bytes) {
+        return Err(invalid(
+            "is DER, but not a PKCS#12 store: convert a key to PEM with `openssl pkey -inform \
+             DER`, or PKCS#7 with `openssl pkcs7 -inform DER -print_certs`",
+        ));
     }
     if bytes.first() == Some(&SEQUENCE) {
         return Ok(Content::Pkcs12(bytes));
     }
-    let text = String::from_utf8(bytes);
-    text.map(Content::Pem)
-        .map_err(|_| content(&path.display().to_string(), "neither PEM nor PKCS#12"))
+    if bytes.starts_with(&[0xFF, 0xFE]) || bytes.starts_with(&[0xFE, 0xFF]) {
+        return Err(invalid("is text in UTF-16: save it as UTF-8"));
+    }
+    Err(invalid("is not PEM (-----BEGIN CERTIFICATE-----), PKCS#12 or JKS"))
 }
 
 fn certificates(origin: &str, text: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let blocks = pem::blocks(text).map_err(|reason| content(origin, reason))?;
+    // They follow the certificate and can restrict its use, so they must not be ignored.
+    let has_trust_settings = |block: &Block<'_>| {
+        block.label == "TRUSTED CERTIFICATE" && AnyRef::from_der(&block.der).is_err()
+    };
+    if blocks.iter().any(has_trust_settings) {
+        let reason = "has a TRUSTED CERTIFICATE with OpenSSL's trust settings, which are not \
+                      supported: remove them with `openssl x509 -in FILE`";
+        return Err(content(origin, reason));
+    }
+    let missing = if blocks.iter().any(|block| block.label == "PKCS7") {
+        "is PKCS#7: convert it with `openssl pkcs7 -print_certs`"
+    } else {
+        "has no certificate (-----BEGIN CERTIFICATE-----)"
+    };
     let is_certificate = |block: &Block<'_>| block.label.ends_with("CERTIFICATE");
     let found: Vec<_> = blocks.into_iter().filter(is_certificate).map(|it| it.der.into()).collect();
     if found.is_empty() {
-        return Err(content(origin, "has no certificate (-----BEGIN CERTIFICATE-----)"));
+        return Err(content(origin, missing));
     }
     Ok(found)
 }
@@ -189,8 +238,10 @@ fn pkcs12_trusted(
     store: &[u8],
     password: Option<&Secret>,
 ) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    // As in Apache Kafka, the MAC is not verified without a password.
+    let unverified = password.is_none().then(|| pkcs12::of_plain_certificates(store)).flatten();
     let password = password.map_or("", Secret::expose);
-    let archive = Pkcs12Archive::from_pkcs12(store, password)
+    let archive = Pkcs12Archive::from_pkcs12(unverified.as_deref().unwrap_or(store), password)
         .map_err(|error| locked(origin, "truststore", &error))?;
     let is_marked = |it: &p12_keystore::CertificateBag| it.trusted || it.local_key_id.is_some();
     let any_marked = archive.certs.iter().any(is_marked);
@@ -201,6 +252,58 @@ fn pkcs12_trusted(
         return Err(content(origin, "has no certificate"));
     }
     Ok(found)
+}
+
+/// Without `ssl.key.password`, the key has the password of the store.
+fn jks_key_pair(
+    origin: &str,
+    store: &[u8],
+    password: Option<&Secret>,
+    key_password: Option<&Secret>,
+) -> Result<KeyPair, TlsError> {
+    let store = open_jks(origin, "keystore", store, password)?;
+    let entry =
+        store.first_key().ok_or_else(|| content(origin, "has no key with a certificate"))?;
+    let failure = match (key_password, password) {
+        (Some(_), _) => "ssl.key.password does not decrypt the key",
+        (None, Some(_)) => "the key has its own password: set ssl.key.password",
+        (None, None) => "the key is encrypted: set ssl.keystore.password",
+    };
+    let key = entry.decrypt(key_password.or(password).map_or("", Secret::expose));
+    let key = key.ok_or_else(|| content(origin, failure))?;
+    let chain = entry.chain.iter().map(|der| CertificateDer::from(der.to_vec())).collect();
+    Ok(KeyPair { chain, key: PrivatePkcs8KeyDer::from(key).into() })
+}
+
+fn jks_trusted(
+    origin: &str,
+    store: &[u8],
+    password: Option<&Secret>,
+) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    let found = open_jks(origin, "truststore", store, password)?.trusted();
+    if found.is_empty() {
+        return Err(content(origin, "has no certificate"));
+    }
+    Ok(found.into_iter().map(|der| CertificateDer::from(der.to_vec())).collect())
+}
+
+/// As in Java, the checksum is not verified without a password.
+fn open_jks<'a>(
+    origin: &str,
+    kind: &str,
+    store: &'a [u8],
+    password: Option<&Secret>,
+) -> Result<Jks<'a>, TlsError> {
+    let malformed = "is a truncated or corrupt JKS store: copy it again, in binary mode";
+    let store = Jks::parse(store).ok_or_else(|| content(origin, malformed))?;
+    if password.is_some_and(|password| !store.has_password(password.expose())) {
+        let reason = format!(
+            "cannot be opened with ssl.{kind}.password: the password is wrong, or the store is \
+             corrupt"
+        );
+        return Err(content(origin, reason));
+    }
+    Ok(store)
 }
 
 fn locked(origin: &str, store: &str, error: &p12_keystore::error::Error) -> TlsError {

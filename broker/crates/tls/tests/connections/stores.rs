@@ -1,6 +1,6 @@
 //! Keys and certificates as people have them.
 
-use barnabas_tls::{TlsListener, TlsSettings};
+use barnabas_tls::{TlsConnector, TlsListener, TlsSettings};
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKey, PrivateKeyChain};
 use pkcs8::{LineEnding, PrivateKeyInfoRef};
 
@@ -86,6 +86,7 @@ async fn what_openssl_and_keytool_wrote_is_opened_by_its_password() {
         ("test-key-pbe-sha1-3des.pem", "ssl.key.password", "does not decrypt the key"),
         ("test-openssl-legacy.p12", "ssl.keystore.password", "cannot be opened with"),
         ("test-keytool.p12", "ssl.keystore.password", "cannot be opened with"),
+        ("test-keytool.jks", "ssl.keystore.password", "cannot be opened with"),
     ];
     for (name, config, refusal) in cases {
         let path = foreign(name);
@@ -112,16 +113,75 @@ fn an_own_certificate_of_version_1_is_refused_with_the_way_to_sign_it_again() {
     assert!(error.contains("`openssl x509 -req -extfile FILE`"), "{error}");
 }
 
+/// The stores are made as in Apache Kafka's documentation: a CA, and a key that it has signed.
+#[tokio::test]
+async fn a_jks_key_can_have_its_own_password() {
+    let (keys, trust) = (foreign("test-keystore.jks"), foreign("test-truststore.jks"));
+    let with = |key_password: &str| {
+        TlsListener::new(read(&[
+            ("ssl.keystore.location", keys.as_str()),
+            ("ssl.keystore.password", "test-password"),
+            ("ssl.key.password", key_password),
+        ]))
+    };
+    let missing = with("").unwrap_err().to_string();
+    assert!(missing.ends_with("set ssl.key.password"), "{missing}");
+    let wrong = with("wrong").unwrap_err().to_string();
+    assert!(wrong.ends_with("ssl.key.password does not decrypt the key"), "{wrong}");
+    let trust =
+        [("ssl.truststore.location", &*trust), ("ssl.truststore.password", "test-password")];
+    let ends = connect(&with("schlüssel").unwrap(), &Authority::new().dialer(None, &trust)).await;
+    assert!(ends.0.is_ok() && ends.1.is_ok());
+}
+
+/// The PKCS#12 store is from `openssl pkcs12 -export -certpbe NONE`.
+#[tokio::test]
+async fn a_trust_store_with_unencrypted_certificates_needs_no_password() {
+    for name in ["test-keytool.jks", "test-plain-certificates.p12"] {
+        let path = foreign(name);
+        let keys = [("ssl.keystore.location", &*path), ("ssl.keystore.password", "test-password")];
+        let listener = TlsListener::new(read(&keys)).unwrap();
+        let dialer = Authority::new().dialer(None, &[("ssl.truststore.location", &*path)]);
+        let ends = connect(&listener, &dialer).await;
+        assert!(ends.0.is_ok() && ends.1.is_ok(), "{name}");
+        let wrong = [("ssl.truststore.location", &*path), ("ssl.truststore.password", "wrong")];
+        let error = TlsConnector::new(read(&wrong)).unwrap_err().to_string();
+        assert!(error.contains("cannot be opened with ssl.truststore.password"), "{error}");
+    }
+}
+
 #[test]
-fn a_jks_store_is_refused_with_the_command_that_converts_it() {
+fn text_around_pem_objects_can_be_anything() {
     let authority = Authority::new();
-    let path = authority.path("old.jks");
-    std::fs::write(&path, [0xFE, 0xED, 0xFE, 0xED, 0, 0, 0, 2]).unwrap();
-    let configs = [("ssl.keystore.location", path.to_str().unwrap())];
-    let error = TlsListener::new(read(&configs)).unwrap_err().to_string();
-    let command = format!(
-        "`keytool -importkeystore -srckeystore {0} -destkeystore {0}.p12 -deststoretype PKCS12`",
-        path.display()
-    );
-    assert!(error.contains(&command), "{error}");
+    let path = authority.path("ca.pem");
+    let pem = std::fs::read_to_string(&path).unwrap().replace('\n', "\r\n");
+    let prefixes: [&[u8]; 3] = [b"\xEF\xBB\xBF", b"subject=Zo\xEB\r\n", b"0 s:CN = ca\r\n"];
+    for prefix in prefixes {
+        std::fs::write(&path, [prefix, pem.as_bytes()].concat()).unwrap();
+        let loaded = TlsConnector::new(authority.settings(None, &[]));
+        assert!(loaded.is_ok(), "{prefix:?}: {loaded:?}");
+    }
+}
+
+#[test]
+fn the_error_names_the_format_of_an_unusable_file() {
+    let authority = Authority::new();
+    let file = |name: &str| std::fs::read(foreign(name)).unwrap();
+    let cases = [
+        (authority.der().to_vec(), "is a certificate in DER"),
+        (parts(&authority).0.serialize_der(), "is DER, but not a PKCS#12 store"),
+        (file("test-trusted-certificate.pem"), "has a TRUSTED CERTIFICATE"),
+        (b"-----BEGIN PKCS7-----\nAQID\n-----END PKCS7-----".to_vec(), "is PKCS#7"),
+        (vec![0xCE, 0xCE, 0xCE, 0xCE, 0, 0, 0, 2], "-srcstoretype JCEKS"),
+        (file("test-truststore.jks")[..100].to_vec(), "is a truncated or corrupt JKS store"),
+        (file("test-keytool.p12"), "cannot be opened with ssl.truststore.password"),
+        (b"\xFF\xFE-\0-\0".to_vec(), "is text in UTF-16"),
+        (Vec::new(), "is not PEM"),
+        (vec![0; (16 << 20) + 1], "is larger than 16 MiB"),
+    ];
+    for (content, expected) in cases {
+        std::fs::write(authority.path("ca.pem"), content).unwrap();
+        let error = TlsConnector::new(authority.settings(None, &[])).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
 }
