@@ -10,6 +10,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
 use rustls::ClientConfig;
+use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
@@ -73,10 +74,13 @@ fn client_config(settings: &TlsSettings, stores: Stores) -> Result<ClientConfig,
     let builder =
         ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
-    Ok(match stores.key_pair {
+    let mut config = match stores.key_pair {
         Some(own) => builder.with_client_auth_cert(own.chain, own.key)?,
         None => builder.with_no_client_auth(),
-    })
+    };
+    // A resumed session would not verify the server's certificate, which may have expired.
+    config.resumption = Resumption::disabled();
+    Ok(config)
 }
 
 /// Opens connections with TLS.

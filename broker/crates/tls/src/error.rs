@@ -57,6 +57,9 @@ pub enum HandshakeError {
     /// The connection broke, or the peers did not agree.
     #[error(transparent)]
     Io(#[from] io::Error),
+    /// The client resumed a session whose certificates are no longer valid.
+    #[error("the client resumed a TLS session whose certificate is no longer valid: {0}")]
+    Resumption(rustls::Error),
     /// The client's certificate has no subject that can be read.
     #[error("the subject of the client's certificate cannot be read")]
     Subject,
