@@ -65,9 +65,19 @@ impl TlsListener {
     /// call. Returns whether something changed.
     ///
     /// # Errors
-    /// [`TlsError`], once for each attempt that fails: everything stays as it is then.
+    /// [`TlsError`], once for each attempt that fails. A store that cannot be used keeps its
+    /// previous content, and does not block other changes.
     pub fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
         self.live.update(settings)
+    }
+
+    /// Checks new settings without applying them. `changed` names the `ssl.*` configs that are set
+    /// or deleted, without a listener prefix.
+    ///
+    /// # Errors
+    /// What [`Self::update`] would report, except for a store that `changed` does not affect.
+    pub fn validate(&self, settings: &TlsSettings, changed: &[&str]) -> Result<(), TlsError> {
+        self.live.validate(settings, changed)
     }
 
     /// Does the handshake with a client, which may send 40 KiB until then. The caller limits its

@@ -8,6 +8,7 @@ use std::time::SystemTime;
 
 use arc_swap::ArcSwap;
 use barnabas_runtime::Unpoisoned;
+use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 
 use crate::certificate::{Owner, owner};
@@ -15,6 +16,7 @@ use crate::store::{KeyPair, key_pair, trusted};
 use crate::{KeyStore, TlsError, TlsSettings, TrustStore};
 
 /// The content of the stores.
+#[derive(Clone)]
 pub(crate) struct Stores {
     pub(crate) key_pair: Option<KeyPair>,
     pub(crate) trusted: Option<Vec<CertificateDer<'static>>>,
@@ -28,12 +30,27 @@ pub(crate) struct Live<T> {
     source: Mutex<Source>,
 }
 
-/// What was last tried, whether it could be used or not.
 struct Source {
-    settings: TlsSettings,
+    /// The settings that were last tried, whether they could be used or not.
+    wanted: TlsSettings,
+    /// The files of `wanted` and `active` at that time.
     files: Vec<Stamp>,
-    /// Whom the certificate in use is for.
-    owner: Option<Owner>,
+    active: Active,
+}
+
+/// Usable settings, with the content of their stores.
+#[derive(Clone)]
+struct Active {
+    settings: TlsSettings,
+    stores: Stores,
+}
+
+/// The result of loading both stores independently.
+struct Reload {
+    /// Has the previous store in place of each one that failed.
+    next: Active,
+    key_error: Option<TlsError>,
+    trust_error: Option<TlsError>,
 }
 
 /// What shows that a file was written since.
@@ -47,10 +64,13 @@ impl<T> Live<T> {
     pub(crate) fn new(settings: TlsSettings, make: Make<T>) -> Result<Self, TlsError> {
         // A file that changes from now on is read again.
         let files = stamps(&settings);
-        let stores = load(&settings)?;
-        let owner = owner_of(&stores);
-        let made = make(&settings, stores)?;
-        let source = Mutex::new(Source { settings, files, owner });
+        let stores = Stores {
+            key_pair: settings.key_store.as_ref().map(key_pair).transpose()?,
+            trusted: load_trusted(&settings)?,
+        };
+        let made = make(&settings, stores.clone())?;
+        let active = Active { settings: settings.clone(), stores };
+        let source = Mutex::new(Source { wanted: settings, files, active });
         Ok(Self { made: ArcSwap::from_pointee(made), make, source })
     }
 
@@ -59,23 +79,58 @@ impl<T> Live<T> {
     }
 
     /// Takes over new settings, if there are any, and files that were written since the last call.
-    /// Returns whether something changed. What cannot be used changes nothing, and is an error
-    /// once.
+    /// Returns whether something changed.
+    ///
+    /// The key store, the trust store and the remaining settings are applied independently, so that
+    /// a broken one cannot delay the removal of a CA. Each attempt reports its errors once.
     pub(crate) fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
         let mut source = self.source.lock().unpoisoned();
-        let settings = settings.unwrap_or_else(|| source.settings.clone());
-        let files = stamps(&settings);
-        if settings == source.settings && files == source.files {
+        let wanted = settings.unwrap_or_else(|| source.wanted.clone());
+        let mut files = stamps(&wanted);
+        files.extend(stamps(&source.active.settings));
+        if wanted == source.wanted && files.iter().all(|file| source.files.contains(file)) {
             return Ok(false);
         }
-        source.settings = settings;
+        let Reload { mut next, key_error, trust_error } = source.active.reload(&wanted);
+        source.wanted = wanted;
         source.files = files;
-        let stores = load(&source.settings)?;
-        let owner = owner_of(&stores);
-        check_owner(&source.settings, source.owner.as_ref(), owner.as_ref())?;
-        self.made.store(Arc::new((self.make)(&source.settings, stores)?));
-        source.owner = owner;
-        Ok(true)
+        let mut errors: Vec<TlsError> = key_error.into_iter().chain(trust_error).collect();
+        let made = match (self.make)(&next.settings, next.stores.clone()) {
+            Ok(made) => made,
+            Err(error) => {
+                errors.push(error);
+                // The active settings, with the new stores. One that was removed may be needed.
+                let mut fallback = source.active.settings.clone();
+                fallback.key_store = next.settings.key_store.or(fallback.key_store);
+                fallback.trust_store = next.settings.trust_store.or(fallback.trust_store);
+                next = source.active.reload(&fallback).next;
+                (self.make)(&next.settings, next.stores.clone())?
+            }
+        };
+        self.made.store(Arc::new(made));
+        source.active = next;
+        if errors.len() > 1 {
+            let messages: Vec<String> = errors.iter().map(ToString::to_string).collect();
+            return Err(TlsError::Settings(messages.join("; ")));
+        }
+        errors.pop().map_or(Ok(true), Err)
+    }
+
+    /// Checks `settings` without applying them. A store that fails is an error only if one of its
+    /// configs is in `changed`.
+    pub(crate) fn validate(
+        &self,
+        settings: &TlsSettings,
+        changed: &[&str],
+    ) -> Result<(), TlsError> {
+        let active = self.source.lock().unpoisoned().active.clone();
+        let Reload { next, key_error, trust_error } = active.reload(settings);
+        let changes = |prefix: &str| changed.iter().any(|name| name.starts_with(prefix));
+        let key_error = key_error.filter(|_| changes("ssl.keystore.") || changes("ssl.key."));
+        match key_error.or(trust_error.filter(|_| changes("ssl.truststore."))) {
+            Some(error) => Err(error),
+            None => (self.make)(&next.settings, next.stores).map(drop),
+        }
     }
 }
 
@@ -85,15 +140,54 @@ impl<T> fmt::Debug for Live<T> {
     }
 }
 
-fn load(settings: &TlsSettings) -> Result<Stores, TlsError> {
-    Ok(Stores {
-        key_pair: settings.key_store.as_ref().map(key_pair).transpose()?,
-        trusted: settings.trust_store.as_ref().map(trusted).transpose()?,
-    })
+impl Active {
+    /// Loads the stores of `wanted`. If one fails, the active store is read again in its place,
+    /// since that file may have been renewed.
+    fn reload(&self, wanted: &TlsSettings) -> Reload {
+        let mut settings = wanted.clone();
+        let (key_pair, key_error) = match self.load_key_pair(wanted) {
+            Ok(key_pair) => (key_pair, None),
+            Err(error) => {
+                settings.key_store.clone_from(&self.settings.key_store);
+                let renewed = self.load_key_pair(&settings);
+                (renewed.unwrap_or_else(|_| self.stores.key_pair.clone()), Some(error))
+            }
+        };
+        let (trusted, trust_error) = match load_trusted(wanted) {
+            Ok(trusted) => (trusted, None),
+            Err(error) => {
+                settings.trust_store.clone_from(&self.settings.trust_store);
+                let renewed = load_trusted(&settings);
+                (renewed.unwrap_or_else(|_| self.stores.trusted.clone()), Some(error))
+            }
+        };
+        let next = Self { settings, stores: Stores { key_pair, trusted } };
+        Reload { next, key_error, trust_error }
+    }
+
+    /// Loads a key store that is to replace the active one.
+    fn load_key_pair(&self, settings: &TlsSettings) -> Result<Option<KeyPair>, TlsError> {
+        let loaded = settings.key_store.as_ref().map(key_pair).transpose()?;
+        let (old, new) = (owner_of(self.stores.key_pair.as_ref()), owner_of(loaded.as_ref()));
+        check_owner(settings, old.as_ref(), new.as_ref())?;
+        Ok(loaded)
+    }
 }
 
-fn owner_of(stores: &Stores) -> Option<Owner> {
-    owner(stores.key_pair.as_ref()?.chain.first()?)
+fn load_trusted(settings: &TlsSettings) -> Result<Option<Vec<CertificateDer<'static>>>, TlsError> {
+    let Some(store) = &settings.trust_store else { return Ok(None) };
+    let certificates = trusted(store)?;
+    let mut roots = RootCertStore::empty();
+    for certificate in &certificates {
+        roots.add(certificate.clone()).map_err(|error| {
+            TlsError::Settings(format!("the trust store has a malformed certificate: {error}"))
+        })?;
+    }
+    Ok(Some(certificates))
+}
+
+fn owner_of(key_pair: Option<&KeyPair>) -> Option<Owner> {
+    owner(key_pair?.chain.first()?)
 }
 
 /// A certificate for somebody else is most likely a mistake, and would lock other nodes out

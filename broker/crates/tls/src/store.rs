@@ -32,6 +32,12 @@ pub(crate) struct KeyPair {
     pub(crate) key: PrivateKeyDer<'static>,
 }
 
+impl Clone for KeyPair {
+    fn clone(&self) -> Self {
+        Self { chain: self.chain.clone(), key: self.key.clone_key() }
+    }
+}
+
 /// What a file holds, whatever its name and `ssl.keystore.type` say.
 enum Content {
     Pem(String),

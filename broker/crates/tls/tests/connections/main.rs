@@ -10,5 +10,6 @@
 mod authority;
 mod handshakes;
 mod rejections;
+mod reloads;
 mod stores;
 mod tickets;
