@@ -70,6 +70,10 @@ impl OffsetCheckpoint {
 
 pub(crate) fn parse(content: &[u8]) -> Result<Offsets, CheckpointError> {
     let mut offsets = Offsets::new();
+    // Apache Kafka creates the file before it has anything to write.
+    if content.is_empty() {
+        return Ok(offsets);
+    }
     for (number, fields) in checkpoint::parse(content)?.into_iter().enumerate() {
         let malformed = CheckpointError::Malformed { entry: number };
         let [topic, partition, offset] = fields[..] else { return Err(malformed) };

@@ -67,6 +67,11 @@ fn offset_checkpoints_are_written_as_kafka_writes_them() {
 }
 
 #[test]
+fn an_empty_offset_checkpoint_is_not_malformed() {
+    assert_eq!(super::offsets::parse(b""), Ok(Offsets::new()));
+}
+
+#[test]
 fn malformed_offset_checkpoints_count_as_empty() {
     let good = "0\n1\nt 0 7\n";
     let file = OffsetCheckpoint::LogStart;

@@ -12,10 +12,12 @@ pub(crate) const EPOCH_FILE: &str = "leader-epoch-checkpoint";
 /// Largest plausible file.
 const BYTES_MAX: u64 = 16 << 20;
 
-/// Reads the file. `Ok(None)` if it is absent or malformed: the log itself has every epoch.
+/// Reads the file. `Ok(None)` if it is absent, empty or malformed: the log itself has every epoch.
 pub(crate) fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<EpochCache>, DiskError> {
     let path = dir.join(EPOCH_FILE);
-    let Some(content) = read_file(disk, &path, BYTES_MAX)? else { return Ok(None) };
+    // Apache Kafka creates the file before it has anything to write.
+    let content = read_file(disk, &path, BYTES_MAX)?.filter(|content| !content.is_empty());
+    let Some(content) = content else { return Ok(None) };
     match parse(&content) {
         Ok(cache) => Ok(Some(cache)),
         Err(error) => {
