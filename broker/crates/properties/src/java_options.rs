@@ -56,7 +56,8 @@ impl fmt::Debug for JavaOptions {
 }
 
 fn words(text: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let (mut words, mut word) = (Vec::new(), String::new());
+    let mut quote: Option<char> = None;
     for (at, character) in text.char_indices() {
         match (quote, character) {
             (Some(open), _) if open == character => quote = None,

@@ -5,13 +5,17 @@ mod bounds;
 mod broker;
 mod error;
 mod groups;
+mod jaas;
 mod listener;
+mod prefixes;
 mod roles;
 mod sasl;
 mod settings;
 mod telemetry;
 mod voter;
 
+#[cfg(test)]
+mod file_tests;
 #[cfg(test)]
 mod tests;
 
@@ -22,5 +26,5 @@ pub use error::{Origin, SettingsError};
 pub use listener::{AdvertisedListener, Listener};
 pub use roles::Roles;
 pub use sasl::{SaslConfig, SaslListener, Tokens};
-pub use settings::{Settings, Unknown};
+pub use settings::{Settings, Unknown, read_text};
 pub use voter::{Voter, parse_voters};

@@ -88,8 +88,10 @@ pub(super) mod reason {
     pub(in super::super) const ASSIGNOR: &str = "there is no other assignor";
     pub(in super::super) const ASYNC: &str = "work is not bound to pools of a fixed size here";
     pub(in super::super) const BACKLOG: &str = "the queue holds 1024";
-    pub(in super::super) const EARLY: &str = "every listener opens when the broker is ready";
-    pub(in super::super) const FEATURES: &str = "feature levels decide which protocols there are";
+    pub(in super::super) const EARLY: &str =
+        "controller listeners open first, and all others when the broker is ready";
+    pub(in super::super) const FEATURES: &str =
+        "the feature levels group.version, share.version and streams.version enable protocols";
     pub(in super::super) const INTERNAL: &str = "it is for Apache Kafka's own tests";
     pub(in super::super) const JMX: &str = "metrics are read at /metrics, not sampled";
     pub(in super::super) const JVM: &str = "there is no JVM to load a Java class";

@@ -1,6 +1,6 @@
 //! What is known about one config.
 
-use super::{ConfigType, Validator};
+use super::{ConfigType, Validator, Value};
 
 /// One config: the facts of Apache Kafka's `ConfigDef.ConfigKey`, and whether we honour it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -68,6 +68,19 @@ impl ConfigDef {
     #[must_use]
     pub fn is_sensitive(&self) -> bool {
         self.config_type == ConfigType::Password
+    }
+
+    /// Whether `text` means the same as the default. The order of list items does not count.
+    #[must_use]
+    pub fn is_default(&self, text: &str) -> bool {
+        let parse = |text: &str| {
+            let mut value = self.config_type.parse(text).filter(|value| !value.is_empty());
+            if let Some(Value::List(items)) = &mut value {
+                items.sort_unstable();
+            }
+            value
+        };
+        parse(text) == self.default.and_then(parse)
     }
 
     /// Whether the value can change while the broker runs.

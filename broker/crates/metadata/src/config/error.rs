@@ -56,12 +56,6 @@ pub enum ConfigError {
         /// Config name.
         name: String,
     },
-    /// A config that must be set is not.
-    #[error("Missing required configuration {name} which has no default value")]
-    Missing {
-        /// Config name.
-        name: &'static str,
-    },
     /// The value asks for what this broker does not do.
     #[error("Configuration {name} cannot be set to {value}: {reason}")]
     Unsupported {

@@ -23,6 +23,7 @@ mod nearest;
 mod offset_reset;
 mod registry;
 mod scope;
+mod spelling;
 mod topic;
 mod topic_config;
 mod validator;
@@ -46,6 +47,7 @@ pub use names::broker_synonyms;
 pub use offset_reset::OffsetReset;
 pub use registry::{definition, definitions, lookup};
 pub use scope::Scope;
+pub use spelling::canonical;
 pub use topic_config::{
     CleanupPolicy, Compression, ThrottledReplicas, TimestampType, TopicConfig, check_topic,
 };

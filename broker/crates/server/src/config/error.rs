@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use barnabas_metadata::config::ConfigError;
-use barnabas_properties::SyntaxError;
+use barnabas_properties::{EncodingError, SyntaxError};
 use thiserror::Error;
 
 /// Where a setting comes from.
@@ -36,6 +36,22 @@ pub enum SettingsError {
         path: PathBuf,
         /// What the operating system reported.
         source: std::io::Error,
+    },
+    /// The file is not text in a supported encoding.
+    #[error("{}: {source}", path.display())]
+    Encoding {
+        /// The file that could not be decoded.
+        path: PathBuf,
+        /// What is wrong with the bytes.
+        source: EncodingError,
+    },
+    /// A required config is not set.
+    #[error("Missing required configuration {name}: set it {place}")]
+    Missing {
+        /// Config name.
+        name: &'static str,
+        /// Where to set it: the file, or the environment variable.
+        place: String,
     },
     /// The file is not a properties file.
     #[error("{}: {source}", path.display())]

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_metadata::config::split_listener_prefix;
 use barnabas_net::ListenerRole;
 use barnabas_security::SecurityProtocol;
 
 use super::error::SettingsError;
+use super::prefixes::check_prefixes;
 use super::roles::Roles;
 use super::settings::Settings;
 
@@ -230,29 +230,6 @@ fn protocols(
         protocols.insert(listener.trim().to_ascii_uppercase(), known);
     }
     Ok(protocols)
-}
-
-/// `listener.name.<listener>.` has to name a listener, in lower case as in Kafka.
-/// Those of controllers may be another node's.
-fn check_prefixes(
-    settings: &Settings,
-    listeners: &[Listener],
-    controller_names: &[String],
-) -> Result<(), SettingsError> {
-    for name in settings.values().keys() {
-        let Some(prefix) = split_listener_prefix(name) else { continue };
-        let own = listeners.iter().map(|listener| &listener.name);
-        let known: BTreeSet<String> =
-            own.chain(controller_names).map(|name| name.to_ascii_lowercase()).collect();
-        if !known.iter().any(|known| known == prefix.listener) {
-            let reason = format!(
-                "{name} is for a listener that there is not: expected one of {}",
-                Vec::from_iter(known).join(", ")
-            );
-            return Err(SettingsError::invalid("listeners", reason));
-        }
-    }
-    Ok(())
 }
 
 /// The advertised listeners: those for clients, and those of controllers.

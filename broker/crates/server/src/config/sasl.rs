@@ -98,6 +98,9 @@ impl SaslConfig {
                  listener.name.<listener>.<mechanism>.{JAAS}"
             );
         }
+        if let Some(file) = settings.jaas() {
+            file.warn_of_ignored_sections();
+        }
         let mut token_endpoints = Vec::new();
         let mut login = |to, name| login(settings, to, name, &mut token_endpoints);
         let name = "sasl.mechanism.inter.broker.protocol";
@@ -174,7 +177,8 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
         }
         if mechanism == Mechanism::Plain {
             let Some(module) = login_module(settings, listener, mechanism)? else {
-                return Err(missing(listener, mechanism, "user_alice=\"alice's password\""));
+                let options = "user_alice=\"alice's password\"";
+                return Err(missing(settings, listener, mechanism, options));
             };
             passwords = module
                 .options
@@ -240,7 +244,7 @@ fn login(
     let options = "username=\"…\" password=\"…\"";
     let module = login_module(settings, to, mechanism)?;
     let Some(LoginModule { mut options, .. }) = module else {
-        return Err(missing(to, mechanism, options));
+        return Err(missing(settings, to, mechanism, options));
     };
     match (options.remove("username"), options.remove("password")) {
         (Some(user), Some(password)) => {
@@ -248,20 +252,25 @@ fn login(
             Ok(Credentials::Fixed(Login { mechanism, user, password }))
         }
         _ => {
-            let name = setting(to, Some(mechanism), JAAS);
+            let is_inline = inline_module(settings, to, mechanism).is_some();
+            let name = match settings.jaas() {
+                Some(file) if !is_inline => file.place(to),
+                _ => setting(to, Some(mechanism), JAAS),
+            };
             let reason = format!("{name} has no username and password for this node: add both");
             Err(SettingsError::invalid(JAAS, reason))
         }
     }
 }
 
+/// As in Kafka, the listener's `sasl.jaas.config` takes precedence over the JAAS file.
 fn login_module(
     settings: &Settings,
     listener: &str,
     mechanism: Mechanism,
 ) -> Result<Option<LoginModule>, SettingsError> {
-    let Some(text) = of_listener(settings, listener, Some(mechanism), JAAS) else {
-        return Ok(None);
+    let Some(text) = inline_module(settings, listener, mechanism) else {
+        return module_in_file(settings, listener, mechanism);
     };
     let invalid = |reason: String| {
         let name = setting(listener, Some(mechanism), JAAS);
@@ -275,6 +284,31 @@ fn login_module(
     Ok(Some(module))
 }
 
+fn inline_module<'a>(
+    settings: &'a Settings,
+    listener: &str,
+    mechanism: Mechanism,
+) -> Option<&'a str> {
+    of_listener(settings, listener, Some(mechanism), JAAS).filter(|text| !text.is_empty())
+}
+
+fn module_in_file(
+    settings: &Settings,
+    listener: &str,
+    mechanism: Mechanism,
+) -> Result<Option<LoginModule>, SettingsError> {
+    let Some(file) = settings.jaas() else { return Ok(None) };
+    match file.module(listener, class(mechanism)) {
+        Ok(module) => Ok(module),
+        // OAUTHBEARER can be configured without a login module.
+        Err(reason) if mechanism == Mechanism::OauthBearer => {
+            tracing::warn!(listener, "ignoring the JAAS file for OAUTHBEARER: {reason}");
+            Ok(None)
+        }
+        Err(reason) => Err(SettingsError::invalid("java.security.auth.login.config", reason)),
+    }
+}
+
 fn class(mechanism: Mechanism) -> &'static str {
     match mechanism {
         Mechanism::Plain => PLAIN_MODULE,
@@ -283,9 +317,21 @@ fn class(mechanism: Mechanism) -> &'static str {
     }
 }
 
-fn missing(listener: &str, mechanism: Mechanism, options: &str) -> SettingsError {
+fn missing(
+    settings: &Settings,
+    listener: &str,
+    mechanism: Mechanism,
+    options: &str,
+) -> SettingsError {
     let name = setting(listener, Some(mechanism), JAAS);
-    let reason = format!("{name} is missing: set it to {} required {options};", class(mechanism));
+    let place = settings.jaas().map_or_else(
+        || "a JAAS file named by -Djava.security.auth.login.config in KAFKA_OPTS".to_owned(),
+        |file| file.place(listener),
+    );
+    let reason = format!(
+        "{name} is missing: set it to {} required {options}; or add that module to {place}",
+        class(mechanism)
+    );
     SettingsError::invalid(JAAS, reason)
 }
 

@@ -1,15 +1,20 @@
 //! Checked settings by name, with where each comes from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use barnabas_metadata::config::{
-    ConfigError, ConfigType, Scope, Support, Value, check, definition, find, foreign, lookup,
-    repeated_items,
+    ConfigError, ConfigType, Scope, Support, Value, canonical, check, definition, find, foreign,
+    lookup, repeated_items,
 };
+use barnabas_properties::{JavaOptions, decode, decode_as_java};
 
 use super::error::{Origin, SettingsError};
+use super::jaas::ServerJaas;
+
+/// A system property in Apache Kafka, and a config here.
+const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 
 /// What becomes of a setting that no config has the name of.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,6 +34,11 @@ pub struct Settings {
     unknown: Unknown,
     /// What was left out, with the reason.
     ignored: BTreeMap<String, &'static str>,
+    /// The properties file, if there is one.
+    file: Option<PathBuf>,
+    /// Configs whose value in the file is UTF-8 outside ASCII.
+    utf8: BTreeSet<String>,
+    jaas: Option<ServerJaas>,
 }
 
 /// Without values: some are passwords.
@@ -45,14 +55,20 @@ impl Settings {
         Self { unknown, ..Self::default() }
     }
 
-    /// Reads a properties file.
+    /// Reads a properties file in UTF-8, ISO 8859-1 or UTF-16.
     ///
     /// # Errors
     /// [`SettingsError`], with file and line.
     pub fn read(path: &Path, unknown: Unknown) -> Result<Self, SettingsError> {
-        let text = std::fs::read_to_string(path)
-            .map_err(|source| SettingsError::Read { path: path.to_owned(), source })?;
-        Self::new(unknown).with(&text, path)
+        let bytes = read_bytes(path)?;
+        let encoding = |source| SettingsError::Encoding { path: path.to_owned(), source };
+        let text = decode(&bytes).map_err(encoding)?;
+        let mut settings = Self::new(unknown).with(&text, path)?;
+        let as_java = decode_as_java(&bytes).map_err(encoding)?;
+        let [ours, of_java] = [text, as_java].map(|text| barnabas_properties::parse(&text));
+        let pairs = ours.into_iter().flatten().zip(of_java.into_iter().flatten());
+        settings.utf8 = pairs.filter(|(a, b)| a.value != b.value).map(|(a, _)| a.name).collect();
+        Ok(settings)
     }
 
     /// Parses the text of a properties file.
@@ -64,7 +80,7 @@ impl Settings {
     }
 
     fn with(self, text: &str, path: &Path) -> Result<Self, SettingsError> {
-        let mut settings = self;
+        let mut settings = Self { file: Some(path.to_owned()), ..self };
         let properties = barnabas_properties::parse(text)
             .map_err(|source| SettingsError::Syntax { path: path.to_owned(), source })?;
         for property in properties {
@@ -103,15 +119,49 @@ impl Settings {
         Ok(())
     }
 
+    /// Applies the system properties in JVM options such as `KAFKA_OPTS`: the JAAS file, and the
+    /// allowed OAuth URLs unless they are set already. Other options are ignored.
+    ///
+    /// # Errors
+    /// As [`Settings::set`]. A JAAS file that cannot be read is reported when a listener needs it.
+    pub fn apply_java_options(&mut self, text: &str) -> Result<(), SettingsError> {
+        let options = JavaOptions::parse(text);
+        self.jaas = ServerJaas::read(&options);
+        match options.property(ALLOWED_URLS) {
+            Some(urls) if !self.values.contains_key(ALLOWED_URLS) => {
+                self.set(ALLOWED_URLS, urls, Origin::Variable("KAFKA_OPTS".to_owned()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether the JVM options name a JAAS file.
+    #[must_use]
+    pub fn has_jaas_file(&self) -> bool {
+        self.jaas.is_some()
+    }
+
+    pub(super) fn jaas(&self) -> Option<&ServerJaas> {
+        self.jaas.as_ref()
+    }
+
     /// Sets one config.
     ///
     /// # Errors
     /// [`SettingsError::Setting`] when it is unknown, ill-typed, out of bounds or not supported.
     pub fn set(&mut self, name: &str, value: &str, origin: Origin) -> Result<(), SettingsError> {
-        let Err(source) = find(Scope::Broker, name).and_then(|found| check(found, name, value))
-        else {
-            self.values.insert(name.to_owned(), value.trim().to_owned());
-            return Ok(());
+        let checked = find(Scope::Broker, name).and_then(|found| {
+            let value = canonical(found, value);
+            check(found, name, &value)?;
+            Ok(value)
+        });
+        let source = match checked {
+            Ok(value) => {
+                self.utf8.remove(name);
+                self.values.insert(name.to_owned(), value);
+                return Ok(());
+            }
+            Err(source) => source,
         };
         let Some(reason) = self.ignorable(&source) else {
             return Err(SettingsError::Setting { origin, source });
@@ -137,13 +187,19 @@ impl Settings {
     pub fn inert(&self) -> impl Iterator<Item = (&str, &'static str)> {
         let known = self.values.iter().filter_map(|(name, value)| {
             let found = find(Scope::Broker, name).ok()?;
-            let changed = found.default != Some(value.as_str());
+            let changed = !found.is_default(value);
             match found.support {
                 Support::Inert(reason) if changed => Some((name.as_str(), reason)),
                 _ => None,
             }
         });
         known.chain(self.ignored.iter().map(|(name, reason)| (name.as_str(), *reason)))
+    }
+
+    /// Configs whose value in the file is UTF-8 outside ASCII. Java reads the same bytes as
+    /// ISO 8859-1, and gets other characters.
+    pub fn read_differently_by_java(&self) -> impl Iterator<Item = &str> {
+        self.utf8.iter().filter(|name| self.values.contains_key(*name)).map(String::as_str)
     }
 
     /// Lists that name something more than once, with what they do: it counts once.
@@ -159,16 +215,20 @@ impl Settings {
     /// The text of a config, or its default; none when that is null. An empty text stands for null.
     ///
     /// # Errors
-    /// [`SettingsError::Setting`] when it must be set and is not.
+    /// [`SettingsError::Missing`] when it must be set and is not.
     pub fn text(&self, name: &'static str) -> Result<Option<&str>, SettingsError> {
-        let missing = |source| SettingsError::Setting { origin: Origin::Preset, source };
-        let definition = lookup(Scope::Broker, name).map_err(missing)?;
+        let unknown = |source| SettingsError::Setting { origin: Origin::Preset, source };
+        let definition = lookup(Scope::Broker, name).map_err(unknown)?;
         let can_be_null = definition.default.is_none() && !definition.required;
         if let Some(value) = self.values.get(name) {
             return Ok(Some(value.as_str()).filter(|value| !can_be_null || !value.is_empty()));
         }
         if definition.required {
-            return Err(missing(ConfigError::Missing { name }));
+            let place = match &self.file {
+                Some(path) => format!("in {}", path.display()),
+                None => format!("with KAFKA_{}", name.to_ascii_uppercase().replace('.', "_")),
+            };
+            return Err(SettingsError::Missing { name, place });
         }
         Ok(definition.default)
     }
@@ -225,4 +285,17 @@ impl Settings {
             _ => Ok(Vec::new()),
         }
     }
+}
+
+/// Reads a text file in any encoding that a properties file can have. Lines end with `\n`.
+///
+/// # Errors
+/// [`SettingsError::Read`] or [`SettingsError::Encoding`].
+pub fn read_text(path: &Path) -> Result<String, SettingsError> {
+    decode(&read_bytes(path)?)
+        .map_err(|source| SettingsError::Encoding { path: path.to_owned(), source })
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, SettingsError> {
+    std::fs::read(path).map_err(|source| SettingsError::Read { path: path.to_owned(), source })
 }

@@ -135,7 +135,7 @@ fn errors_say_where_and_what_to_do() {
             "told apart by TLS, which SASL_PLAINTEXT and PLAINTEXT do not differ in",
         ),
         ("security.inter.broker.protocol=SSL", "no advertised listener is named SSL"),
-        ("listener.name.clients.max.connections=1", "expected one of controller, plaintext"),
+        ("listener.name.PLAINTEXT.max.connections=1", "in lower case, as plaintext"),
         ("inter.broker.listener.name=CONTROLLER", "is not among the advertised"),
         ("barnabas.http.listener=8080", "expected an IP address and a port"),
     ];

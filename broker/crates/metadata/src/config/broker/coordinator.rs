@@ -130,7 +130,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Group protocols that are offered; here all of them, always.",
     )
     .check(Validator::AtLeastOneOf(&["consumer", "classic", "share", "streams"]))
-    .default_only(reason::FEATURES),
+    .inert(reason::FEATURES),
     def("group.coordinator.threads", ConfigType::Int, "4", "Threads of the group coordinator.")
         .at_least(1)
         .high()

@@ -111,7 +111,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .high()
     .internal()
-    .default_only(reason::UNSTABLE),
+    .inert(reason::UNSTABLE),
     def(
         "unstable.feature.versions.enable",
         ConfigType::Boolean,
@@ -120,5 +120,5 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .high()
     .internal()
-    .default_only(reason::UNSTABLE),
+    .inert(reason::UNSTABLE),
 ];

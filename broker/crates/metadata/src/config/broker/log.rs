@@ -238,7 +238,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Whether segment files are allocated at full size.",
     )
     .cluster_wide()
-    .default_only(reason::PREALLOCATE),
+    .inert(reason::PREALLOCATE),
     def(
         "log.retention.bytes",
         ConfigType::Long,

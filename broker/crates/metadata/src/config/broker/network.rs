@@ -53,7 +53,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Listeners that open before the authorizer is ready.",
     )
     .high()
-    .default_only(reason::EARLY),
+    .inert(reason::EARLY),
     null(
         "inter.broker.listener.name",
         ConfigType::String,

@@ -101,7 +101,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Whether transactions may be prepared and completed later.",
     )
     .low()
-    .default_only(reason::UNSTABLE),
+    .inert(reason::UNSTABLE),
     def(
         "transactional.id.expiration.ms",
         ConfigType::Int,

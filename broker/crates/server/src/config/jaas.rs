@@ -1,0 +1,73 @@
+//! Login modules from the JAAS file that the JVM options name (Kafka: `JaasContext`).
+
+use std::path::Path;
+
+use barnabas_properties::{JaasFile, JavaOptions};
+use barnabas_security::sasl::LoginModule;
+
+use super::settings::read_text;
+
+const SERVER_SECTION: &str = "KafkaServer";
+
+/// A JAAS file. A failure to read it counts only when a listener needs a module from it.
+#[derive(Clone, Debug)]
+pub(super) struct ServerJaas {
+    path: String,
+    file: Result<JaasFile, String>,
+}
+
+impl ServerJaas {
+    /// Reads the file that `options` name, if any.
+    pub(super) fn read(options: &JavaOptions) -> Option<Self> {
+        let path = options.jaas_path()?;
+        let text = read_text(Path::new(path)).map_err(|error| error.to_string());
+        let file = text.and_then(|text| {
+            JaasFile::parse(&text, options).map_err(|error| format!("{path}: {error}"))
+        });
+        Some(Self { path: path.to_owned(), file })
+    }
+
+    /// The module of `class` in the section `<listener>.KafkaServer` or, without that section, in
+    /// `KafkaServer`. Several modules of that class are merged; the first value of an option wins.
+    pub(super) fn module(
+        &self,
+        listener: &str,
+        class: &str,
+    ) -> Result<Option<LoginModule>, String> {
+        let file = self.file.as_ref().map_err(Clone::clone)?;
+        let mut found: Option<LoginModule> = None;
+        for entry in file.section(&section_name(file, listener)).unwrap_or_default() {
+            let mut module = LoginModule::parse(&entry.text)
+                .map_err(|error| format!("{}: line {}: {error}", self.path, entry.line))?;
+            if module.class == class {
+                module.options.extend(found.take().into_iter().flat_map(|first| first.options));
+                found = Some(module);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Where the modules of a listener are looked up, for messages.
+    pub(super) fn place(&self, listener: &str) -> String {
+        let section = self.file.as_ref().ok().map(|file| section_name(file, listener));
+        format!("section {} of {}", section.as_deref().unwrap_or(SERVER_SECTION), self.path)
+    }
+
+    /// Warns about sections that are ignored only because of their letter case.
+    pub(super) fn warn_of_ignored_sections(&self) {
+        for name in self.file.iter().flat_map(JaasFile::names) {
+            let lower = name.to_ascii_lowercase();
+            let Some(prefix) = lower.strip_suffix("kafkaserver") else { continue };
+            let expected = format!("{prefix}{SERVER_SECTION}");
+            if name != expected {
+                let path = &self.path;
+                tracing::warn!("{path}: section {name} is ignored: rename it to {expected}");
+            }
+        }
+    }
+}
+
+fn section_name(file: &JaasFile, listener: &str) -> String {
+    let own = format!("{}.{SERVER_SECTION}", listener.to_ascii_lowercase());
+    if file.section(&own).is_some() { own } else { SERVER_SECTION.to_owned() }
+}
