@@ -7,10 +7,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::{alter_configs, incremental_alter_configs};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
 use crate::PATIENCE;
+use crate::client::Client;
 use crate::nodes::{Nodes, eventually};
 
 /// Writes an authority, and a key that it vouches for: that of `CN=node`.
@@ -77,4 +79,72 @@ fn a_running_cluster_turns_tls_on_one_node_after_the_other() {
             assert_eq!(client.create(&topic), ErrorCode::NONE);
         }
     }
+}
+
+#[test]
+fn a_node_rejects_tls_configs_that_it_cannot_use() {
+    let dir = TempDir::new().expect("a directory");
+    write_certificates(dir.path());
+    let [keys, ca, missing] = ["node.pem", "ca.pem", "missing.pem"]
+        .map(|name| dir.path().join(name).display().to_string());
+    let nodes = Nodes::start(&format!(
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
+         ssl.keystore.location={keys}\nssl.truststore.location={ca}\n"
+    ));
+    let padded = format!("{keys} ");
+    let cases = [
+        ("ssl.keystore.location", missing.as_str(), Some("cannot read")),
+        ("ssl.keystore.location", ca.as_str(), Some("has no key")),
+        ("ssl.truststore.location", missing.as_str(), Some("cannot read")),
+        ("ssl.keystore.key", "text", Some("keep either the file or the texts")),
+        ("ssl.cipher.suites", "TLS_RSA_WITH_AES_128_CBC_SHA", Some("is not supported")),
+        ("ssl.keystore.location", padded.as_str(), None),
+    ];
+    // Two of the nodes forward to the active controller.
+    for id in 0..3 {
+        let mut client = nodes.client(id);
+        for (name, value, expected) in cases {
+            let name = format!("listener.name.controller.{name}");
+            for (code, message) in set_by_both_apis(&mut client, id, &name, value) {
+                let message = message.unwrap_or_default();
+                let expected_code =
+                    expected.map_or(ErrorCode::NONE, |_| ErrorCode::INVALID_REQUEST);
+                assert_eq!(code, expected_code, "{name}={value}: {message}");
+                assert!(message.contains(expected.unwrap_or_default()), "{message}");
+            }
+        }
+    }
+}
+
+/// Sets a config of a node with IncrementalAlterConfigs, and again with AlterConfigs.
+fn set_by_both_apis(
+    client: &mut Client,
+    id: i32,
+    name: &str,
+    value: &str,
+) -> [(ErrorCode, Option<String>); 2] {
+    const BROKER: i8 = 4;
+    let (name, value) = (name.to_owned(), Some(value.to_owned()));
+    let resources = vec![incremental_alter_configs::AlterConfigsResource {
+        resource_type: BROKER,
+        resource_name: id.to_string(),
+        configs: vec![incremental_alter_configs::AlterableConfig {
+            name: name.clone(),
+            config_operation: 0,
+            value: value.clone(),
+        }],
+    }];
+    let request = incremental_alter_configs::IncrementalAlterConfigsRequest {
+        resources,
+        validate_only: false,
+    };
+    let incremental = client.ask(1, &request).responses.remove(0);
+    let resources = vec![alter_configs::AlterConfigsResource {
+        resource_type: BROKER,
+        resource_name: id.to_string(),
+        configs: vec![alter_configs::AlterableConfig { name, value }],
+    }];
+    let request = alter_configs::AlterConfigsRequest { resources, validate_only: false };
+    let legacy = client.ask(2, &request).responses.remove(0);
+    [(incremental.error_code, incremental.error_message), (legacy.error_code, legacy.error_message)]
 }

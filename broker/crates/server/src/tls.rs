@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::LiveConfig;
+use barnabas_metadata::config::split_listener_prefix;
 use barnabas_runtime::machine;
 use barnabas_runtime::network::Dialer;
 use barnabas_security::SecurityProtocol;
@@ -112,6 +113,18 @@ impl NodeTls {
         }
     }
 
+    /// Checks proposed configs without applying them. `changed` has the full names of the configs
+    /// that are set or deleted. Reads files.
+    ///
+    /// # Errors
+    /// [`ListenerError`] for the first affected listener that could not use them.
+    pub fn validate(&self, proposed: &LiveConfig, changed: &[&str]) -> Result<(), ListenerError> {
+        self.contexts.iter().try_for_each(|context| {
+            let failed = |source| ListenerError { listener: context.listener.clone(), source };
+            context.validate(proposed, changed).map_err(failed)
+        })
+    }
+
     /// Takes over changed configs, for connections to come.
     pub fn configure(&self, live: &LiveConfig) {
         for context in &self.contexts {
@@ -141,13 +154,31 @@ impl Context {
         }
     }
 
+    fn validate(&self, proposed: &LiveConfig, changed: &[&str]) -> Result<(), TlsError> {
+        let own = changed.iter().copied().filter_map(|name| match split_listener_prefix(name) {
+            Some(prefix) => {
+                prefix.listener.eq_ignore_ascii_case(&self.listener).then_some(prefix.name)
+            }
+            None => Some(name),
+        });
+        let changed: Vec<&str> = own.filter(|name| name.starts_with("ssl.")).collect();
+        if changed.is_empty() {
+            return Ok(());
+        }
+        let settings = settings(proposed, &self.listener, self.protocol)?;
+        match &self.direction {
+            Direction::Incoming(listener) => listener.validate(&settings, &changed),
+            Direction::Outgoing(connector) => connector.validate(&settings, &changed),
+        }
+    }
+
     fn report(&self, updated: Result<bool, TlsError>) {
         let listener = &self.listener;
         match updated {
             Ok(false) => {}
             Ok(true) => tracing::info!(%listener, "new certificates or TLS settings are in use"),
             Err(error) => {
-                tracing::error!(%listener, %error, "new TLS settings cannot be used, the old stay");
+                tracing::error!(%listener, %error, "unusable TLS config, keeping its old value");
             }
         }
     }

@@ -2,17 +2,38 @@
 
 use std::sync::Arc;
 
+use barnabas_metadata::config::AlterOp;
 use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
 
 use super::config_resource::alter;
+use super::tls_change::{Change, take_rejected};
 use crate::api::RequestContext;
+use crate::api::forward::forward;
 use crate::api::refused::Refused;
 use crate::node::Node;
 
-/// Serves the API; the controller decides and writes.
+/// Serves the API. This node validates its own TLS configs; the controller decides and writes.
 pub(crate) async fn handle(
+    node: &Arc<Node>,
+    ctx: &RequestContext,
+    mut request: AlterConfigsRequest,
+) -> AlterConfigsResponse {
+    let rejected = take_rejected(node, ctx, &mut request.resources, id, change);
+    let mut response = AlterConfigsResponse::default();
+    if !request.resources.is_empty() {
+        response = forward(node, ctx, request, |node, ctx, request| {
+            Box::pin(alter_shared(node, ctx, request))
+        })
+        .await;
+    }
+    response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
+    response
+}
+
+/// Alters configs that are in the metadata.
+async fn alter_shared(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterConfigsRequest,
@@ -31,6 +52,12 @@ pub(crate) async fn handle(
 
 fn id(resource: &AlterConfigsResource) -> (i8, &str) {
     (resource.resource_type, &resource.resource_name)
+}
+
+fn change(resource: &AlterConfigsResource) -> Change<'_> {
+    let configs = resource.configs.iter();
+    let edits = configs.map(|it| (it.name.as_str(), Some(AlterOp::Set), it.value.as_deref()));
+    Change { edits: edits.collect(), replaces_all: true }
 }
 
 fn answer(resource: &AlterConfigsResource, refused: Refused) -> AlterConfigsResourceResponse {

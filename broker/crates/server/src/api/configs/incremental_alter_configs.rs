@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use barnabas_metadata::config::AlterOp;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
@@ -11,6 +12,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
+use super::tls_change::{Change, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -24,8 +26,9 @@ pub(crate) async fn handle(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
-    let (loggers, resources): (Vec<_>, Vec<_>) =
+    let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
+    let rejected = take_rejected(node, ctx, &mut resources, id, change);
     let mut response = IncrementalAlterConfigsResponse::default();
     if !resources.is_empty() {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
@@ -34,6 +37,7 @@ pub(crate) async fn handle(
         })
         .await;
     }
+    response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
     let mut seen = BTreeSet::new();
     response.responses.extend(loggers.iter().map(|resource| {
         let allowed = authorize(node, ctx, Operation::AlterConfigs, id(resource));
@@ -75,6 +79,17 @@ async fn alter_shared(
 
 fn id(resource: &AlterConfigsResource) -> (i8, &str) {
     (resource.resource_type, &resource.resource_name)
+}
+
+fn change(resource: &AlterConfigsResource) -> Change<'_> {
+    let edits = resource.configs.iter().map(|config| {
+        (
+            config.name.as_str(),
+            AlterOp::from_value(config.config_operation),
+            config.value.as_deref(),
+        )
+    });
+    Change { edits: edits.collect(), replaces_all: false }
 }
 
 fn answer(resource: &AlterConfigsResource, refused: Refused) -> AlterConfigsResourceResponse {
