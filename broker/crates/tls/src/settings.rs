@@ -135,6 +135,15 @@ impl TlsSettings {
             may_lose_names: is_set("ssl.allow.san.changes")?,
         })
     }
+
+    /// As [`Self::read`], but ignores the configs that only brokers have, as Java clients do.
+    ///
+    /// # Errors
+    /// [`TlsError::Settings`] for configs that contradict each other.
+    pub fn read_for_client(get: impl Fn(&str) -> Option<String>) -> Result<Self, TlsError> {
+        let is_ignored = |name: &str| name == "ssl.client.auth" || name.starts_with("ssl.allow.");
+        Self::read(|name| get(name).filter(|_| !is_ignored(name)))
+    }
 }
 
 /// Reads a config that takes one of a few words, in any letter case.
@@ -270,5 +279,11 @@ mod tests {
         }
         let settings = read(&[("ssl.endpoint.identification.algorithm", "none")]).unwrap();
         assert!(settings.verifies_host);
+    }
+
+    #[test]
+    fn a_client_ignores_the_configs_of_brokers() {
+        let get = |name: &str| (name == "ssl.client.auth").then(|| "true".to_owned());
+        assert_eq!(TlsSettings::read_for_client(get).unwrap(), read(&[]).unwrap());
     }
 }
