@@ -71,7 +71,8 @@ impl Properties {
         let mut dialer = over;
         if protocol.has_tls() {
             let usage = |error: barnabas_tls::TlsError| Error::Usage(error.to_string());
-            let mut settings = TlsSettings::read(|name| self.tls_config(name)).map_err(usage)?;
+            let mut settings =
+                TlsSettings::read_for_client(|name| self.tls_config(name)).map_err(usage)?;
             settings.trust_store.get_or_insert(TrustStore::System);
             let connector = Arc::new(TlsConnector::new(settings).map_err(usage)?);
             dialer = Arc::new(TlsDialer::new(dialer, connector));

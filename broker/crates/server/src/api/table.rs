@@ -40,7 +40,7 @@ pub const ROUTES: &[Route] = &[
     forwarded!(CreateAclsRequest, security::create_acls::handle),
     forwarded!(DeleteAclsRequest, security::delete_acls::handle),
     route!(DescribeConfigsRequest, configs::describe_configs::handle),
-    forwarded!(AlterConfigsRequest, configs::alter_configs::handle),
+    route!(AlterConfigsRequest, configs::alter_configs::handle),
     route!(AlterReplicaLogDirsRequest, cluster::alter_replica_log_dirs::handle),
     route!(DescribeLogDirsRequest, cluster::describe_log_dirs::handle),
     route!(SaslAuthenticateRequest, security::sasl_authenticate::handle),
