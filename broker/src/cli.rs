@@ -40,7 +40,7 @@ pub(crate) enum Command {
 #[derive(Debug, Args)]
 pub(crate) struct Source {
     /// The properties file, with Kafka's names (docs/configuration.md).
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'c', long, value_name = "FILE")]
     pub(crate) config: PathBuf,
     /// Sets one property over the file; can be repeated.
     #[arg(long = "override", value_name = "NAME=VALUE")]
@@ -78,16 +78,23 @@ pub(crate) struct RunArguments {
 #[group(multiple = false)]
 pub(crate) struct VoterArguments {
     /// Empty directories: this controller is the only voter.
-    #[arg(long)]
+    #[arg(short = 's', long)]
     pub(crate) standalone: bool,
     /// Empty directories: these controllers are the voters, as ID@HOST:PORT:DIRECTORY-ID,... The
     /// same on every node. An empty list is none.
-    #[arg(long, value_name = "VOTERS", value_delimiter = ',')]
+    #[arg(short = 'I', long, value_name = "VOTERS", value_delimiter = ',')]
     pub(crate) initial_controllers: Vec<String>,
     /// Empty directories: the voters are those of the running quorum, which this controller may
     /// join.
-    #[arg(long)]
+    #[arg(short = 'N', long)]
     pub(crate) no_initial_controllers: bool,
+}
+
+impl VoterArguments {
+    /// Whether none of the options is given.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.standalone && !self.no_initial_controllers && self.initial_controllers.is_empty()
+    }
 }
 
 #[derive(Debug, Args)]
@@ -95,19 +102,33 @@ pub(crate) struct FormatArguments {
     #[command(flatten)]
     pub(crate) source: Source,
     /// Id of the cluster, the same for all its nodes, as `random-uuid` prints one.
-    #[arg(long, value_name = "ID")]
+    #[arg(short = 't', long, value_name = "ID")]
     pub(crate) cluster_id: String,
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
+    #[command(flatten)]
+    pub(crate) bootstrap: BootstrapArguments,
+    /// Leaves log directories alone that are formatted for this cluster and node already. They get
+    /// no users either.
+    #[arg(short = 'g', long)]
+    pub(crate) ignore_formatted: bool,
+}
+
+/// The feature levels and users that a new cluster starts with.
+#[derive(Debug, Default, Args)]
+pub(crate) struct BootstrapArguments {
+    /// The Apache Kafka release whose feature levels the cluster starts with, as 4.1 or 4.1-IV1.
+    /// The default is the latest.
+    #[arg(short = 'r', long, value_name = "VERSION")]
+    pub(crate) release_version: Option<String>,
+    /// The initial level of one feature, as group.version=1; can be repeated.
+    #[arg(short = 'f', long = "feature", value_name = "NAME=LEVEL")]
+    pub(crate) features: Vec<String>,
     /// A user of the new cluster, as SCRAM-SHA-256=[name=alice,password=…], or with
     /// saltedpassword, salt and iterations; can be repeated. Others on the machine can see what
     /// is typed here.
     #[arg(short = 'S', long, value_name = "CREDENTIAL", value_parser = secret)]
     pub(crate) add_scram: Vec<Secret>,
-    /// Leaves log directories alone that are formatted for this cluster and node already. They get
-    /// no users either.
-    #[arg(long)]
-    pub(crate) ignore_formatted: bool,
 }
 
 #[derive(Debug, Args)]

@@ -1,16 +1,29 @@
 //! The configuration of a container: what its environment variables say, by the rules of the image
-//! `apache/kafka`. A compose file for that image starts this broker, too.
+//! `apache/kafka`. A compose file for that image or for `bitnami/kafka` starts this broker, too.
+
+mod bitnami;
+mod format_arguments;
+
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use barnabas_server::config::{BrokerConfig, Origin, Settings, SettingsError, Unknown};
+use barnabas_server::config::{BrokerConfig, Origin, Settings, SettingsError, Unknown, read_text};
+
+use crate::bootstrap::Bootstrap;
+use crate::cli::VoterArguments;
+use crate::error::StartError;
+use crate::voters::FirstVoters;
+
+use bitnami::Bitnami;
+use format_arguments::FormatOptions;
 
 /// A properties file that somebody may mount. Variables win over it.
-const MOUNTED: &str = "/mnt/shared/config/server.properties";
+const MOUNTED: &str = "mnt/shared/config/server.properties";
 /// Where the files are that [`FILES`] name.
-const SECRETS: &str = "/etc/kafka/secrets";
+const SECRETS: &str = "etc/kafka/secrets";
 const PREFIX: &str = "KAFKA_";
 /// The cluster id of containers that are given none: several have to agree on it.
 const CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
@@ -43,7 +56,7 @@ const FILES: [(&str, &str, Read); 5] = [
 ];
 
 /// What a container is that nobody configures: one node, for clients on the same host.
-const DEFAULTS: [(&str, &str); 12] = [
+const DEFAULTS: [(&str, &str); 7] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
     ("controller.quorum.voters", "1@localhost:9093"),
@@ -51,15 +64,28 @@ const DEFAULTS: [(&str, &str); 12] = [
     ("advertised.listeners", "PLAINTEXT://127.0.0.1:9092"),
     ("controller.listener.names", "CONTROLLER"),
     ("log.dirs", "/tmp/kraft-combined-logs"),
-    ("offsets.topic.replication.factor", "1"),
-    ("transaction.state.log.replication.factor", "1"),
-    ("transaction.state.log.min.isr", "1"),
-    ("share.coordinator.state.topic.replication.factor", "1"),
-    ("share.coordinator.state.topic.min.isr", "1"),
+];
+
+/// Configs of the internal topics that are 1 in such a container.
+const SINGLE_REPLICA: [&str; 5] = [
+    "offsets.topic.replication.factor",
+    "transaction.state.log.replication.factor",
+    "transaction.state.log.min.isr",
+    "share.coordinator.state.topic.replication.factor",
+    "share.coordinator.state.topic.min.isr",
 ];
 
 /// The environment variables of a process, by name.
 pub(crate) type Variables = BTreeMap<String, String>;
+
+/// What a container starts with. All but `config` matter only to empty log directories.
+#[derive(Debug)]
+pub(crate) struct Container {
+    pub(crate) config: BrokerConfig,
+    pub(crate) cluster_id: String,
+    pub(crate) voters: FirstVoters,
+    pub(crate) bootstrap: Bootstrap,
+}
 
 /// A config that a variable sets.
 #[derive(Debug, PartialEq, Eq)]
@@ -82,11 +108,47 @@ impl Value {
         match self {
             Self::Text(text) => Ok(text),
             Self::Path(path) => Ok(path.display().to_string()),
-            Self::ContentOf(path) => match fs::read_to_string(&path) {
-                Ok(content) => Ok(content.trim_end_matches('\n').to_owned()),
-                Err(source) => Err(SettingsError::Read { path, source }),
-            },
+            Self::ContentOf(path) => Ok(read_text(&path)?.trim_end_matches('\n').to_owned()),
         }
+    }
+}
+
+impl Container {
+    /// Reads the variables, and the files that are mounted below `root`. Voters on the command
+    /// line take precedence over those in variables.
+    pub(crate) fn new(
+        variables: &Variables,
+        command_line: &VoterArguments,
+        root: &Path,
+    ) -> Result<Self, StartError> {
+        let mut settings = settings(variables, root)?;
+        let bitnami = Bitnami::detect(variables, root, &settings)?;
+        if bitnami.is_none() && settings.values().is_empty() {
+            for (name, value) in DEFAULTS.into_iter().chain(SINGLE_REPLICA.map(|it| (it, "1"))) {
+                set_default(&mut settings, name, value)?;
+            }
+        }
+        let java_options = java_options(variables);
+        let users = match &bitnami {
+            Some(bitnami) => bitnami.apply(&mut settings, &java_options)?,
+            None => settings.apply_java_options(&java_options).map(|()| Vec::new())?,
+        };
+        let config = BrokerConfig::new(settings)?;
+        let is_dynamic = config.quorum.voters.is_empty();
+        let options = non_empty(variables, "STORAGE_FORMAT_ARGS").unwrap_or_default();
+        let options = FormatOptions::from_variable(options)?;
+        let mut voters =
+            if command_line.is_empty() { options.voters } else { command_line.clone() };
+        let initial = bitnami.as_ref().and_then(Bitnami::initial_controllers);
+        if let Some(initial) = initial.filter(|_| is_dynamic && voters.is_empty()) {
+            voters.initial_controllers = initial.split(',').map(str::to_owned).collect();
+        }
+        let voters = FirstVoters::new(&voters, &config)?;
+        let mut bootstrap = Bootstrap::new(&options.bootstrap, is_dynamic)?;
+        users.into_iter().try_for_each(|user| bootstrap.add_user(user))?;
+        let of_bitnami = bitnami.as_ref().and_then(Bitnami::cluster_id);
+        let cluster_id = non_empty(variables, "CLUSTER_ID").or(of_bitnami).unwrap_or(CLUSTER_ID);
+        Ok(Self { config, cluster_id: cluster_id.to_owned(), voters, bootstrap })
     }
 }
 
@@ -98,31 +160,47 @@ pub(crate) fn variables() -> Variables {
     std::env::vars_os().filter_map(text).collect()
 }
 
-/// The cluster that an empty container joins.
-pub(crate) fn cluster_id(variables: &Variables) -> &str {
-    let given = variables.get("CLUSTER_ID").filter(|id| !id.is_empty());
-    given.map_or(CLUSTER_ID, String::as_str)
+/// The options that a JVM of Apache Kafka would get. Later ones take precedence.
+pub(crate) fn java_options(variables: &Variables) -> String {
+    let options = ["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"].map(|name| non_empty(variables, name));
+    options.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
-/// The configuration that the mounted file and the variables give, or else the defaults.
-pub(crate) fn config(variables: &Variables) -> Result<BrokerConfig, SettingsError> {
-    let mounted = Path::new(MOUNTED);
+/// The settings of the mounted file and of the plain `KAFKA_` variables.
+fn settings(variables: &Variables, root: &Path) -> Result<Settings, SettingsError> {
+    let mounted = Some(root.join(MOUNTED)).filter(|path| path.exists());
     // Apache Kafka ignores unknown configs, and Kubernetes adds variables for Services, such as
     // KAFKA_PORT for one named kafka.
-    let mut settings = if mounted.exists() {
-        Settings::read(mounted, Unknown::Ignore)?
-    } else {
-        Settings::new(Unknown::Ignore)
+    let mut settings = match mounted.or_else(|| bitnami::mounted(root, "server.properties")) {
+        Some(path) => Settings::read(&path, Unknown::Ignore)?,
+        None => Settings::new(Unknown::Ignore),
     };
     for Setting { variable, name, value } in named(variables) {
         settings.apply_variable(&variable, &name, &value.read()?)?;
     }
-    if settings.values().is_empty() {
-        for (name, value) in DEFAULTS {
-            settings.set(name, value, Origin::Preset)?;
+    // Apache's image reads these variables only for a listener with SSL at the end of its name.
+    // For other names they fill gaps, if their files exist.
+    let advertised = non_empty(variables, "KAFKA_ADVERTISED_LISTENERS");
+    let is_required = advertised.is_some_and(|listeners| listeners.contains("SSL://"));
+    let has_any = !settings.values().is_empty();
+    for (variable, name, value) in FILES {
+        let Some(file) = non_empty(variables, variable) else { continue };
+        let file = root.join(SECRETS).join(file);
+        if is_required || (has_any && file.exists() && !has_store(&settings, name)) {
+            settings.apply_variable(variable, name, &value(file).read()?)?;
         }
     }
-    BrokerConfig::new(settings)
+    Ok(settings)
+}
+
+/// Whether `name` is set, or is the location of a store that is given as PEM text.
+fn has_store(settings: &Settings, name: &str) -> bool {
+    let inline = match name {
+        "ssl.keystore.location" => "ssl.keystore.key",
+        "ssl.truststore.location" => "ssl.truststore.certificates",
+        _ => name,
+    };
+    settings.values().keys().any(|key| key == name || key.ends_with(inline))
 }
 
 /// What the variables set, by `KafkaDockerWrapper` and the scripts around it.
@@ -130,24 +208,32 @@ fn named(variables: &Variables) -> Vec<Setting> {
     let is_file = |name: &str| FILES.iter().any(|(variable, ..)| *variable == name);
     let plain = variables.iter().filter_map(|(variable, value)| {
         let rest = variable.strip_prefix(PREFIX)?;
-        let is_config = !NO_CONFIGS.contains(&variable.as_str()) && !is_file(variable);
+        let is_other = NO_CONFIGS.contains(&variable.as_str()) || bitnami::owns(variable);
+        let is_config = !is_other && !is_file(variable);
         is_config.then(|| setting(variable, &config_name(rest), Value::Text(value.clone())))
     });
     let mut settings: Vec<Setting> = plain.collect();
-    let text = |name: &str| variables.get(name).filter(|value| !value.is_empty());
+    let text = |name: &str| non_empty(variables, name);
     let Some(advertised) = text("KAFKA_ADVERTISED_LISTENERS") else { return settings };
-    let is_controller = text("KAFKA_PROCESS_ROLES").is_some_and(|roles| roles == "controller");
-    if text("KAFKA_LISTENERS").is_none() && !is_controller {
+    let is_controller = text("KAFKA_PROCESS_ROLES") == Some("controller");
+    let has_listeners = text("KAFKA_LISTENERS").or(text("KAFKA_CFG_LISTENERS")).is_some();
+    if !has_listeners && !is_controller {
         let listeners = Value::Text(on_all_addresses(advertised));
         settings.push(setting("KAFKA_ADVERTISED_LISTENERS", "listeners", listeners));
     }
-    if advertised.contains("SSL://") {
-        settings.extend(FILES.iter().filter_map(|(variable, name, value)| {
-            let file = Path::new(SECRETS).join(text(variable)?);
-            Some(setting(variable, name, value(file)))
-        }));
-    }
     settings
+}
+
+fn non_empty<'a>(variables: &'a Variables, name: &str) -> Option<&'a str> {
+    variables.get(name).map(String::as_str).filter(|value| !value.is_empty())
+}
+
+/// Sets a config unless it is set.
+fn set_default(settings: &mut Settings, name: &str, value: &str) -> Result<(), SettingsError> {
+    if settings.values().contains_key(name) {
+        return Ok(());
+    }
+    settings.set(name, value, Origin::Preset)
 }
 
 fn setting(variable: &str, name: &str, value: Value) -> Setting {
@@ -169,100 +255,4 @@ fn on_all_addresses(advertised: &str) -> String {
         )
     };
     advertised.split(',').map(listener).collect::<Vec<_>>().join(",")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn of(variables: &[(&str, &str)]) -> Variables {
-        variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
-    }
-
-    fn find(variables: &[(&str, &str)], name: &str) -> Option<Value> {
-        // As in a file, the last counts.
-        named(&of(variables)).into_iter().rfind(|found| found.name == name).map(|it| it.value)
-    }
-
-    fn text(value: &str) -> Option<Value> {
-        Some(Value::Text(value.to_owned()))
-    }
-
-    #[test]
-    fn underscores_say_what_separates_the_words_of_a_config() {
-        for (variable, name) in [
-            ("NODE_ID", "node.id"),
-            ("ABC__DEF", "abc_def"),
-            ("ABC___DEF", "abc-def"),
-            (
-                "LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG",
-                "listener.name.sasl_ssl.plain.sasl.jaas.config",
-            ),
-        ] {
-            assert_eq!(config_name(variable), name);
-        }
-    }
-
-    #[test]
-    fn what_is_for_the_jvm_is_no_config() {
-        let others = [("KAFKA_HEAP_OPTS", "-Xmx1g"), ("KAFKA_OPTS", ""), ("PATH", "/bin")];
-        assert!(named(&of(&others)).is_empty());
-    }
-
-    #[test]
-    fn a_broker_listens_where_its_advertised_ports_are() {
-        let advertised = ("KAFKA_ADVERTISED_LISTENERS", "A://broker:19092,B://[::1]:9092");
-        let everywhere = text("A://0.0.0.0:19092,B://0.0.0.0:9092");
-        assert_eq!(find(&[advertised], "listeners"), everywhere);
-        assert_eq!(find(&[advertised, ("KAFKA_LISTENERS", "")], "listeners"), everywhere);
-        let said = ("KAFKA_LISTENERS", "A://:1");
-        assert_eq!(find(&[advertised, said], "listeners"), text("A://:1"));
-        let controller = ("KAFKA_PROCESS_ROLES", "controller");
-        assert_eq!(find(&[advertised, controller], "listeners"), None);
-    }
-
-    #[test]
-    fn stores_and_passwords_are_files_among_the_secrets() {
-        let store = ("KAFKA_SSL_KEYSTORE_FILENAME", "broker.p12");
-        let password = ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "password");
-        let secure = ("KAFKA_ADVERTISED_LISTENERS", "SASL_SSL://broker:9093");
-        let variables = [store, password, secure];
-        let file = |name| Path::new(SECRETS).join(name);
-        let location = Some(Value::Path(file("broker.p12")));
-        assert_eq!(find(&variables, "ssl.keystore.location"), location);
-        let content = Some(Value::ContentOf(file("password")));
-        assert_eq!(find(&variables, "ssl.keystore.password"), content);
-        let open = ("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://broker:9092");
-        assert_eq!(named(&of(&[store, open])).len(), 2);
-    }
-
-    #[test]
-    fn containers_that_nobody_configures_start() {
-        let service = ("KAFKA_PORT", "tcp://10.0.0.1:9092");
-        for variables in [of(&[]), of(&[service, ("KAFKA_HEAP_OPTS", "-Xmx1g")])] {
-            let config = config(&variables).expect("valid");
-            assert_eq!(config.advertised[0].host, "127.0.0.1");
-            assert_eq!(cluster_id(&variables), CLUSTER_ID);
-        }
-    }
-
-    #[test]
-    fn the_example_for_docker_compose_is_valid_and_stays_on_its_host() {
-        let example = fs::read_to_string("../compose.yaml").unwrap();
-        let image = format!("image: localhost/barnabas/broker:{}\n", env!("CARGO_PKG_VERSION"));
-        assert!(example.contains(&image) && example.contains("- 127.0.0.1:9092:9092\n"));
-        let lines = example.lines().filter_map(|line| line.trim().split_once(": "));
-        let variables: Vec<_> = lines.filter(|(name, _)| name.starts_with(PREFIX)).collect();
-        let config = config(&of(&variables)).expect("valid");
-        assert_eq!(config.settings().inert().next(), None);
-        let advertised = config.advertised.iter().map(|it| (it.host.as_str(), it.port));
-        assert_eq!(advertised.collect::<Vec<_>>(), [("127.0.0.1", 9092), ("kafka", 19092)]);
-    }
-
-    #[test]
-    fn a_mistake_is_answered_with_the_variable() {
-        let variables = of(&[("KAFKA_NUM_PARTITIONS", "many")]);
-        let error = config(&variables).expect_err("no number").to_string();
-        assert!(error.starts_with("KAFKA_NUM_PARTITIONS: "), "{error}");
-    }
 }

@@ -79,6 +79,20 @@ pub enum StartError {
          --no-initial-controllers to join a quorum that runs, or set controller.quorum.voters"
     )]
     VotersUnsaid,
+    #[error("cannot format: {0}")]
+    Features(String),
+    #[error(
+        "STORAGE_FORMAT_ARGS: {0}; expected --release-version, --feature, --add-scram, and at most \
+         one of --standalone, --initial-controllers and --no-initial-controllers"
+    )]
+    FormatVariable(clap::error::ErrorKind),
+    #[error(
+        "{} was formatted with {name} level {feature_level}, which this release does not support: \
+         it reads the feature levels of Apache Kafka 3.3 to 4.3. No file was changed. If the node \
+         has never run, remove its data and format it with --release-version 4.3",
+        .dir.display()
+    )]
+    UnsupportedLevel { dir: PathBuf, name: String, feature_level: i16 },
     #[error("--add-scram: {0}")]
     AddScram(#[from] AddScramError),
     #[error("log filter {0:?}: {1}")]

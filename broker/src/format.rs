@@ -3,9 +3,6 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use barnabas_controller::bootstrap_records;
-use barnabas_metadata::feature::MetadataVersion;
-use barnabas_metadata::record::MetadataRecord;
 use barnabas_runtime::machine;
 use barnabas_server::config::{BrokerConfig, Settings, Unknown};
 use barnabas_server::metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
@@ -13,9 +10,10 @@ use barnabas_storage::directory::{MetaProperties, MetaPropertiesError};
 use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;
 
+use crate::bootstrap::Bootstrap;
 use crate::cli::{FormatArguments, Source};
+use crate::environment;
 use crate::error::StartError;
-use crate::scram;
 use crate::voters::FirstVoters;
 
 /// Longest cluster id, in bytes.
@@ -35,7 +33,7 @@ pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
     let config = read(&arguments.source)?;
     check_cluster_id(&arguments.cluster_id)?;
     let voters = FirstVoters::new(&arguments.voters, &config)?;
-    let users = arguments.add_scram.iter().map(scram::record).collect::<Result<Vec<_>, _>>()?;
+    let bootstrap = Bootstrap::new(&arguments.bootstrap, config.quorum.voters.is_empty())?;
     let disk = RealDisk;
     let has_metadata = MetaProperties::load(&disk, &config.metadata_log_dir)?.is_some();
     if !has_metadata {
@@ -49,16 +47,16 @@ pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
             MetaProperties::check(&[(dir, meta)], Some(&arguments.cluster_id), config.node_id)?;
             continue;
         }
-        let meta = format(&disk, &dir, &arguments.cluster_id, &config, &voters, &users)?;
+        let meta = format(&disk, &dir, &arguments.cluster_id, &config, &voters, &bootstrap)?;
         println!(
             "Formatted {} for cluster {} with metadata.version {}: directory id {}.",
             dir.display(),
             meta.cluster_id,
-            MetadataVersion::LATEST_PRODUCTION,
+            bootstrap.version,
             meta.directory_id,
         );
     }
-    if has_metadata && !users.is_empty() {
+    if has_metadata && !arguments.bootstrap.add_scram.is_empty() {
         warn_of_missing_users(&config.metadata_log_dir);
     }
     Ok(())
@@ -85,6 +83,7 @@ pub(crate) fn read(source: &Source) -> Result<BrokerConfig, StartError> {
     for text in &source.overrides {
         settings.apply_override(text)?;
     }
+    settings.apply_java_options(&environment::java_options(&environment::variables()))?;
     Ok(BrokerConfig::new(settings)?)
 }
 
@@ -101,6 +100,17 @@ pub fn prepare(
     config: &BrokerConfig,
     cluster_id: Option<&str>,
     voters: &FirstVoters,
+) -> Result<Vec<Formatted>, StartError> {
+    prepare_with(disk, config, cluster_id, voters, &Bootstrap::default())
+}
+
+/// [`prepare`], with the records that empty directories get.
+pub(crate) fn prepare_with(
+    disk: &dyn Disk,
+    config: &BrokerConfig,
+    cluster_id: Option<&str>,
+    voters: &FirstVoters,
+    bootstrap: &Bootstrap,
 ) -> Result<Vec<Formatted>, StartError> {
     if let Some(id) = cluster_id {
         check_cluster_id(id)?;
@@ -125,7 +135,7 @@ pub fn prepare(
     }
     for dir in missing {
         let Some(cluster_id) = &cluster_id else { return Err(StartError::NotFormatted(dir)) };
-        match format(disk, &dir, cluster_id, config, voters, &[]) {
+        match format(disk, &dir, cluster_id, config, voters, bootstrap) {
             Ok(meta) => {
                 let path = dir.display();
                 tracing::info!(dir = %path, cluster_id, "formatted an empty log directory");
@@ -199,7 +209,7 @@ fn format(
     cluster_id: &str,
     config: &BrokerConfig,
     voters: &FirstVoters,
-    users: &[MetadataRecord],
+    bootstrap: &Bootstrap,
 ) -> Result<MetaProperties, StartError> {
     disk.create_dir(dir)?;
     // It describes the metadata log of an earlier format.
@@ -207,9 +217,7 @@ fn format(
         Err(error) if !error.is_not_found() => return Err(error.into()),
         _ => {}
     }
-    let mut records = bootstrap_records(MetadataVersion::LATEST_PRODUCTION);
-    records.extend_from_slice(users);
-    write_bootstrap(disk, dir, records)?;
+    write_bootstrap(disk, dir, bootstrap.records.clone())?;
     let node_id = config.node_id;
     let holds_metadata = dir == config.metadata_log_dir;
     let given = voters.directory(node_id).filter(|_| holds_metadata);

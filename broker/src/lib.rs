@@ -1,6 +1,7 @@
 //! A Kafka broker and controller without the JVM: what the binary is made of, so that a simulator
 //! can run many of them in one process.
 
+mod bootstrap;
 mod cli;
 mod environment;
 mod error;

@@ -7,6 +7,7 @@ use barnabas_security::SecurityProtocol;
 use barnabas_server::config::{BrokerConfig, Listener, Origin, Settings, SettingsError};
 
 use crate::cli::DevArguments;
+use crate::environment;
 
 /// One broker and controller on this machine.
 pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsError> {
@@ -38,6 +39,7 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
     for text in &arguments.overrides {
         settings.apply_override(text)?;
     }
+    settings.apply_java_options(&environment::java_options(&environment::variables()))?;
     BrokerConfig::new(settings)
 }
 

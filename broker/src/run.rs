@@ -1,7 +1,7 @@
 //! The life of the process: read, start, wait, stop.
 
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::task::Poll;
 
 use barnabas_runtime::Machine;
@@ -11,7 +11,9 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::bootstrap::{self, Bootstrap};
 use crate::cli::{ContainerArguments, DevArguments, LogArguments, RunArguments};
+use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;
 use crate::voters::FirstVoters;
@@ -30,7 +32,8 @@ pub(crate) fn command(
     arguments.source.overrides.extend(properties);
     let config = format::read(&arguments.source)?;
     let voters = FirstVoters::new(&arguments.voters, &config)?;
-    execute(&machine, &config, arguments.cluster_id.as_deref(), &voters, async |_| {})
+    let cluster_id = arguments.cluster_id.as_deref();
+    execute(&machine, &config, cluster_id, &voters, &Bootstrap::default(), async |_| {})
 }
 
 /// The properties that somebody writes down for this broker; `None` when the process is asked to
@@ -71,7 +74,8 @@ pub(crate) fn dev(
         None => format::new_id().to_string(),
     };
     let dir = arguments.dir.display().to_string();
-    execute(&machine, &config, Some(&cluster_id), &FirstVoters::default(), async |service| {
+    let (voters, bootstrap) = (FirstVoters::default(), Bootstrap::default());
+    execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |service| {
         for address in service.clients() {
             print_line(&format!("Barnabas serves Kafka clients on {address}, data in {dir}."));
             print_line(&format!("Try: echo hello | kcat -b {address} -P -t greetings"));
@@ -91,12 +95,10 @@ pub(crate) fn container(
     log_arguments: &LogArguments,
 ) -> Result<(), StartError> {
     let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
-    let variables = environment::variables();
-    let config = environment::config(&variables)?;
-    let known = format::cluster_of(&RealDisk, &config)?;
-    let cluster_id = known.as_deref().unwrap_or(environment::cluster_id(&variables));
-    let voters = FirstVoters::new(&arguments.voters, &config)?;
-    execute(&machine, &config, Some(cluster_id), &voters, async |_| {})
+    let Container { config, cluster_id, voters, bootstrap } =
+        Container::new(&environment::variables(), &arguments.voters, Path::new("/"))?;
+    let cluster_id = format::cluster_of(&RealDisk, &config)?.unwrap_or(cluster_id);
+    execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |_| {})
 }
 
 /// Serves the page. Says where it is, or why there is none: the broker does without it.
@@ -120,6 +122,7 @@ fn execute(
     config: &BrokerConfig,
     cluster_id: Option<&str>,
     voters: &FirstVoters,
+    bootstrap: &Bootstrap,
     ready: impl AsyncFnOnce(&mut Service),
 ) -> Result<(), StartError> {
     for (name, reason) in config.settings().inert() {
@@ -128,8 +131,15 @@ fn execute(
     for (name, items) in config.settings().repeated() {
         tracing::warn!(name, ?items, "a list names items more than once, each counts once");
     }
+    for name in config.settings().read_differently_by_java() {
+        tracing::warn!(
+            "{name} has non-ASCII characters, read as UTF-8; Java reads properties files as \
+             ISO 8859-1, so use escapes such as \\u00e4 here and in the files of Java clients"
+        );
+    }
     raise_open_files();
-    let dirs = format::prepare(machine.disk.as_ref(), config, cluster_id, voters)?;
+    bootstrap::check_supported(config)?;
+    let dirs = format::prepare_with(machine.disk.as_ref(), config, cluster_id, voters, bootstrap)?;
     let runtime = runtime().map_err(StartError::Runtime)?;
     let result = runtime.block_on(async {
         let mut stop = Stop::new().map_err(StartError::Runtime)?;

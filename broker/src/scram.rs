@@ -54,8 +54,7 @@ pub(crate) fn record(argument: &Secret) -> Result<MetadataRecord, AddScramError>
     let salted = parts.remove("saltedpassword");
     let credential = match (parts.remove("password"), salted) {
         (Some(password), _) => {
-            let new = || random_text(&machine::random::<[u8; 26]>()).into_bytes();
-            ScramCredential::new(mechanism, password, &salt.unwrap_or_else(new), steps)
+            ScramCredential::new(mechanism, password, &salt.unwrap_or_else(new_salt), steps)
         }
         (None, Some(salted)) => {
             let salted = decode("saltedpassword", salted)?;
@@ -67,15 +66,35 @@ pub(crate) fn record(argument: &Secret) -> Result<MetadataRecord, AddScramError>
     if let Some((unknown, _)) = parts.pop_first() {
         return Err(AddScramError::Unknown(unknown.to_owned()));
     }
-    Ok(UserScramCredentialRecord {
+    Ok(credential_record(name, mechanism, credential))
+}
+
+/// The record of a password, with a random salt and the default number of iterations.
+pub(crate) fn of_password(mechanism: ScramMechanism, name: &str, password: &str) -> MetadataRecord {
+    let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
+    let credential = ScramCredential::new(mechanism, password, &new_salt(), iterations);
+    credential_record(name.to_owned(), mechanism, credential)
+}
+
+fn credential_record(
+    name: String,
+    mechanism: ScramMechanism,
+    credential: ScramCredential,
+) -> MetadataRecord {
+    UserScramCredentialRecord {
         name,
         mechanism: mechanism.id(),
+        // At most `ITERATIONS_MAX`.
+        iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
         salt: credential.salt.into(),
         stored_key: credential.stored_key.into(),
         server_key: credential.server_key.into(),
-        iterations: i32::try_from(iterations).map_err(|_| AddScramError::Iterations)?,
     }
-    .into())
+    .into()
+}
+
+fn new_salt() -> Vec<u8> {
+    random_text(&machine::random::<[u8; 26]>()).into_bytes()
 }
 
 /// `name=value`, with commas between; a value may be in quotes.

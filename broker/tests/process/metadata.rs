@@ -10,7 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use barnabas_metadata::record::FeatureLevelRecord;
+use barnabas_server::metadata_log::write_bootstrap;
+use barnabas_storage::RealDisk;
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponse};
 use rustix::process::Signal;
@@ -162,6 +166,39 @@ fn a_static_voter_starts_from_bootstrap_records_in_the_bootstrap_snapshot() {
     assert_eq!(Dev::start(&data).terminate(), Some(0));
     let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("exists");
     assert!(log.windows(5).any(|window| window == b"alice"));
+}
+
+#[test]
+fn a_directory_of_a_later_release_is_rejected_and_left_unchanged() {
+    for (name, feature_level) in [("metadata.version", 31), ("later.version", 1)] {
+        let dir = TempDir::new().expect("a directory");
+        let data = formatted(&dir, 1);
+        let record = FeatureLevelRecord { name: name.to_owned(), feature_level };
+        write_bootstrap(&RealDisk, &data, vec![record.into()]).expect("writable");
+        let message = start_failure(&data);
+        assert!(message.contains(&format!("{name} level {feature_level}")), "{message}");
+        assert_eq!(fs::read_dir(&data).expect("exists").count(), 2, "no file was added");
+    }
+}
+
+#[test]
+fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
+    let dir = TempDir::new().expect("a directory");
+    let config = properties(dir.path(), "");
+    let levels = ["--release-version", "4.0", "--feature", "transaction.version=1"];
+    let format = output(&[&["format", "-c", &config, "-t", CLUSTER][..], &levels].concat());
+    assert!(String::from_utf8_lossy(&format.stdout).contains("4.0-IV3"), "{format:?}");
+    let node = Dev::start(&dir.path().join("data"));
+    let request = ApiVersionsRequest {
+        client_software_name: "test".to_owned(),
+        client_software_version: "1".to_owned(),
+    };
+    let features = Client::new(&node).call(&request).finalized_features;
+    let level =
+        |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level);
+    assert_eq!(level("metadata.version"), Some(25));
+    assert_eq!(level("transaction.version"), Some(1));
+    assert_eq!(level("share.version"), None);
 }
 
 #[test]

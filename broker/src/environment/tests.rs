@@ -1,0 +1,256 @@
+use std::fs;
+
+use barnabas_client::Credentials;
+use barnabas_metadata::record::MetadataRecord;
+use tempfile::TempDir;
+
+use super::*;
+
+const APACHE: &str = "KAFKA_PROCESS_ROLES=broker,controller KAFKA_NODE_ID=1 \
+    KAFKA_LISTENERS=CLIENT://:9092,CONTROLLER://:9093 KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER \
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT \
+    KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093";
+const BITNAMI_SASL: &str = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1,INTERNAL://:2,CONTROLLER://:3 \
+    KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=\
+    SASL_PLAINTEXT:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT \
+    KAFKA_CFG_INTER_BROKER_LISTENER_NAME=INTERNAL \
+    KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512 \
+    KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN \
+    KAFKA_CLIENT_USERS=alice,bob KAFKA_CLIENT_PASSWORDS=a\"\\;hunter2 \
+    KAFKA_INTER_BROKER_USER=node KAFKA_INTER_BROKER_PASSWORD=hunter2 \
+    KAFKA_CONTROLLER_PASSWORD=hunter2";
+
+/// Parses `NAME=value` words. The last value of a name counts.
+fn words(text: &str) -> Variables {
+    of(&text.split_whitespace().filter_map(|word| word.split_once('=')).collect::<Vec<_>>())
+}
+
+fn bitnami_node(extra: &str) -> Variables {
+    words(&format!("{} {extra}", APACHE.replace("KAFKA_", "KAFKA_CFG_")))
+}
+
+fn mount(files: &[(&str, &str)]) -> TempDir {
+    let root = TempDir::new().unwrap();
+    for (name, content) in files {
+        let path = root.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+    root
+}
+
+fn start_in(root: &TempDir, variables: &Variables) -> Result<Container, StartError> {
+    Container::new(variables, &VoterArguments::default(), root.path())
+}
+
+fn start(variables: &Variables) -> Result<Container, StartError> {
+    start_in(&mount(&[]), variables)
+}
+
+fn config(variables: &Variables) -> Result<BrokerConfig, StartError> {
+    start(variables).map(|container| container.config)
+}
+
+fn scram_users(container: &Container) -> Vec<(&str, i8)> {
+    let users = container.bootstrap.records.iter().filter_map(|record| match record {
+        MetadataRecord::UserScramCredential(user) => Some((user.name.as_str(), user.mechanism)),
+        _ => None,
+    });
+    users.collect()
+}
+
+fn of(variables: &[(&str, &str)]) -> Variables {
+    variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+}
+
+fn find(variables: &[(&str, &str)], name: &str) -> Option<Value> {
+    // As in a file, the last counts.
+    named(&of(variables)).into_iter().rfind(|found| found.name == name).map(|it| it.value)
+}
+
+fn text(value: &str) -> Option<Value> {
+    Some(Value::Text(value.to_owned()))
+}
+
+#[test]
+fn underscores_say_what_separates_the_words_of_a_config() {
+    for (variable, name) in [
+        ("NODE_ID", "node.id"),
+        ("ABC__DEF", "abc_def"),
+        ("ABC___DEF", "abc-def"),
+        (
+            "LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG",
+            "listener.name.sasl_ssl.plain.sasl.jaas.config",
+        ),
+    ] {
+        assert_eq!(config_name(variable), name);
+    }
+}
+
+#[test]
+fn what_is_for_the_jvm_is_no_config() {
+    let others = [("KAFKA_HEAP_OPTS", "-Xmx1g"), ("KAFKA_OPTS", ""), ("PATH", "/bin")];
+    assert!(named(&of(&others)).is_empty());
+}
+
+#[test]
+fn a_broker_listens_where_its_advertised_ports_are() {
+    let advertised = ("KAFKA_ADVERTISED_LISTENERS", "A://broker:19092,B://[::1]:9092");
+    let everywhere = text("A://0.0.0.0:19092,B://0.0.0.0:9092");
+    assert_eq!(find(&[advertised], "listeners"), everywhere);
+    assert_eq!(find(&[advertised, ("KAFKA_LISTENERS", "")], "listeners"), everywhere);
+    let said = ("KAFKA_LISTENERS", "A://:1");
+    assert_eq!(find(&[advertised, said], "listeners"), text("A://:1"));
+    let controller = ("KAFKA_PROCESS_ROLES", "controller");
+    assert_eq!(find(&[advertised, controller], "listeners"), None);
+}
+
+#[test]
+fn stores_and_passwords_are_files_among_the_secrets() {
+    let root = mount(&[("etc/kafka/secrets/a.jks", ""), ("etc/kafka/secrets/a", "\u{feff}pw\r\n")]);
+    let files = "KAFKA_SSL_KEYSTORE_FILENAME=a.jks KAFKA_SSL_KEYSTORE_CREDENTIALS=a";
+    let location = root.path().join(SECRETS).join("a.jks").display().to_string();
+    let load = |extra: &str| settings(&words(&format!("{files} {extra}")), root.path());
+    let by_name = "KAFKA_ADVERTISED_LISTENERS=SASL_SSL://broker:9093";
+    let by_map = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SSL";
+    for listener in [by_name, by_map] {
+        let settings = load(listener).unwrap();
+        assert_eq!(settings.values()["ssl.keystore.location"], location);
+        assert_eq!(settings.values()["ssl.keystore.password"], "pw");
+    }
+    let own = load(&format!("{by_map} KAFKA_SSL_KEYSTORE_LOCATION=/b")).unwrap();
+    assert_eq!(own.values()["ssl.keystore.location"], "/b");
+    let error = load(&format!("{by_name} KAFKA_SSL_KEY_CREDENTIALS=absent")).unwrap_err();
+    assert!(error.to_string().contains("secrets/absent"), "{error}");
+}
+
+#[test]
+fn containers_that_nobody_configures_start() {
+    let service = ("KAFKA_PORT", "tcp://10.0.0.1:9092");
+    for variables in [of(&[]), of(&[service, ("KAFKA_HEAP_OPTS", "-Xmx1g")])] {
+        let config = config(&variables).expect("valid");
+        assert_eq!(config.advertised[0].host, "127.0.0.1");
+        assert_eq!(start(&variables).unwrap().cluster_id, CLUSTER_ID);
+    }
+}
+
+#[test]
+fn the_example_for_docker_compose_is_valid_and_stays_on_its_host() {
+    let example = fs::read_to_string("../compose.yaml").unwrap();
+    let image = format!("image: localhost/barnabas/broker:{}\n", env!("CARGO_PKG_VERSION"));
+    assert!(example.contains(&image) && example.contains("- 127.0.0.1:9092:9092\n"));
+    let lines = example.lines().filter_map(|line| line.trim().split_once(": "));
+    let variables: Vec<_> = lines.filter(|(name, _)| name.starts_with(PREFIX)).collect();
+    let config = config(&of(&variables)).expect("valid");
+    assert_eq!(config.settings().inert().next(), None);
+    let advertised = config.advertised.iter().map(|it| (it.host.as_str(), it.port));
+    assert_eq!(advertised.collect::<Vec<_>>(), [("127.0.0.1", 9092), ("kafka", 19092)]);
+}
+
+#[test]
+fn a_mistake_is_answered_with_the_variable() {
+    let variables = of(&[("KAFKA_NUM_PARTITIONS", "many")]);
+    let error = config(&variables).expect_err("no number").to_string();
+    assert!(error.starts_with("KAFKA_NUM_PARTITIONS: "), "{error}");
+}
+
+#[test]
+fn kafka_opts_names_a_jaas_file() {
+    let jaas = "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username=a password=b user_a=b; };";
+    let root = mount(&[("jaas.conf", jaas)]);
+    let variables = words(&format!(
+        "{} KAFKA_SASL_ENABLED_MECHANISMS=PLAIN KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN \
+         KAFKA_OPTS=-Djava.security.auth.login.config={}",
+        APACHE.replace("CLIENT:PLAINTEXT", "CLIENT:SASL_PLAINTEXT"),
+        root.path().join("jaas.conf").display()
+    ));
+    assert!(config(&variables).unwrap().sasl.listeners["CLIENT"].passwords["a"].is("b"));
+}
+
+#[test]
+fn storage_format_args_apply_to_empty_directories() {
+    let with = |options: &str| {
+        let mut variables = words(&format!(
+            "{APACHE} KAFKA_CONTROLLER_QUORUM_VOTERS= KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=a:1"
+        ));
+        variables.insert("STORAGE_FORMAT_ARGS".to_owned(), options.to_owned());
+        start(&variables)
+    };
+    assert_eq!(with("").unwrap().voters, FirstVoters::Unsaid);
+    let initial = with("--initial-controllers 1@a:1:J8aAPcfLQt2bqs1JT_rMgQ").unwrap();
+    assert!(matches!(initial.voters, FirstVoters::Initial(_)));
+    let all = with("-s -g --release-version=4.1 -S 'SCRAM-SHA-256=[name=a,password=b]'").unwrap();
+    assert_eq!(all.voters, FirstVoters::Standalone);
+    assert_eq!(all.bootstrap.version.name(), "4.1-IV1");
+    assert_eq!(scram_users(&all), [("a", 1)]);
+    let error = with("-S SCRAM-SHA-256=[name=a, password=hunter2]").unwrap_err().to_string();
+    assert!(error.starts_with("STORAGE_FORMAT_ARGS") && !error.contains("hunter2"), "{error}");
+}
+
+#[test]
+fn bitnami_variables_configure_a_node_with_data_in_its_volume() {
+    let root = mount(&[("bitnami/kafka/data/file", "")]);
+    let variables = bitnami_node("KAFKA_KRAFT_CLUSTER_ID=abc KAFKA_CFG_NUM_PARTITIONS=");
+    let container = start_in(&root, &variables).unwrap();
+    assert_eq!(container.cluster_id, "abc");
+    assert_eq!(container.config.log_dirs, [root.path().join("bitnami/kafka/data")]);
+    assert_eq!(container.config.file()["offsets.topic.replication.factor"], "1");
+    let tuned = config(&words("KAFKA_CFG_NUM_PARTITIONS=3")).unwrap();
+    assert_eq!(tuned.file()["num.partitions"], "3");
+    let mixed = start_in(&root, &words(&format!("{APACHE} KAFKA_CFG_NUM_PARTITIONS=3"))).unwrap();
+    assert_eq!(mixed.config.log_dirs, config(&words(APACHE)).unwrap().log_dirs);
+    assert_eq!(mixed.config.file()["num.partitions"], "3");
+}
+
+#[test]
+fn bitnami_credentials_become_login_modules_and_scram_users() {
+    let container = start(&bitnami_node(BITNAMI_SASL)).unwrap();
+    let sasl = &container.config.sasl;
+    assert!(sasl.listeners["SASL_PLAINTEXT"].passwords.keys().eq(["alice", "bob"]));
+    assert!(sasl.listeners["SASL_PLAINTEXT"].passwords["alice"].is("a\"\\"));
+    assert!(sasl.listeners["CONTROLLER"].passwords.keys().eq(["controller_user"]));
+    assert_eq!(sasl.listeners["CONTROLLER"].mechanisms.len(), 1);
+    assert!(matches!(&sasl.to_brokers, Some(Credentials::Fixed(login)) if login.user == "node"));
+    let expected = [("alice", 1), ("bob", 1), ("alice", 2), ("bob", 2), ("node", 2)];
+    assert_eq!(scram_users(&container), expected);
+}
+
+#[test]
+fn bitnami_variables_that_ask_for_security_never_give_an_open_broker() {
+    let sasl = |extra: &str| bitnami_node(&format!("{BITNAMI_SASL} {extra}"));
+    let map = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP";
+    for (variables, expected) in [
+        (words("KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN"), "process.roles"),
+        (words("KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=hunter2"), "process.roles"),
+        (sasl("KAFKA_CLIENT_PASSWORDS="), "KAFKA_CLIENT_PASSWORDS: "),
+        (sasl("KAFKA_CLIENT_USERS=a"), "2 passwords for 1 users"),
+        (sasl("KAFKA_CONTROLLER_PASSWORD="), "KAFKA_CONTROLLER_PASSWORD: "),
+        (sasl("KAFKA_INTER_BROKER_PASSWORD="), "KAFKA_INTER_BROKER_PASSWORD: "),
+        (words(&format!("{APACHE} {map}=CLIENT:SASL_SSL")), map),
+        (bitnami_node(&format!("{map}=CLIENT:SSL")), "certs/kafka.keystore.jks"),
+    ] {
+        let error = start(&variables).expect_err(expected).to_string();
+        assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
+fn bitnami_stores_are_found_and_client_certificates_are_required_by_default() {
+    let root = mount(&[
+        ("bitnami/kafka/config/certs/kafka.keystore.jks", ""),
+        ("bitnami/kafka/config/certs/kafka.truststore.jks", ""),
+        ("password", "hunter2\n"),
+    ]);
+    let variables = bitnami_node(&format!(
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SSL,CONTROLLER:SSL \
+         KAFKA_TLS_CLIENT_CLIENT_AUTH=none KAFKA_CERTIFICATE_PASSWORD_FILE={}",
+        root.path().join("password").display()
+    ));
+    let values = start_in(&root, &variables).unwrap().config.file();
+    assert!(values["ssl.keystore.location"].ends_with("certs/kafka.keystore.jks"));
+    assert!(values["ssl.truststore.location"].ends_with("certs/kafka.truststore.jks"));
+    assert_eq!(values["ssl.keystore.password"], "hunter2");
+    assert_eq!(values["ssl.client.auth"], "required");
+    assert_eq!(values["listener.name.client.ssl.client.auth"], "none");
+}
