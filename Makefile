@@ -21,6 +21,8 @@ SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-s
 BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
 	--release -p barnabas-e2e -- bench
 TARGET ?= bed
+# `make up` reports its time from here, so that the first build counts.
+export MAKE_STARTED_S := $(shell date +%s)
 
 .DEFAULT_GOAL := help
 

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::bed::{self, Bed, binaries, packages};
 use crate::checkout::Binaries;
@@ -12,7 +12,7 @@ use crate::image::Image;
 use crate::kafka::{self, Connection};
 use crate::kubernetes::Kubernetes;
 use crate::progress::step;
-use crate::usage::Stopwatch;
+use crate::usage::{self, Stopwatch};
 use crate::user_files::UserFiles;
 use crate::{cache, ensure, fail, program, repository};
 
@@ -52,10 +52,20 @@ pub enum Target {
 /// # Errors
 /// When any of it does not come up.
 pub fn up(target: Target) -> Result<()> {
+    let started = std::env::var("MAKE_STARTED_S").ok();
+    let before = elapsed_since(started.as_deref(), SystemTime::now());
     let stopwatch = Stopwatch::start();
     let proposed = start(target, &bed_name())?;
-    println!("\nBarnabas is up after {}.\n\n{proposed}", stopwatch.spent());
+    let total = usage::shown(before + stopwatch.spent().wall);
+    println!("\nBarnabas is up after {total}.\n\n{proposed}");
     Ok(())
+}
+
+/// Time since `make` started, given in Unix seconds; zero if this program runs without `make`.
+fn elapsed_since(started_s: Option<&str>, now: SystemTime) -> Duration {
+    let started = started_s.and_then(|text| text.parse().ok()).map(Duration::from_secs);
+    let now = now.duration_since(UNIX_EPOCH).unwrap_or_default();
+    started.map_or(Duration::ZERO, |started| now.saturating_sub(started))
 }
 
 /// What `up` does, on a bed of this name if it is to be one. Returns what people can do next.
@@ -368,4 +378,18 @@ Produce and consume as the KafkaUser {USER}, with Debian's kcat inside of the be
         namespace = bed.slot().namespace(),
         configuration = user.kcat()?.display(),
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_build_before_this_program_counts() {
+        let now = UNIX_EPOCH + Duration::from_secs(1_000);
+        assert_eq!(elapsed_since(Some("768"), now), Duration::from_secs(232));
+        for unknown in [None, Some(""), Some("2000")] {
+            assert_eq!(elapsed_since(unknown, now), Duration::ZERO);
+        }
+    }
 }
