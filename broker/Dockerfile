@@ -9,6 +9,10 @@ USER 65532:65532
 WORKDIR /tmp
 WORKDIR /var/lib/kafka
 WORKDIR /var/lib/kafka/data
+# The same for bitnami/kafka.
+WORKDIR /bitnami
+WORKDIR /bitnami/kafka
+WORKDIR /bitnami/kafka/data
 WORKDIR /
 EXPOSE 9092
 ENTRYPOINT ["/barnabas-broker"]

@@ -21,9 +21,17 @@ const USER: u64 = 65532;
 /// The port that `apache/kafka` exposes.
 const CLIENTS: u16 = 9092;
 
-/// What compose files for `apache/kafka` mount. A new volume gets the owner of its folder.
-const MOUNTED: [&str; 4] =
-    ["etc/kafka/secrets", "mnt/shared/config", "var/lib/kafka", "var/lib/kafka/data"];
+/// What compose files for `apache/kafka` and `bitnami/kafka` mount. A new volume gets the owner of
+/// its folder.
+const MOUNTED: [&str; 7] = [
+    "bitnami",
+    "bitnami/kafka",
+    "bitnami/kafka/data",
+    "etc/kafka/secrets",
+    "mnt/shared/config",
+    "var/lib/kafka",
+    "var/lib/kafka/data",
+];
 
 /// A file of an image.
 pub struct Entry {

@@ -111,7 +111,9 @@ fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
         // No rule reads a list of addresses, so a resource has to keep the default.
         Kind::Only(default) => {
             let is_for_the_broker = definition.validator == Validator::AddressLimits;
-            (only_default || is_for_the_broker) && takes_text(default)
+            // Other values would have no effect.
+            let is_inert = matches!(definition.support, Support::Inert(_));
+            (only_default || is_inert || is_for_the_broker) && takes_text(default)
         }
         // A broker would not start with what the rules let through.
         _ if only_default => false,

@@ -15,13 +15,22 @@ pub(super) fn authenticate(message: &[u8], users: &dyn Users) -> Result<String, 
     if password.is_empty() {
         return Err(Denied::NoPassword);
     }
-    if !users.password(user).is_some_and(|known| known.is(password)) {
+    let repaired = undo_latin1(password);
+    let is_right = |known: &Secret| known.is(password) || repaired.is_some_and(|it| known.is(&it));
+    if !users.password(user).is_some_and(is_right) {
         return Err(Denied::Password);
     }
     if !identity.is_empty() && identity != user {
         return Err(Denied::OtherIdentity);
     }
     Ok(user.to_owned())
+}
+
+/// Java reads a UTF-8 properties file as ISO 8859-1, and sends each byte of a password as one
+/// character. Returns the password as the file has it.
+fn undo_latin1(password: &str) -> Option<String> {
+    let bytes: Option<Vec<u8>> = password.chars().map(|it| u8::try_from(it).ok()).collect();
+    String::from_utf8(bytes?).ok()
 }
 
 /// What a client sends.
@@ -33,6 +42,16 @@ pub(super) fn message(user: &str, password: &Secret) -> Vec<u8> {
 mod tests {
     use super::super::scram::tests::Known;
     use super::*;
+
+    #[test]
+    fn a_utf8_password_is_also_accepted_as_java_reads_it() {
+        let users = Known::new("alice", "p\u{e4}ss");
+        let login =
+            |password: &str| authenticate(&message("alice", &Secret::new(password)), &users);
+        assert_eq!(login("p\u{e4}ss").unwrap(), "alice");
+        assert_eq!(login("p\u{c3}\u{a4}ss").unwrap(), "alice");
+        assert_eq!(login("p\u{c3}\u{b6}ss").unwrap_err(), Denied::Password);
+    }
 
     #[test]
     fn name_and_password_have_to_fit() {
