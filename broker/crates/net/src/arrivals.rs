@@ -28,7 +28,17 @@ impl Arrivals {
     /// A connection has come to a listener. `client` is its address, none if the listener is
     /// internal.
     pub(super) fn add(&self, listener: &str, client: Option<IpAddr>) -> Arrival {
-        let now_ms = i64::try_from(self.start.elapsed().as_millis()).unwrap_or(i64::MAX);
+        let now_ms = self.now_ms();
         self.measured.lock().unpoisoned().add(&listener.to_ascii_lowercase(), client, now_ms)
+    }
+
+    /// Counts a connection against the rate of its address only; returns whether it is admitted.
+    pub(super) fn admits_address(&self, address: IpAddr) -> bool {
+        let now_ms = self.now_ms();
+        self.measured.lock().unpoisoned().add_address(address, now_ms).is_zero()
+    }
+
+    fn now_ms(&self) -> i64 {
+        i64::try_from(self.start.elapsed().as_millis()).unwrap_or(i64::MAX)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use barnabas_security::Principal;
 
-use crate::BusyTime;
+use crate::{AddressLimits, BusyTime};
 
 /// What a listener is for: decides which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +23,10 @@ pub struct ConnectionContext {
     pub listener: Arc<str>,
     /// What that listener is for.
     pub role: ListenerRole,
-    /// Whether nodes use that listener among themselves, and clients do not.
+    /// Whether that listener is dedicated to nodes. Clients may still connect to it.
     pub is_internal: bool,
+    /// The limits that apply once the peer turns out to be a client.
+    pub address_limits: AddressLimits,
     /// The other side.
     pub peer: SocketAddr,
     /// Whether it has TLS.

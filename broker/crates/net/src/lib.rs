@@ -2,6 +2,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
 
+mod address_limits;
 mod arrivals;
 mod busy_time;
 mod connection;
@@ -17,6 +18,7 @@ mod outbox;
 mod pace;
 mod service;
 
+pub use address_limits::AddressLimits;
 pub use arrivals::Arrivals;
 pub use busy_time::BusyTime;
 pub use connections::Connections;

@@ -86,6 +86,9 @@ pub enum Refusal {
     /// `max.connections.per.ip` is reached, or the address's own limit.
     #[error("the address has as many connections as it may have")]
     PerAddress,
+    /// The address exceeds its quota `connection_creation_rate`.
+    #[error("the address exceeds its quota connection_creation_rate")]
+    Rate,
 }
 
 /// Counts the open connections of all listeners, and holds the limits that can change.
@@ -117,6 +120,13 @@ pub(super) struct Place {
     listener: Arc<str>,
     /// None for a connection among nodes.
     client: Option<IpAddr>,
+}
+
+/// A connection that counts against the limit of its address only; dropping it frees the place.
+#[derive(Debug)]
+pub(super) struct AddressPlace {
+    admission: Arc<Admission>,
+    address: IpAddr,
 }
 
 impl Admission {
@@ -167,6 +177,16 @@ impl Admission {
         Ok(Place { admission: Arc::clone(self), listener: Arc::clone(listener), client })
     }
 
+    /// Counts a client on the inter-broker listener. As in Apache Kafka, the limits for the whole
+    /// broker do not apply there (`ConnectionQuotas.protectedListener`).
+    pub(super) fn enter_address(
+        self: &Arc<Self>,
+        address: IpAddr,
+    ) -> Result<AddressPlace, Refusal> {
+        self.lock().add_address(address)?;
+        Ok(AddressPlace { admission: Arc::clone(self), address })
+    }
+
     fn lock(&self) -> std::sync::MutexGuard<'_, Open> {
         self.open.lock().unpoisoned()
     }
@@ -192,18 +212,27 @@ impl Open {
         if self.clients >= self.files {
             return Err(Refusal::Files);
         }
+        self.add_address(address)?;
+        self.clients += 1;
+        Ok(())
+    }
+
+    fn add_address(&mut self, address: IpAddr) -> Result<(), Refusal> {
         let here = self.by_address.get(&address).copied().unwrap_or(0);
         let max = self.limits.by_address.get(&address).unwrap_or(&self.limits.per_address);
         if here >= *max {
             return Err(Refusal::PerAddress);
         }
         self.by_address.insert(address, here + 1);
-        self.clients += 1;
         Ok(())
     }
 
     fn remove_client(&mut self, address: IpAddr) {
         self.clients -= 1;
+        self.remove_address(address);
+    }
+
+    fn remove_address(&mut self, address: IpAddr) {
         if let Some(count) = self.by_address.get_mut(&address) {
             *count -= 1;
             if *count == 0 {
@@ -222,6 +251,12 @@ impl Drop for Place {
         if let Some(address) = self.client {
             open.remove_client(address);
         }
+    }
+}
+
+impl Drop for AddressPlace {
+    fn drop(&mut self) {
+        self.admission.lock().remove_address(self.address);
     }
 }
 

@@ -12,7 +12,10 @@ use barnabas_security::Principal;
 use tokio::sync::watch;
 
 use crate::connection::{serve, stopped};
-use crate::{BusyTime, ConnectionContext, Connections, Encryption, ListenerRole, Refusal, Service};
+use crate::{
+    AddressLimits, BusyTime, ConnectionContext, Connections, Encryption, ListenerRole, Refusal,
+    Service,
+};
 
 /// Pause when there are no descriptors or no memory for a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -164,10 +167,17 @@ impl Listening {
         stop: &watch::Receiver<bool>,
     ) -> Result<(), Refusal> {
         let place = connections.admission.enter(&self.config.name, self.client(peer))?;
+        let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker
+        {
+            AddressLimits::deferred(connections, peer.ip().to_canonical())
+        } else {
+            AddressLimits::default()
+        };
         let context = ConnectionContext {
             listener: Arc::clone(&self.config.name),
             role: self.config.role,
             is_internal: self.config.is_internal,
+            address_limits,
             peer,
             is_encrypted: false,
             principal: Principal::anonymous(),

@@ -60,23 +60,12 @@ impl Arrivals {
     /// A connection has come to a listener. `client` is its address, none if nodes use the listener
     /// among themselves: then only the listener's own limit counts.
     pub fn add(&mut self, listener: &str, client: Option<IpAddr>, now_ms: i64) -> Arrival {
-        let window = self.window;
-        let measure = |rate: &mut Rate, limit: f64| {
-            rate.record(window, 1.0, now_ms);
-            rate.excess(window, limit, now_ms).min(window.sample)
-        };
-        if let Some(address) = client {
-            let own = self.rates.by_address.get(&address).copied();
-            if let Some(limit) = own.or(self.rates.default_address) {
-                let rate = self.by_address.get(address, now_ms, window.length_ms());
-                let wait = measure(rate, limit);
-                if !wait.is_zero() {
-                    // It did not come in.
-                    rate.record(window, -1.0, now_ms);
-                    return Arrival::Refused(wait);
-                }
-            }
+        let wait = client.map(|address| self.add_address(address, now_ms)).unwrap_or_default();
+        if !wait.is_zero() {
+            return Arrival::Refused(wait);
         }
+        let window = self.window;
+        let measure = |rate: &mut Rate, limit: f64| record(rate, window, limit, now_ms);
         let total = self.rates.total.filter(|_| client.is_some());
         let of_all = total.map(|limit| measure(&mut self.total, limit));
         let of_listener =
@@ -85,6 +74,27 @@ impl Arrivals {
             });
         Arrival::Admitted(of_all.max(of_listener).unwrap_or_default())
     }
+
+    /// Counts a connection against the rate of its address only. Returns zero if it is admitted,
+    /// and otherwise how long to wait before closing it.
+    pub fn add_address(&mut self, address: IpAddr, now_ms: i64) -> Duration {
+        let own = self.rates.by_address.get(&address).copied();
+        let Some(limit) = own.or(self.rates.default_address) else { return Duration::ZERO };
+        let window = self.window;
+        let rate = self.by_address.get(address, now_ms, window.length_ms());
+        let wait = record(rate, window, limit, now_ms);
+        if !wait.is_zero() {
+            // It did not come in.
+            rate.record(window, -1.0, now_ms);
+        }
+        wait
+    }
+}
+
+/// Records one connection; returns the wait that brings the rate back to the limit.
+fn record(rate: &mut Rate, window: Window, limit: f64, now_ms: i64) -> Duration {
+    rate.record(window, 1.0, now_ms);
+    rate.excess(window, limit, now_ms).min(window.sample)
 }
 
 #[cfg(test)]

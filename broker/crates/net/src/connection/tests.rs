@@ -14,7 +14,7 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use super::*;
-use crate::{BusyTime, ConnectionLimits, ListenerRole, Outgoing};
+use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing};
 
 /// What each read and each write of a [`Slow`] stream takes at least.
 const TRANSFER: Duration = Duration::from_millis(10);
@@ -185,6 +185,7 @@ fn connect(service: impl Service + 'static) -> DuplexStream {
         listener: "PLAINTEXT".into(),
         role: ListenerRole::Broker,
         is_internal: false,
+        address_limits: AddressLimits::default(),
         peer: SocketAddr::from(([127, 0, 0, 1], 4711)),
         is_encrypted: false,
         principal: Principal::anonymous(),

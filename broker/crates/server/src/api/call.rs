@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use barnabas_metrics::RequestTimes;
-use barnabas_net::{Answered, ListenerRole, Outgoing, Pending};
+use barnabas_net::{Answered, ListenerRole, Outgoing, Pending, Refusal};
 use barnabas_wire::{
     ApiKey, DecodeError, Decoder, EncodeError, ErrorCounts, Message, Request,
     encode_counted_response,
@@ -38,6 +38,9 @@ pub(super) enum BadRequest {
     /// The API is not served here, or not in that version.
     #[error("{} version {version} is not served on this listener", key.name())]
     Unsupported { key: ApiKey, version: i16 },
+    /// A client on the inter-broker listener is over a limit of its address.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
 }
 
 /// What a route's function gets.

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
+use barnabas_net::{BusyTime, ConnectionContext, ListenerRole, Refusal};
 use barnabas_wire::{ApiKey, RequestHeader};
 
 use super::user_controller::{Missed, UserController};
@@ -12,6 +12,9 @@ use crate::access::{Operation, Principal, Requester, Resource, Usage};
 use crate::audit::Occasion;
 use crate::controller_link::{ControllerHandle, Reach};
 use crate::node::Node;
+
+/// From this version on, AddPartitionsToTxn comes from brokers.
+const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 
 /// A request's header and connection.
 #[derive(Clone, Debug)]
@@ -126,20 +129,44 @@ impl RequestContext {
 
     /// Charges the client; returns for how long it is throttled.
     pub(super) fn charge(&self, node: &Node, usage: Usage) -> Duration {
-        if self.is_among_nodes() {
+        if self.is_own_of_node() || self.is_from_broker(node) {
             return Duration::ZERO;
         }
         node.quotas.charge(self.requester(), usage)
     }
 
-    /// Whether it came over a listener that is not for clients. Quotas do not count there: a broker
-    /// whose heartbeats wait is fenced.
+    /// Applies the per-address limits of the inter-broker listener, unless the request may come
+    /// from a broker. The Fetch handler does this for consumers that have `ClusterAction`.
+    ///
+    /// # Errors
+    /// [`Refusal`]: the connection must be closed.
+    pub(super) fn admit(&self, node: &Node) -> Result<(), Refusal> {
+        let is_exempt = !self.connection.is_internal
+            || self.is_from_broker(node)
+            || (self.key == ApiKey::Fetch && self.has_cluster_action(node));
+        if is_exempt { Ok(()) } else { self.connection.address_limits.admit_client() }
+    }
+
+    /// Whether this is a request that brokers send to each other, on their listener and with their
+    /// permission. Nothing else on that listener is exempt from quotas, except replica fetches.
+    fn is_from_broker(&self, node: &Node) -> bool {
+        self.connection.is_internal
+            && is_sent_by_brokers(self.key, self.version)
+            && self.has_cluster_action(node)
+    }
+
+    /// Until the ACLs are loaded, a broker cannot be told from a client.
+    fn has_cluster_action(&self, node: &Node) -> bool {
+        !node.authorizer.is_ready() || self.shows(node, Operation::ClusterAction, Resource::Cluster)
+    }
+
+    /// Whether it came over a listener that is dedicated to nodes.
     pub(super) fn is_among_nodes(&self) -> bool {
         self.connection.is_internal || self.is_own_of_node()
     }
 
     /// Whether a node asks the controller in its own name. Those of earlier releases do that for
-    /// their clients, too.
+    /// their clients, too. Quotas do not apply: a broker whose heartbeats wait is fenced.
     pub(super) fn is_own_of_node(&self) -> bool {
         self.connection.role == ListenerRole::Controller && !self.is_forwarded
     }
@@ -191,5 +218,24 @@ impl RequestContext {
             .iter()
             .filter(|operation| self.shows(node, **operation, resource))
             .fold(0, |bits, operation| bits | 1 << operation.code())
+    }
+}
+
+/// The APIs that brokers call on each other, apart from Fetch and the login. Throttling one of
+/// them would mute a connection that replication or a coordinator depends on.
+fn is_sent_by_brokers(key: ApiKey, version: i16) -> bool {
+    match key {
+        ApiKey::ApiVersions
+        | ApiKey::ListOffsets
+        | ApiKey::OffsetForLeaderEpoch
+        | ApiKey::WriteTxnMarkers
+        | ApiKey::ListTransactions
+        | ApiKey::InitializeShareGroupState
+        | ApiKey::ReadShareGroupState
+        | ApiKey::WriteShareGroupState
+        | ApiKey::DeleteShareGroupState
+        | ApiKey::ReadShareGroupStateSummary => true,
+        ApiKey::AddPartitionsToTxn => version >= ADD_PARTITIONS_BROKERS_SINCE,
+        _ => false,
     }
 }

@@ -20,14 +20,17 @@ use crate::node::Node;
 /// polled.
 ///
 /// # Errors
-/// [`BadRequest`]: the header is malformed or names what is not served.
+/// [`BadRequest`]: the header is malformed or names what is not served, or the client's address
+/// is over a limit.
 pub(super) fn start(
     node: &Arc<Node>,
     connection: &Arc<ConnectionContext>,
     principal: &Principal,
     frame: Bytes,
 ) -> Result<Pending, BadRequest> {
-    run(open(node, connection, principal, frame)?)
+    let call = open(node, connection, principal, frame)?;
+    call.context.admit(node)?;
+    run(call)
 }
 
 /// Parses the header of a frame.

@@ -97,6 +97,6 @@ fn fault(error: &BadRequest) -> ErrorCode {
     match error {
         BadRequest::Decode(_) | BadRequest::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
-        BadRequest::Encode(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+        BadRequest::Encode(_) | BadRequest::Refused(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
     }
 }

@@ -8,7 +8,7 @@ use barnabas_net::{Encryption, Limits};
 use barnabas_server::Node;
 use barnabas_server::node::NodeParts;
 use barnabas_tls::{TlsListener, TlsSettings};
-use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse};
+use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, FetchRequest, MetadataRequest};
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, encode_request};
 use bytes::Bytes;
 use rcgen::{CertificateParams, KeyPair};
@@ -371,4 +371,25 @@ async fn shutdown_answers_what_was_asked_and_closes() {
         }
     });
     refused.await.expect("the listener closes");
+}
+
+#[tokio::test]
+async fn the_limit_of_an_address_applies_to_clients_on_the_inter_broker_listener() {
+    let server = Server::start(Limits { max_connections_per_ip: 1, ..Limits::default() });
+    let fetch = |replica_id| {
+        let request = FetchRequest { replica_id, ..FetchRequest::default() };
+        encode_request(13, 1, None, &request).unwrap().bytes
+    };
+    let metadata = encode_request(12, 1, None, &MetadataRequest::default()).unwrap().bytes;
+    let mut open = Vec::new();
+    for (frame, is_served) in
+        [(metadata.clone(), true), (metadata, false), (fetch(-1), false), (fetch(2), true)]
+    {
+        let mut peer = server.connect_as_broker().await;
+        assert_eq!(peer.ask(4, 0).await.error_code, ErrorCode::NONE);
+        peer.stream.write_all(&frame).await.unwrap();
+        let response = timeout(PATIENCE, peer.frame()).await.expect("a response or the end");
+        assert_eq!(response.is_ok(), is_served, "connection {}", open.len());
+        open.push(peer);
+    }
 }

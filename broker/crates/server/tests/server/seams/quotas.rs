@@ -3,14 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_net::ListenerRole;
-use barnabas_server::access::{Principal, Quotas, Requester, Usage};
+use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_security::acl::{AccessRules, SuperUsers};
+use barnabas_server::access::{Principal, Quotas, Requester, StandardAuthorizer, Usage};
 use barnabas_server::api::{self, ROUTES};
 use barnabas_wire::api::{FetchRequest, MetadataRequest};
-use barnabas_wire::{Decoder, Encoder, Message, Request, encode_request};
+use barnabas_wire::{ApiKey, Decoder, Encoder, Frame, Message, Request, encode_request};
 
 use super::broker::Broker;
 use super::charges::Charges;
+use super::samples;
 use crate::support::connection;
 
 const THROTTLE_MS: i32 = 1_234;
@@ -88,4 +90,62 @@ async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
     }
     let charged: Vec<_> = charges.times().iter().map(|time| *time >= WORK).collect();
     assert_eq!(charged, [false, true, false]);
+}
+
+/// Requests that brokers send to each other, with a version.
+const OF_BROKERS: [(ApiKey, i16); 10] = [
+    (ApiKey::ApiVersions, 3),
+    (ApiKey::ListOffsets, 7),
+    (ApiKey::AddPartitionsToTxn, 4),
+    (ApiKey::WriteTxnMarkers, 1),
+    (ApiKey::ListTransactions, 0),
+    (ApiKey::InitializeShareGroupState, 0),
+    (ApiKey::ReadShareGroupState, 0),
+    (ApiKey::WriteShareGroupState, 0),
+    (ApiKey::DeleteShareGroupState, 0),
+    (ApiKey::ReadShareGroupStateSummary, 0),
+];
+
+/// Whether a request on the inter-broker listener is throttled.
+async fn is_throttled_internally(broker: &Broker, frame: Frame) -> bool {
+    let session = api::service(broker.node()).connect(ConnectionContext {
+        is_internal: true,
+        ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)
+    });
+    let answered = session.start(frame.bytes.slice(4..)).expect("it is served").await;
+    !answered.expect("answerable").throttle.is_zero()
+}
+
+fn fetch_as(replica_id: i32) -> Frame {
+    let request = FetchRequest { replica_id, ..FetchRequest::default() };
+    encode_request(13, 1, None, &request).expect("encodable")
+}
+
+#[tokio::test]
+async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
+    let broker = Broker::start(|node| node.quotas = Arc::new(ThrottleAll)).await;
+    for (key, version) in OF_BROKERS {
+        assert!(!is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
+    }
+    assert!(!is_throttled_internally(&broker, fetch_as(2)).await);
+    for (key, version) in
+        [(ApiKey::Produce, 9), (ApiKey::Metadata, 12), (ApiKey::AddPartitionsToTxn, 3)]
+    {
+        assert!(is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
+    }
+    assert!(is_throttled_internally(&broker, fetch_as(-1)).await);
+}
+
+#[tokio::test]
+async fn a_client_without_cluster_action_cannot_pose_as_a_broker() {
+    let broker = Broker::start(|node| {
+        node.quotas = Arc::new(ThrottleAll);
+        let rules = AccessRules::new(SuperUsers::default(), false);
+        node.authorizer = Arc::new(StandardAuthorizer::new(rules));
+    })
+    .await;
+    for (key, version) in OF_BROKERS {
+        assert!(is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
+    }
+    assert!(is_throttled_internally(&broker, fetch_as(2)).await);
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
-use barnabas_net::{BusyTime, ConnectionContext, ListenerRole};
+use barnabas_net::{AddressLimits, BusyTime, ConnectionContext, ListenerRole};
 use barnabas_server::access::Principal;
 
 /// What is known about a new connection of somebody.
@@ -16,6 +16,7 @@ pub(crate) fn connection(
         listener: listener.into(),
         role,
         is_internal: false,
+        address_limits: AddressLimits::default(),
         peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
         is_encrypted: false,
         principal,
