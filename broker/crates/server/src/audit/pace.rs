@@ -1,17 +1,24 @@
 //! How many lines a client may cause.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::collections::HashMap;
+use std::hash::{BuildHasher, Hash, RandomState};
 
 /// The time in which lines are counted.
 const WINDOW_MS: i64 = 10_000;
-/// Clients share counters: there is no end to clients.
-const COUNTERS: usize = 256;
+/// Clients with a counter of their own. The others share one, which bounds both the memory and the
+/// lines of a window.
+const CLIENTS_MAX: usize = 10_000;
 
 /// Counts the lines of clients.
 #[derive(Debug)]
 pub(super) struct Pace {
     lines_max: u32,
-    counters: Vec<Counter>,
+    /// Names can be long, so the map holds hashes. The random key prevents chosen collisions.
+    hasher: RandomState,
+    counters: HashMap<u64, Counter>,
+    overflow: Counter,
+    /// The earliest time to scan a full map for idle clients again.
+    sweep_ms: i64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,24 +30,41 @@ struct Counter {
 
 impl Pace {
     pub(super) fn new(lines_max: u32) -> Self {
-        Self { lines_max, counters: vec![Counter::default(); COUNTERS] }
+        Self {
+            lines_max,
+            hasher: RandomState::new(),
+            counters: HashMap::new(),
+            overflow: Counter::default(),
+            sweep_ms: i64::MIN,
+        }
     }
 
     /// Whether a client may cause another line: how many were left out since the last one.
     pub(super) fn admit(&mut self, client: &impl Hash, now_ms: i64) -> Option<u64> {
-        let mut hasher = DefaultHasher::new();
-        client.hash(&mut hasher);
-        let index = usize::try_from(hasher.finish() % COUNTERS as u64).unwrap_or(0);
-        let counter = &mut self.counters[index];
+        let (key, lines_max) = (self.hasher.hash_one(client), self.lines_max);
+        let counter = self.counter(key, now_ms);
         if counter.ends_ms <= now_ms {
             *counter = Counter { ends_ms: now_ms + WINDOW_MS, lines: 0, ..*counter };
         }
-        if counter.lines == self.lines_max {
+        if counter.lines == lines_max {
             counter.left_out += 1;
             return None;
         }
         counter.lines += 1;
         Some(std::mem::take(&mut counter.left_out))
+    }
+
+    fn counter(&mut self, key: u64, now_ms: i64) -> &mut Counter {
+        if self.counters.len() >= CLIENTS_MAX && !self.counters.contains_key(&key) {
+            if self.sweep_ms <= now_ms {
+                self.counters.retain(|_, counter| counter.ends_ms > now_ms);
+                self.sweep_ms = now_ms + WINDOW_MS;
+            }
+            if self.counters.len() >= CLIENTS_MAX {
+                return &mut self.overflow;
+            }
+        }
+        self.counters.entry(key).or_default()
     }
 }
 
@@ -57,5 +81,20 @@ mod tests {
         assert_eq!(pace.admit(&other, 5), Some(0));
         assert_eq!(pace.admit(&client, WINDOW_MS), Some(3));
         assert_eq!(pace.admit(&client, WINDOW_MS), Some(0));
+    }
+
+    #[test]
+    fn clients_share_a_counter_only_while_too_many_are_active() {
+        let mut pace = Pace::new(1);
+        for client in 0..CLIENTS_MAX {
+            assert_eq!([pace.admit(&client, 0), pace.admit(&client, 0)], [Some(0), None]);
+        }
+        let others = CLIENTS_MAX..CLIENTS_MAX + 100;
+        assert_eq!(others.clone().filter_map(|client| pace.admit(&client, 1)).count(), 1);
+        assert_eq!(pace.counters.len(), CLIENTS_MAX);
+        assert_eq!(pace.admit(&0_usize, WINDOW_MS), Some(1));
+        for client in others {
+            assert_eq!(pace.admit(&client, WINDOW_MS), Some(0));
+        }
     }
 }
