@@ -6,8 +6,8 @@ use aws_lc_rs::signature::{
     RSA_PSS_2048_8192_SHA256, RSA_PSS_2048_8192_SHA384, RSA_PSS_2048_8192_SHA512, RsaParameters,
     RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm,
 };
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use base64::{Engine, alphabet};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use thiserror::Error;
@@ -17,6 +17,13 @@ const KEYS_MAX: usize = 500;
 /// Malformed keys that are reported, and how much of their ids.
 const MALFORMED_MAX: usize = 10;
 const ID_CHARS_MAX: usize = 100;
+/// Decodes the fields of a key once their padding is removed.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &alphabet::URL_SAFE,
+    GeneralPurposeConfig::new()
+        .with_decode_padding_mode(DecodePaddingMode::RequireNone)
+        .with_decode_allow_trailing_bits(true),
+);
 
 /// The public keys of an issuer.
 #[derive(Clone, Debug, Default)]
@@ -125,6 +132,15 @@ impl Algorithm {
 }
 
 impl Curve {
+    /// The size of one coordinate.
+    fn coordinate_bytes(self) -> usize {
+        match self {
+            Self::P256 | Self::Ed25519 => 32,
+            Self::P384 => 48,
+            Self::P521 => 66,
+        }
+    }
+
     fn verification(self) -> &'static dyn VerificationAlgorithm {
         match self {
             Self::P256 => &ECDSA_P256_SHA256_FIXED,
@@ -142,6 +158,7 @@ impl TokenKeys {
     /// # Errors
     /// [`InvalidKeys`].
     pub fn parse(text: &[u8]) -> Result<Self, InvalidKeys> {
+        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
         let mut read = Self::default();
         for (at, member) in serde_json::from_slice::<KeySet>(text)?.keys.into_iter().enumerate() {
             let (id, key) = match member {
@@ -233,12 +250,14 @@ impl Published {
             return Some(Material::Rsa { modulus: n, exponent: e });
         }
         let curve = self.curve()?;
-        let x = bytes(self.x.as_deref())?;
+        let (x, y, size) = (self.x.as_deref(), self.y.as_deref(), curve.coordinate_bytes());
         let point = match curve {
-            Curve::Ed25519 => x,
+            Curve::Ed25519 => bytes(x).filter(|x| x.len() == size)?,
             // An uncompressed point.
-            _ => [&[4][..], &x, &bytes(self.y.as_deref())?].concat(),
+            _ => [vec![4], coordinate(x, size)?, coordinate(y, size)?].concat(),
         };
+        // A point that is not on the curve would fail every signature without a warning.
+        UnparsedPublicKey::new(curve.verification(), &point).parse().ok()?;
         Some(Material::Point { curve, point })
     }
 
@@ -253,8 +272,19 @@ impl Published {
     }
 }
 
+/// Decodes Base64 in either alphabet, with or without padding and line breaks. RFC 7518 allows
+/// only unpadded Base64url, but issuers publish the other forms and Apache Kafka accepts them.
 fn bytes(text: Option<&str>) -> Option<Vec<u8>> {
-    URL_SAFE_NO_PAD.decode(text?).ok()
+    let text: String = text?.split_ascii_whitespace().collect();
+    BASE64.decode(text.trim_end_matches('=').replace('+', "-").replace('/', "_")).ok()
+}
+
+/// A coordinate of exactly `size` bytes. Some issuers drop leading zeros or add a sign byte.
+fn coordinate(text: Option<&str>, size: usize) -> Option<Vec<u8>> {
+    let number = number(text)?;
+    let mut padded = vec![0; size.checked_sub(number.len())?];
+    padded.extend(number);
+    Some(padded)
 }
 
 /// A number without leading zeros, which some issuers write.

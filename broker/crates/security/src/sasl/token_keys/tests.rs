@@ -1,9 +1,10 @@
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::rsa::KeySize;
 use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RSA_PKCS1_SHA256,
-    RsaKeyPair,
+    ECDSA_P256_SHA256_FIXED_SIGNING, ECDSA_P521_SHA512_FIXED_SIGNING, EcdsaKeyPair, Ed25519KeyPair,
+    KeyPair, RSA_PKCS1_SHA256, RsaKeyPair,
 };
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD};
 use serde_json::{Value, json};
 
 use super::*;
@@ -132,4 +133,40 @@ fn a_malformed_key_is_named_and_leaves_the_others() {
         assert!(named.ends_with(&format!("{id:?}")), "{named}");
     }
     assert!(matches!(set(&malformed), Err(InvalidKeys::Empty)));
+}
+
+#[test]
+fn fields_may_be_in_any_form_of_base64() {
+    // Encodes to both special characters, and needs padding.
+    let raw = [0xFB, 0xFF, 0xFE, 0x01];
+    let forms = [STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD].map(|form| form.encode(raw));
+    for text in forms.iter().map(String::as_str).chain(["+//+\r\nAQ==\n", "-__-AR"]) {
+        assert_eq!(bytes(Some(text)), Some(raw.to_vec()), "{text}");
+    }
+    let marked = "\u{feff}{\"keys\": [{\"kty\": \"RSA\", \"n\": \"+//+AQ==\", \"e\": \"AQAB\"}]}";
+    assert!(TokenKeys::parse(marked.as_bytes()).unwrap().malformed().is_empty());
+}
+
+#[test]
+fn coordinates_may_lack_leading_zeros_or_have_a_sign_byte() {
+    // The first byte of a coordinate is zero in half of all P-521 keys.
+    let generate = || EcdsaKeyPair::generate(&ECDSA_P521_SHA512_FIXED_SIGNING).unwrap();
+    let mut pairs = std::iter::repeat_with(generate);
+    let pair = pairs.find(|pair| pair.public_key().as_ref()[1] == 0).unwrap();
+    let point = pair.public_key().as_ref();
+    let (x, y) = (&point[2..67], [&[0][..], &point[67..]].concat());
+    let keys = set(&[json!({"kty": "EC", "crv": "P-521", "x": part(x), "y": part(&y)})]).unwrap();
+    let signature = pair.sign(&SystemRandom::new(), b"message").unwrap();
+    assert_eq!(have_signed(&keys, "ES512", b"message", signature.as_ref()), Some(true));
+}
+
+#[test]
+fn a_point_that_can_verify_nothing_is_malformed() {
+    let keys = set(&[
+        json!({"kty": "EC", "crv": "P-256", "x": "AQ", "y": "AQ"}),
+        json!({"kty": "EC", "crv": "P-256", "x": part(&[1; 33]), "y": "AQ"}),
+        json!({"kty": "OKP", "crv": "Ed25519", "x": "AQ"}),
+        json!({"kty": "RSA", "n": "AQ", "e": "AQ"}),
+    ]);
+    assert_eq!(keys.unwrap().malformed().len(), 3);
 }
