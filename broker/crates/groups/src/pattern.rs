@@ -3,7 +3,12 @@
 //! Apache Kafka matches whole names with RE2J. The engine here is of the same kind: the time of a
 //! match grows with the length of the name, never exponentially.
 
+mod re2j;
+mod unicode;
+
 use regex::bytes::{RegexSet, RegexSetBuilder};
+
+use re2j::Alphabet;
 
 /// The largest program that a pattern for topics may become, bytes. It bounds the time of a match.
 const PROGRAM_MAX_BYTES: usize = 64 * 1024;
@@ -13,6 +18,8 @@ const PROGRAM_PER_TEXT: usize = 8;
 /// The longest text for names in any language, bytes. Two bytes of it, such as `\w`, may take 6 KB,
 /// and a class in upper and lower case milliseconds, before the program has a size at all.
 const UNICODE_TEXT_MAX_BYTES: usize = 256;
+/// The length of `\Qa\E`. It bounds a text whose empty quotes expand to nothing.
+const QUOTED_CHAR_BYTES: usize = 5;
 
 /// A regular expression for names of topics.
 ///
@@ -27,21 +34,22 @@ pub struct TopicPattern(RegexSet);
 pub struct PatternError;
 
 impl TopicPattern {
-    /// Reads a pattern. Names of topics are ASCII, and so are the classes of RE2J, such as `\w`:
-    /// each byte counts as a character.
+    /// Reads a pattern. Names of topics are ASCII, so each byte counts as a character, and classes
+    /// have only their ASCII members.
     ///
     /// # Errors
     /// [`PatternError`].
     pub fn new(text: &str) -> Result<Self, PatternError> {
-        Self::sized(text, PROGRAM_MAX_BYTES)
+        read(text, PROGRAM_MAX_BYTES / PROGRAM_PER_TEXT, PROGRAM_MAX_BYTES, false, Alphabet::Ascii)
     }
 
-    /// The same with a limit of its own for the program, bytes.
+    /// Reads a pattern for names in any language in which each byte counts as a character, with a
+    /// limit of its own for the program, bytes.
     ///
     /// # Errors
     /// [`PatternError`].
     pub fn sized(text: &str, program_max: usize) -> Result<Self, PatternError> {
-        read(text, program_max / PROGRAM_PER_TEXT, program_max, false)
+        read(text, program_max / PROGRAM_PER_TEXT, program_max, false, Alphabet::Any)
     }
 
     /// Reads a short pattern for names in any language.
@@ -49,7 +57,7 @@ impl TopicPattern {
     /// # Errors
     /// [`PatternError`], also for a pattern that [`Self::sized`] takes.
     pub fn unicode(text: &str, program_max: usize) -> Result<Self, PatternError> {
-        read(text, UNICODE_TEXT_MAX_BYTES, program_max, true)
+        read(text, UNICODE_TEXT_MAX_BYTES, program_max, true, Alphabet::Any)
     }
 
     /// Whether the pattern matches the whole name.
@@ -64,9 +72,10 @@ fn read(
     text_max: usize,
     program_max: usize,
     is_unicode: bool,
+    alphabet: Alphabet,
 ) -> Result<TopicPattern, PatternError> {
-    let text = expand_quotes(text);
-    if text.len() > text_max || has_foreign_flags(&text) {
+    let expanded = expand_quotes(text);
+    if expanded.len() > text_max || text.len() > text_max.saturating_mul(QUOTED_CHAR_BYTES) {
         return Err(PatternError);
     }
     let compile = |text: &str| {
@@ -74,9 +83,16 @@ fn read(
         builder.unicode(is_unicode).size_limit(program_max);
         builder.build().map_err(|_| PatternError)
     };
-    // On its own first: a parenthesis must not close the group around it.
-    compile(&text)?;
-    compile(&format!(r"\A(?:{text})\z")).map(TopicPattern)
+    let whole = |text: &str| {
+        // On its own first: a parenthesis must not close the group around it.
+        compile(text)?;
+        compile(&format!(r"\A(?:{text})\z")).map(TopicPattern)
+    };
+    let translated = re2j::translate(text, alphabet).ok_or(PatternError);
+    translated.and_then(|text| whole(&text)).or_else(|error| {
+        // Earlier releases accepted the engine's own syntax, and groups have stored such patterns.
+        if has_foreign_flags(&expanded) { Err(error) } else { whole(&expanded) }
+    })
 }
 
 /// Whether a group has a flag that this engine knows, and RE2J does not: `u` would let a long text
@@ -150,6 +166,63 @@ mod tests {
         }
     }
 
+    /// A pattern, a name that RE2J matches with it, and one that it does not.
+    const RE2J: [(&str, &str, &str); 27] = [
+        (r"t-\pN", "t-1", "t-a"),
+        (r"\p{Lu}\p{Ll}+", "Ab", "ab"),
+        (r"(?i)\p{Lu}", "a", "1"),
+        (r"\PL\p{^N}\P{^L}", "1ab", "11b"),
+        (r"[\pL\p{Pd}]+", "a-B", "a_B"),
+        (r"[^\PN]", "1", "a"),
+        (r"\pP+", "._-", "a"),
+        (r"a\p{Greek}?\P{Han}", "ab", "a"),
+        (r"[a-zäö\x{100}-\x{200}]+", "abc", "ABC"),
+        ("t-[1[]", "t-1", "t-2"),
+        ("[a&&b]", "a", "c"),
+        ("[a~~a]", "a", "b"),
+        ("[a[b]]?", "a", "c"),
+        ("[]a][^]a]", "ab", "aa"),
+        (r"[\d-z]", "-", "a"),
+        ("[+--][a-]", "--", ".a"),
+        ("[[:alpha:][:^word:]]+", "a-", "a_"),
+        ("[[:a]", "a", "b"),
+        ("t-1{,2}", "t-1{,2}", "t-11"),
+        ("a{1, 2}|b{01}|{", "{", "a"),
+        ("a{2}b{1,}c{0,1}", "aabb", "abb"),
+        (r"\141\x62\x{63}\0?", "abc", "ab"),
+        (r"\<?a\>?\_\é?", "a_", "a"),
+        (r"\<a\>", "<a>", "a"),
+        (r"a\b{end}", "a{end}", "a"),
+        ("(?P<1st>a)(?<b>b)", "ab", "a"),
+        ("(?)(?ii)a(?i-i:b)", "Ab", "AB"),
+    ];
+
+    #[test]
+    fn the_syntax_is_that_of_re2j() {
+        for (pattern, matching, other) in RE2J {
+            assert!(matches(pattern, matching) && !matches(pattern, other), "{pattern}");
+        }
+    }
+
+    #[test]
+    fn the_general_categories_partition_ascii() {
+        let categories =
+            ["Cc", "Ll", "Lu", "Nd", "Pc", "Pd", "Pe", "Po", "Ps", "Sc", "Sk", "Sm", "Zs"];
+        let class = |name: &str| TopicPattern::new(&format!(r"\p{{{name}}}")).unwrap();
+        let classes = categories.map(|name| (class(name), class(&name[..1])));
+        let (latin, common) = (class("Latin"), class("Common"));
+        for name in ('\0'..='\x7F').map(String::from) {
+            let found: Vec<_> = classes.iter().filter(|(class, _)| class.matches(&name)).collect();
+            assert!(matches!(found[..], [(_, parent)] if parent.matches(&name)), "{name:?}");
+            assert_ne!(latin.matches(&name), common.matches(&name), "{name:?}");
+        }
+    }
+
+    #[test]
+    fn patterns_that_only_earlier_releases_accept_keep_matching() {
+        assert!(matches(r"\u0061", "a") && matches(r"[\Qa.\E]", ".") && matches("a**", "aa"));
+    }
+
     #[test]
     fn a_text_that_is_too_long_is_refused_whatever_it_becomes() {
         let class = |length| format!("[{}]", "a".repeat(length));
@@ -162,7 +235,18 @@ mod tests {
 
     #[test]
     fn what_is_no_pattern_or_too_large_is_refused() {
-        for text in ["(", "a)(b", "[", r"a\", "(a{1000}){1000}"] {
+        for text in [
+            "(",
+            "a)(b",
+            "[",
+            r"a\",
+            "(a{1000}){1000}",
+            r"\p{Nope}",
+            r"\p",
+            "[z-a]",
+            r"\1",
+            "(?P<>a)",
+        ] {
             assert_eq!(TopicPattern::new(text).unwrap_err(), PatternError, "{text}");
         }
     }
