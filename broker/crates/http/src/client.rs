@@ -8,7 +8,8 @@ use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
 use hyper::header::{
-    ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, InvalidHeaderValue, USER_AGENT,
+    ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, InvalidHeaderValue, LOCATION,
+    USER_AGENT,
 };
 use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
@@ -40,8 +41,11 @@ pub enum GetError {
     #[error("the connection broke: {0}")]
     Connection(String),
     /// An answer without the document.
-    #[error("the answer is {0}{hint}", hint = hint(.0))]
+    #[error("the answer is {0}")]
     Status(StatusCode),
+    /// A redirect. The caller decides whether to repeat the request there.
+    #[error("the response redirects to {0}")]
+    Redirect(Box<Url>),
     /// More than was asked for.
     #[error("the answer is longer than {0} bytes")]
     Size(usize),
@@ -113,13 +117,65 @@ impl Url {
         let address: Option<IpAddr> = self.host.parse().ok();
         address.map_or(self.host == "localhost", |address| address.is_loopback())
     }
+
+    /// Whether scheme, host and port are the same (RFC 6454).
+    #[must_use]
+    pub fn has_origin_of(&self, other: &Self) -> bool {
+        (self.is_encrypted, self.port) == (other.is_encrypted, other.port)
+            && self.host.eq_ignore_ascii_case(&other.host)
+    }
+
+    /// Whether both name the same document, however host and port are written.
+    #[must_use]
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        self.has_origin_of(other) && self.target == other.target
+    }
+
+    /// Resolves the `Location` of a redirect against this URL (RFC 3986 5.2).
+    fn join(&self, location: &str) -> Option<Self> {
+        let location = location.split('#').next()?;
+        let (path, query) = location.split_at(location.find('?').unwrap_or(location.len()));
+        let scheme = self.scheme();
+        if path.split('/').next()?.contains(':') {
+            return Self::parse(location);
+        }
+        if path.starts_with("//") {
+            return Self::parse(&format!("{scheme}:{location}"));
+        }
+        let base = self.target.path();
+        let path = match path.chars().next() {
+            None => base.to_owned(),
+            Some('/') => path.to_owned(),
+            Some(_) => format!("{}/{path}", base.rsplit_once('/')?.0),
+        };
+        Self::parse(&format!("{scheme}://{}{}{query}", self.authority, remove_dot_segments(&path)))
+    }
+
+    fn scheme(&self) -> &'static str {
+        if self.is_encrypted { "https" } else { "http" }
+    }
+}
+
+/// Resolves `.` and `..` in an absolute path.
+fn remove_dot_segments(path: &str) -> String {
+    let mut kept = Vec::new();
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => kept.truncate(kept.len().saturating_sub(1)),
+            _ => kept.push(segment),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        kept.push("");
+    }
+    format!("/{}", kept.join("/"))
 }
 
 /// Without the query.
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scheme = if self.is_encrypted { "https" } else { "http" };
-        write!(f, "{scheme}://{}{}", self.authority, self.target.path())
+        write!(f, "{}://{}{}", self.scheme(), self.authority, self.target.path())
     }
 }
 
@@ -142,7 +198,7 @@ where
     if let Some(token) = token {
         request.headers_mut().insert(AUTHORIZATION, hidden(&format!("Bearer {token}"))?);
     }
-    receive(stream, request, max_bytes).await
+    receive(stream, url, request, max_bytes).await
 }
 
 /// Sends a form, and gets a document of at most `max_bytes` in JSON for it. `authorization` says
@@ -166,7 +222,7 @@ where
     headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
     headers.insert(AUTHORIZATION, hidden(authorization)?);
-    receive(stream, request, max_bytes).await
+    receive(stream, url, request, max_bytes).await
 }
 
 /// A header that the peer reads, but whose value is hidden in printed requests.
@@ -179,6 +235,7 @@ fn hidden(value: &str) -> Result<HeaderValue, GetError> {
 /// Sends a request, and gets the document that answers it.
 async fn receive<S>(
     stream: S,
+    url: &Url,
     request: Request<Full<Bytes>>,
     max_bytes: usize,
 ) -> Result<Bytes, GetError>
@@ -189,9 +246,18 @@ where
     builder.max_buf_size(HEAD_BYTES_MAX);
     let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await?;
     let mut exchange = pin!(async move {
+        let is_get = request.method() == Method::GET;
         let response = sender.send_request(request).await?;
-        if response.status() != StatusCode::OK {
-            return Err(GetError::Status(response.status()));
+        let status = response.status();
+        if status != StatusCode::OK {
+            // 303 forbids repeating a POST at the new location.
+            let is_redirect = matches!(status.as_u16(), 301 | 302 | 307 | 308)
+                || (is_get && status == StatusCode::SEE_OTHER);
+            let location = response.headers().get(LOCATION).filter(|_| is_redirect);
+            return Err(match location.and_then(|location| url.join(location.to_str().ok()?)) {
+                Some(to) => GetError::Redirect(Box::new(to)),
+                None => GetError::Status(status),
+            });
         }
         match Limited::new(response.into_body(), max_bytes).collect().await {
             Ok(body) => Ok(body.to_bytes()),
@@ -288,7 +354,8 @@ mod tests {
             ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", "broke"),
             ("HTTP/1.1 200 OK\r\n\r\n12345678901", "longer than 10 bytes"),
             ("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", "404"),
-            ("HTTP/1.1 302 Found\r\nLocation: http://[::1]:82/\r\n\r\n", "not followed"),
+            ("HTTP/1.1 302 Found\r\nLocation: http://[::1]:82/\r\n\r\n", "to http://[::1]:82/"),
+            ("HTTP/1.1 302 Found\r\nLocation: file:///keys\r\n\r\n", "302"),
             ("SSH-2.0\r\n\r\n", "broke"),
             ("", "broke"),
         ];
@@ -357,6 +424,24 @@ mod tests {
         ] {
             assert!(request.contains(&format!("{header}\r\n")), "{header}: {request}");
         }
+    }
+
+    #[test]
+    fn a_location_is_resolved_against_the_url_of_the_request() {
+        let base = Url::parse("https://a.test:8443/b/c/d?q").expect("well formed");
+        for (location, expected) in [
+            ("http://x.test/y?z", "http://x.test/y?z"),
+            ("//x.test/y", "https://x.test/y"),
+            ("/y?z=a:b#part", "https://a.test:8443/y?z=a:b"),
+            ("?z", "https://a.test:8443/b/c/d?z"),
+            ("y/", "https://a.test:8443/b/c/y/"),
+            ("./../y", "https://a.test:8443/b/y"),
+            ("..", "https://a.test:8443/b/"),
+            ("../../../y", "https://a.test:8443/y"),
+        ] {
+            assert_eq!(base.join(location), Url::parse(expected), "{location}");
+        }
+        assert_eq!(base.join("//user@x.test/"), None);
     }
 
     #[test]

@@ -2,9 +2,10 @@
 //! the first two, so whoever connects and stays takes little, and is the first to go when others
 //! come.
 //!
-//! [`client`] gets small documents from other servers.
+//! [`client`] gets small documents from other servers, and [`proxy`] opens tunnels to them.
 
 pub mod client;
+pub mod proxy;
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind::AddrInUse};

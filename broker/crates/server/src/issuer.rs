@@ -1,22 +1,39 @@
-//! Connections to those who issue tokens.
+//! Requests to token issuers: directly or through a proxy, and along allowed redirects.
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_http::client::{GetError, Url};
+use barnabas_http::client::{GetError, Url, get, submit};
+use barnabas_http::proxy::{Proxies, ProxyError};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_runtime::{Machine, machine};
 use barnabas_security::sasl::{InvalidGrant, InvalidKeys};
 use barnabas_tls::{TlsConnector, TlsError, TlsSettings};
+use bytes::Bytes;
 
-/// How long an issuer may take, from the name of its host to the last byte.
+/// How long an issuer may take, from the name of its host to the last byte, redirects included.
 pub(crate) const LIMIT: Duration = Duration::from_secs(10);
+/// The config that lists the URLs which a node may request.
+pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+/// Redirects that one request follows.
+const REDIRECTS_MAX: usize = 5;
+
+/// What is accepted from an issuer besides its configured URL and trust store.
+#[derive(Clone, Debug, Default)]
+pub struct IssuerPolicy {
+    /// The URLs that redirects may lead to.
+    pub allowed_urls: Vec<Url>,
+    /// Whether the system's CAs are trusted in addition to the trust store.
+    pub adds_system_roots: bool,
+}
 
 /// The way to an issuer.
 #[derive(Debug)]
 pub(crate) struct IssuerHost {
     url: Url,
+    allowed_urls: Vec<Url>,
+    proxies: Proxies,
     dialer: Arc<dyn Dialer>,
     tls: Option<TlsConnector>,
 }
@@ -28,14 +45,40 @@ pub(crate) enum IssuerError {
     Late,
     #[error(transparent)]
     Io(#[from] io::Error),
+    #[error(transparent)]
+    Proxy(#[from] ProxyError),
     #[error("{0}: check the address, the client id, the client secret and the scope")]
     Refused(GetError),
     #[error(transparent)]
     Get(#[from] GetError),
+    #[error("the redirect to {to} is not followed: {reason}")]
+    Redirect { to: Box<Url>, reason: BadRedirect },
     #[error(transparent)]
     Keys(#[from] InvalidKeys),
     #[error(transparent)]
     Grant(#[from] InvalidGrant),
+}
+
+/// Why a redirect is not followed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BadRedirect {
+    #[error("it changes between https and http; configure the final URL")]
+    Scheme,
+    #[error("it would send the client secret to another origin; configure the final URL")]
+    Origin,
+    #[error("add that URL, with its query if it has one, to {ALLOWED_URLS}")]
+    NotAllowed,
+    #[error("there are more than {REDIRECTS_MAX} redirects; configure the final URL")]
+    TooMany,
+}
+
+/// A request to an issuer. No `Debug`: it holds secrets.
+#[derive(Clone, Copy)]
+pub(crate) enum IssuerRequest<'a> {
+    /// GET, with a bearer token for the configured origin.
+    Document { token: Option<&'a str> },
+    /// POST of a form, with the client's credentials.
+    Form { authorization: &'a str, form: &'a str },
 }
 
 impl IssuerHost {
@@ -43,10 +86,17 @@ impl IssuerHost {
     pub(crate) fn new(
         url: Url,
         tls: Option<TlsSettings>,
+        policy: IssuerPolicy,
         machine: &Machine,
     ) -> Result<Self, TlsError> {
-        let tls = tls.map(TlsConnector::new).transpose()?;
-        Ok(Self { url, dialer: Arc::clone(&machine.dialer), tls })
+        let IssuerPolicy { allowed_urls, adds_system_roots } = policy;
+        let tls = if adds_system_roots {
+            tls.map(TlsConnector::with_system_roots)
+        } else {
+            tls.map(TlsConnector::new)
+        };
+        let (proxies, dialer) = (Proxies::from_environment(), Arc::clone(&machine.dialer));
+        Ok(Self { url, allowed_urls, proxies, dialer, tls: tls.transpose()? })
     }
 
     /// What it is asked for.
@@ -54,15 +104,73 @@ impl IssuerHost {
         &self.url
     }
 
-    /// Connects; whoever calls bounds the time by [`LIMIT`].
-    pub(crate) async fn connect(&self) -> io::Result<Box<dyn PeerStream>> {
-        let Self { url, dialer, tls } = self;
-        let stream = dialer.dial(&url.host, url.port).await?;
-        let Some(tls) = tls else { return Ok(stream) };
+    /// Gets a response of at most `max_bytes`. The caller bounds the time by [`LIMIT`].
+    pub(crate) async fn request(
+        &self,
+        request: IssuerRequest<'_>,
+        max_bytes: usize,
+    ) -> Result<Bytes, IssuerError> {
+        let mut url = self.url.clone();
+        let mut redirects = 0;
+        loop {
+            let stream = self.connect(&url).await?;
+            let response = match request {
+                IssuerRequest::Document { token } => {
+                    let token = token.filter(|_| url.has_origin_of(&self.url));
+                    get(stream, &url, token, max_bytes).await
+                }
+                IssuerRequest::Form { authorization, form } => {
+                    submit(stream, &url, authorization, form.to_owned(), max_bytes).await
+                }
+            };
+            let to = match response {
+                Err(GetError::Redirect(to)) => to,
+                response => return Ok(response?),
+            };
+            redirects += 1;
+            if let Err(reason) = self.check_redirect(request, &to, redirects) {
+                return Err(IssuerError::Redirect { to, reason });
+            }
+            url = *to;
+        }
+    }
+
+    fn check_redirect(
+        &self,
+        request: IssuerRequest<'_>,
+        to: &Url,
+        redirects: usize,
+    ) -> Result<(), BadRedirect> {
+        if to.is_encrypted != self.url.is_encrypted {
+            return Err(BadRedirect::Scheme);
+        }
+        if matches!(request, IssuerRequest::Form { .. }) && !to.has_origin_of(&self.url) {
+            return Err(BadRedirect::Origin);
+        }
+        if !self.allowed_urls.iter().any(|allowed| allowed.is_same_as(to)) {
+            return Err(BadRedirect::NotAllowed);
+        }
+        if redirects > REDIRECTS_MAX { Err(BadRedirect::TooMany) } else { Ok(()) }
+    }
+
+    async fn connect(&self, url: &Url) -> Result<Box<dyn PeerStream>, IssuerError> {
+        let stream = match self.proxies.of(url)? {
+            None => self.dialer.dial(&url.host, url.port).await?,
+            Some(proxy) => {
+                let dialed = self.dialer.dial(&proxy.url.host, proxy.url.port).await;
+                let mut stream = dialed.map_err(ProxyError::Io)?;
+                proxy.tunnel(&mut stream, url).await?;
+                stream
+            }
+        };
+        let Some(tls) = &self.tls else { return Ok(stream) };
         // The authorities may have been replaced since.
         if let Err(error) = machine::wait_for_disk(|| tls.update(None)) {
             tracing::error!(%url, %error, "new TLS settings cannot be used, the old stay");
         }
-        tls.connect(&url.host, stream).await
+        Ok(tls.connect(&url.host, stream).await?)
     }
 }
+
+#[cfg(test)]
+mod tests;

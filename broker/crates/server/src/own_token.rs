@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::IssuedToken;
-use barnabas_http::client::{GetError, Url, submit};
+use barnabas_http::client::{GetError, Url};
 use barnabas_runtime::{Clock, Machine};
 use barnabas_security::sasl::{ClientCredentials, Grant, TokenRenewal};
 use barnabas_tls::{TlsError, TlsSettings};
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::issuer::{IssuerError, IssuerHost, LIMIT};
+use crate::issuer::{IssuerError, IssuerHost, IssuerPolicy, IssuerRequest, LIMIT};
 
 /// Largest answer, bytes: a token has at most half of it.
 const ANSWER_BYTES_MAX: usize = 128 << 10;
@@ -29,6 +29,8 @@ pub struct TokenEndpoint {
     pub renewal: TokenRenewal,
     /// Whom to trust; none for a connection without TLS.
     pub tls: Option<TlsSettings>,
+    /// Allowed redirects and additional CAs.
+    pub policy: IssuerPolicy,
     /// Where connections to other nodes find the token.
     pub token: Arc<IssuedToken>,
 }
@@ -66,8 +68,8 @@ impl OwnTokens {
     pub fn new(endpoints: &[TokenEndpoint], machine: &Machine) -> Result<Self, OwnTokenError> {
         let mut renewers = Vec::with_capacity(endpoints.len());
         for endpoint in endpoints {
-            let TokenEndpoint { url, client, renewal, tls, token } = endpoint.clone();
-            let host = IssuerHost::new(url, tls, machine)
+            let TokenEndpoint { url, client, renewal, tls, policy, token } = endpoint.clone();
+            let host = IssuerHost::new(url, tls, policy, machine)
                 .map_err(|source| OwnTokenError { url: endpoint.url.to_string(), source })?;
             let (clock, pause, failure) = (Arc::clone(&machine.clock), Duration::ZERO, None);
             renewers.push(TokenRenewer { host, client, renewal, token, clock, pause, failure });
@@ -135,13 +137,14 @@ impl TokenRenewer {
     }
 
     async fn request(&self) -> Result<Grant, IssuerError> {
-        let stream = self.host.connect().await?;
         let (authorization, form) = (self.client.authorization(), self.client.form());
-        let url = self.host.url();
-        let answer = submit(stream, url, authorization.reveal(), form, ANSWER_BYTES_MAX).await;
+        let request = IssuerRequest::Form { authorization: authorization.reveal(), form: &form };
+        let answer = self.host.request(request, ANSWER_BYTES_MAX).await;
         let answer = answer.map_err(|error| match error {
-            GetError::Status(status) if status.is_client_error() => IssuerError::Refused(error),
-            error => IssuerError::Get(error),
+            IssuerError::Get(GetError::Status(status)) if status.is_client_error() => {
+                IssuerError::Refused(GetError::Status(status))
+            }
+            error => error,
         })?;
         Ok(Grant::parse(&answer, self.clock.wall_ms())?)
     }

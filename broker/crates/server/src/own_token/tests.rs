@@ -74,7 +74,14 @@ fn tokens(server: &Server) -> (OwnTokens, Arc<IssuedToken>) {
     let client = ClientCredentials { id, secret: Secret::new("hunter2"), scope };
     let renewal = TokenRenewal::new(Duration::from_millis(100), Duration::from_secs(10));
     let token = Arc::new(IssuedToken::new(url.to_string()));
-    let endpoint = TokenEndpoint { url, client, renewal, tls: None, token: Arc::clone(&token) };
+    let endpoint = TokenEndpoint {
+        url,
+        client,
+        renewal,
+        tls: None,
+        policy: IssuerPolicy::default(),
+        token: Arc::clone(&token),
+    };
     let machine = Machine {
         clock: Arc::new(PausedClock(Instant::now(), Arc::clone(&server.forward_ms))),
         dialer: Arc::new(server.clone()),
@@ -130,7 +137,7 @@ async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_shown() {
     let big = "a".repeat(ANSWER_BYTES_MAX + 1);
     let failures = [
         ("401 Unauthorized", "", "check the address, the client id"),
-        ("302 Found", "", "redirects are not followed"),
+        ("302 Found", "", "302"),
         ("503 Service Unavailable", "", "503"),
         ("200 OK", r#"{"access_token": "opaque"}"#, "brokers refuse"),
         ("200 OK", &big, "longer than"),

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::read_token;
-use barnabas_http::client::get;
 use barnabas_runtime::{Clock, Machine};
 use barnabas_security::sasl::{KeyRefresh, Secret, TokenKeys};
 use tokio::time::{sleep, timeout};
 
 use super::TokenKeysError;
 use super::known::{KeyEndpoint, KnownKeys};
-use crate::issuer::{IssuerError, IssuerHost, LIMIT};
+use crate::issuer::{IssuerError, IssuerHost, IssuerRequest, LIMIT};
 
 /// Largest key set, bytes.
 const KEYS_BYTES_MAX: usize = 512 << 10;
@@ -34,9 +33,9 @@ impl Endpoint {
         keys: Arc<KnownKeys>,
         machine: &Machine,
     ) -> Result<Self, TokenKeysError> {
-        let KeyEndpoint { url, token_file, intervals, tls } = settings;
+        let KeyEndpoint { url, token_file, intervals, tls, policy } = settings;
         let shown = url.to_string();
-        let host = IssuerHost::new(url, tls, machine)
+        let host = IssuerHost::new(url, tls, policy, machine)
             .map_err(|source| TokenKeysError::Tls { url: shown, source })?;
         let clock = Arc::clone(&machine.clock);
         let schedule = KeyRefresh::new(intervals, clock.monotonic_ms());
@@ -80,9 +79,8 @@ impl Endpoint {
 
     async fn fetch(&self) -> Result<TokenKeys, IssuerError> {
         let token = self.token_file.as_deref().map(read_token).transpose()?;
-        let stream = self.host.connect().await?;
         let token = token.as_ref().map(Secret::reveal);
-        let text = get(stream, self.host.url(), token, KEYS_BYTES_MAX).await?;
+        let text = self.host.request(IssuerRequest::Document { token }, KEYS_BYTES_MAX).await?;
         Ok(TokenKeys::parse(&text)?)
     }
 }

@@ -9,6 +9,8 @@ use barnabas_security::sasl::{BearerToken, InvalidToken, RefreshIntervals, Token
 use barnabas_tls::TlsSettings;
 use tokio::sync::Notify;
 
+use crate::issuer::IssuerPolicy;
+
 /// Where keys are from.
 #[derive(Clone, Debug)]
 pub enum KeySource {
@@ -29,6 +31,8 @@ pub struct KeyEndpoint {
     pub intervals: RefreshIntervals,
     /// Whom to trust; none for a connection without TLS.
     pub tls: Option<TlsSettings>,
+    /// Allowed redirects and additional CAs.
+    pub policy: IssuerPolicy,
 }
 
 /// The keys that sign the tokens of a listener's clients, as they were last read. Before that, no

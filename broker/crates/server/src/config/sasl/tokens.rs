@@ -14,10 +14,10 @@ use barnabas_tls::{TlsError, TlsSettings, TrustStore};
 
 use super::{JAAS, SettingsError, login_module, of_listener, setting};
 use crate::config::settings::Settings;
+use crate::issuer::{ALLOWED_URLS, IssuerPolicy};
 use crate::own_token::TokenEndpoint;
 use crate::token_keys::{KeyEndpoint, KeySource, KnownKeys};
 
-const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
@@ -82,8 +82,20 @@ pub(super) fn shown(settings: &Settings, to: &str) -> Result<TokenSource, Settin
     Ok(TokenSource::Endpoint(Box::new(endpoint)))
 }
 
+/// The path in `file:/path`, `file:///path` or `file://localhost/path` (RFC 8089). As in Apache
+/// Kafka, percent-encoding is not decoded.
 fn file(url: &str) -> Option<PathBuf> {
-    url.strip_prefix("file://").filter(|path| path.starts_with('/')).map(PathBuf::from)
+    let (_, rest) =
+        url.split_once(':').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("file"))?;
+    let path = match rest.strip_prefix("//") {
+        Some(rest) => rest.strip_prefix("localhost").unwrap_or(rest),
+        None => rest,
+    };
+    path.starts_with('/').then(|| PathBuf::from(path))
+}
+
+fn has_trust_store(options: &BTreeMap<String, Secret>) -> bool {
+    options.keys().any(|name| name.starts_with(TRUST_STORE))
 }
 
 /// The configs of OAUTHBEARER for one listener.
@@ -156,9 +168,10 @@ impl<'a> Configs<'a> {
             pause("sasl.login.retry.backoff.max.ms")?,
         );
         let tls = self.tls(TOKEN_URL, &url, options)?;
+        let policy = self.policy(tls.as_ref(), options)?;
         let client = ClientCredentials { id, secret: Secret::new(secret), scope };
         let token = Arc::new(IssuedToken::new(url.to_string()));
-        Ok(TokenEndpoint { url, client, renewal, tls, token })
+        Ok(TokenEndpoint { url, client, renewal, tls, policy, token })
     }
 
     fn keys(&self) -> Result<KeySource, SettingsError> {
@@ -185,8 +198,24 @@ impl<'a> Configs<'a> {
             retry_max_ms: self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")?,
         };
         let token_file = token_file.map(PathBuf::from);
-        let endpoint = KeyEndpoint { url, token_file, intervals, tls };
+        let policy = self.policy(tls.as_ref(), &options)?;
+        let endpoint = KeyEndpoint { url, token_file, intervals, tls, policy };
         Ok(KeySource::Endpoint(Box::new(endpoint)))
+    }
+
+    /// As in Apache Kafka, a trust store in the login module is the only one trusted, and otherwise
+    /// the system's CAs are. The listener's store is for clients, so it does not replace them.
+    fn policy(
+        &self,
+        tls: Option<&TlsSettings>,
+        options: &BTreeMap<String, Secret>,
+    ) -> Result<IssuerPolicy, SettingsError> {
+        let listed = self.settings.list(ALLOWED_URLS)?;
+        let urls = listed.iter().filter_map(|text| Url::parse(text));
+        let allowed_urls = urls.filter(|url| url.is_encrypted || url.is_local()).collect();
+        let has_own_store = tls.is_some_and(|tls| tls.trust_store != Some(TrustStore::System));
+        let adds_system_roots = has_own_store && !has_trust_store(options);
+        Ok(IssuerPolicy { allowed_urls, adds_system_roots })
     }
 
     /// TLS with an issuer, if its address in `name` wants that.
@@ -203,12 +232,11 @@ impl<'a> Configs<'a> {
     /// As the options of the login module say, else with the trust store of the listener. Without
     /// any, whom this machine trusts is trusted.
     fn tls_settings(&self, options: &BTreeMap<String, Secret>) -> Result<TlsSettings, TlsError> {
-        let has_trust_store = options.keys().any(|name| name.starts_with(TRUST_STORE));
         let mut tls = TlsSettings::read(|name| {
             if name == "ssl.endpoint.identification.algorithm" {
                 return Some("https".to_owned());
             }
-            if name.starts_with(TRUST_STORE) && !has_trust_store {
+            if name.starts_with(TRUST_STORE) && !has_trust_store(options) {
                 let of_all = || self.settings.values().get(name).map(String::as_str);
                 return self.own(name).or_else(of_all).map(str::to_owned);
             }
@@ -279,6 +307,24 @@ mod tests {
     }
 
     #[test]
+    fn a_file_url_may_have_any_of_its_usual_forms() {
+        for url in ["file:/a/b", "file:///a/b", "FILE:/a/b", "file://localhost/a/b"] {
+            assert_eq!(file(url), Some(PathBuf::from("/a/b")), "{url}");
+        }
+        for url in ["file:a/b", "file://a/b", "file://localhost.a/b", "file:", "/a/b"] {
+            assert_eq!(file(url), None, "{url}");
+        }
+    }
+
+    #[test]
+    fn redirects_may_lead_only_to_urls_that_could_be_configured() {
+        let listed = format!("{URL},http://issuer.example.com/keys,file:/keys");
+        let source = keys(&format!("{KEYS_URL}={URL}\n{ALLOWED_URLS}={listed}\n"));
+        let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
+        assert_eq!(endpoint.policy.allowed_urls, [Url::parse(URL).expect("well formed")]);
+    }
+
+    #[test]
     fn the_login_module_says_whom_to_trust_or_else_the_listener() {
         let base = format!("{KEYS_URL}={URL}\n{ALLOWED_URLS}={URL}\n");
         let trusted = |extra: &str| {
@@ -286,18 +332,19 @@ mod tests {
             let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
             let tls = endpoint.tls.expect("encrypted");
             assert!(tls.verifies_host && tls.key_store.is_none());
-            match tls.trust_store.expect("somebody") {
+            let store = match tls.trust_store.expect("somebody") {
                 TrustStore::File { path, .. } => path.display().to_string(),
                 TrustStore::System => "system".to_owned(),
                 TrustStore::Inline(_) => "inline".to_owned(),
-            }
+            };
+            if endpoint.policy.adds_system_roots { format!("{store} and system") } else { store }
         };
         assert_eq!(trusted(""), "system");
         let all = "ssl.keystore.location=/k\nssl.truststore.location=/all\n\
             ssl.endpoint.identification.algorithm=\n";
-        assert_eq!(trusted(all), "/all");
+        assert_eq!(trusted(all), "/all and system");
         let own = format!("{all}listener.name.a.ssl.truststore.location=/own\n");
-        assert_eq!(trusted(&own), "/own");
+        assert_eq!(trusted(&own), "/own and system");
         let module = format!(
             "{own}listener.name.a.oauthbearer.sasl.jaas.config=\
              org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::super::known::KeySource;
 use super::*;
+use crate::issuer::IssuerPolicy;
 
 /// An issuer in memory: what it answers, and what it was asked.
 #[derive(Clone, Debug, Default)]
@@ -89,7 +90,7 @@ fn with_tls(issuer: &Issuer, token_file: Option<PathBuf>, tls: Option<TlsSetting
     let url = Url::parse(&format!("{scheme}://localhost/keys")).unwrap();
     let intervals =
         RefreshIntervals { refresh_ms: 3_600_000, retry_ms: 1000, retry_max_ms: 60_000 };
-    let settings = KeyEndpoint { url, token_file, intervals, tls };
+    let settings = KeyEndpoint { url, token_file, intervals, tls, policy: IssuerPolicy::default() };
     let keys = Arc::new(KnownKeys::new(KeySource::Endpoint(Box::new(settings.clone()))));
     let machine = Machine {
         clock: Arc::new(PausedClock(Instant::now())),
@@ -154,7 +155,7 @@ async fn an_issuer_that_fails_is_asked_again_and_the_old_keys_stay() {
     endpoint.refresh().await;
     let big = "a".repeat(KEYS_BYTES_MAX + 1);
     let failures = [
-        ("302 Found", "", "redirects are not followed"),
+        ("302 Found", "", "302"),
         ("503 Service Unavailable", "", "503"),
         ("200 OK", "{}", "no JSON Web Key Set"),
         ("200 OK", &big, "longer than"),
