@@ -16,7 +16,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
 use crate::live::{Live, Stores};
-use crate::{TlsError, TlsSettings, parameters, verifier};
+use crate::{TlsError, TlsSettings, parameters, public_roots, verifier};
 
 /// Addresses of which it is remembered that they failed.
 const FAILURES_MAX: usize = 1000;
@@ -34,6 +34,21 @@ impl TlsConnector {
     /// [`TlsError`].
     pub fn new(settings: TlsSettings) -> Result<Self, TlsError> {
         Ok(Self { live: Live::new(settings, client_config)? })
+    }
+
+    /// As [`Self::new`], and also trusts the system's CAs.
+    ///
+    /// # Errors
+    /// [`TlsError`].
+    pub fn with_system_roots(settings: TlsSettings) -> Result<Self, TlsError> {
+        let make = |settings: &TlsSettings, mut stores: Stores| {
+            match public_roots::system() {
+                Ok(roots) => stores.trusted.get_or_insert_default().extend(roots),
+                Err(error) => tracing::warn!(%error, "only the trust store is trusted"),
+            }
+            client_config(settings, stores)
+        };
+        Ok(Self { live: Live::new(settings, make)? })
     }
 
     /// Takes over new settings, if there are any, and stores that were written since the last

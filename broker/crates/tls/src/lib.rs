@@ -18,6 +18,7 @@ mod opening;
 mod parameters;
 mod pem;
 mod pkcs12;
+mod public_roots;
 mod settings;
 mod store;
 mod stream;

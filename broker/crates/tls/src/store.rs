@@ -6,7 +6,6 @@ use std::path::Path;
 
 use p12_keystore::{Pkcs12Archive, Pkcs12ImportPolicy};
 use pkcs8::der::{AnyRef, Decode};
-use rustls::RootCertStore;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
@@ -94,7 +93,7 @@ fn check_key_pair(pair: &KeyPair) -> Result<(), String> {
 /// Reads whom to trust.
 pub(crate) fn trusted(store: &TrustStore) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     match store {
-        TrustStore::System => authorities(),
+        TrustStore::System => crate::public_roots::system(),
         TrustStore::Inline(text) => certificates("ssl.truststore.certificates", text),
         TrustStore::File { path, password } => {
             let origin = path.display().to_string();
@@ -105,18 +104,6 @@ pub(crate) fn trusted(store: &TrustStore) -> Result<Vec<CertificateDer<'static>>
             }
         }
     }
-}
-
-/// The authorities of the machine. Those that have an unusual form are left out.
-fn authorities() -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let mut found = rustls_native_certs::load_native_certs().certs;
-    let mut roots = RootCertStore::empty();
-    found.retain(|certificate| roots.add(certificate.clone()).is_ok());
-    if found.is_empty() {
-        let reason = "this machine has no authorities: set ssl.truststore.location to a file";
-        return Err(TlsError::Settings(reason.to_owned()));
-    }
-    Ok(found)
 }
 
 fn read(path: &Path) -> Result<Content, TlsError> {
