@@ -50,6 +50,14 @@ impl Login {
         };
         (message, Proof { password: self.password.clone(), next })
     }
+
+    /// Like [`Login::begin`], for the ID and HMAC of a delegation token. Only SCRAM supports them.
+    #[must_use]
+    pub fn begin_with_delegation_token(&self, nonce: String) -> (Vec<u8>, Proof) {
+        let Mechanism::Scram(mechanism) = self.mechanism else { return self.begin(nonce) };
+        let first = ClientFirst::new(mechanism, &self.user, nonce).with_token_extension();
+        (first.message(), Proof { password: self.password.clone(), next: Next::Prove(first) })
+    }
 }
 
 impl Proof {

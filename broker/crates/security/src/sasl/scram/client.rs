@@ -51,6 +51,12 @@ impl ClientFirst {
         Self { mechanism, nonce, bare }
     }
 
+    /// Announces that user and password are the ID and HMAC of a delegation token (KIP-48).
+    pub(in crate::sasl) fn with_token_extension(mut self) -> Self {
+        self.bare.push_str(",tokenauth=true");
+        self
+    }
+
     pub(in crate::sasl) fn message(&self) -> Vec<u8> {
         format!("{HEADER}{}", self.bare).into_bytes()
     }

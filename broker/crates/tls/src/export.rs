@@ -1,0 +1,11 @@
+//! The content of a trust store, for programs that pass it on.
+
+use crate::{TlsError, TrustStore, store};
+
+/// The certificates of a trust store in any supported format, each in DER.
+///
+/// # Errors
+/// [`TlsError`] if the store cannot be read or has no certificate.
+pub fn trusted_certificates(trust_store: &TrustStore) -> Result<Vec<Vec<u8>>, TlsError> {
+    Ok(store::trusted(trust_store)?.iter().map(|certificate| certificate.to_vec()).collect())
+}
