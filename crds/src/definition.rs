@@ -6,7 +6,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
 use kube::CustomResourceExt;
 use serde_json::Value;
 
-use crate::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser, condition};
+use crate::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser, condition, tenant};
 
 /// Every CustomResourceDefinition, ready to apply.
 ///
@@ -24,6 +24,10 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
         let schema = version.schema.as_mut().and_then(|s| s.open_api_v3_schema.take());
         let mut schema = serde_json::to_value(schema).expect("a schema is JSON");
         tidy(&mut schema);
+        if crd.spec.names.kind == "KafkaTenant" {
+            let spec = &mut schema["properties"]["spec"];
+            tenant::reject_unknown_keys(&mut spec["properties"]["namespaceSelector"]);
+        }
         schema["properties"]["status"]["default"] = condition::unknown();
         let schema: JSONSchemaProps = serde_json::from_value(schema).expect("JSON is a schema");
         version.schema.get_or_insert_default().open_api_v3_schema = Some(schema);

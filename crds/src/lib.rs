@@ -11,6 +11,7 @@ pub mod cluster;
 pub mod condition;
 pub mod config;
 mod definition;
+mod effective;
 #[cfg(debug_assertions)]
 pub mod instances;
 pub mod tenant;

@@ -4,16 +4,22 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use crate::condition;
 use crate::topic::ClusterRef;
+use crate::{condition, effective};
+
+mod limits;
+mod selector;
+
+pub use limits::TenantLimits;
+pub(crate) use selector::reject_unknown_keys;
+pub use selector::{LabelOperator, LabelRequirement, NamespaceSelector};
 
 /// Stands for the name of a tenant's namespace in a prefix.
-const NAMESPACE: &str = "{namespace}";
-/// The label with its own name that Kubernetes gives each namespace.
-const NAME_LABEL: &str = "kubernetes.io/metadata.name";
+pub const NAMESPACE: &str = "{namespace}";
 /// Prefixes that are not for all names, for Kafka's own topics, or for those of a namespace whose
 /// name begins with that of the tenant.
 const PREFIXES: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?\
@@ -69,8 +75,9 @@ pub struct KafkaTenantSpec {
     )]
     pub cluster_ref: ClusterRef,
 
-    /// The namespaces that it is for: those with all of these labels. If several KafkaTenants are
-    /// for a namespace, the first one by name counts.
+    /// The namespaces that it is for, by `matchLabels` and `matchExpressions`. `{}` selects all
+    /// namespaces and sets a `Warning` condition. If several KafkaTenants select a namespace, the
+    /// first one by name applies.
     pub namespace_selector: NamespaceSelector,
 
     /// How the names of their topics have to begin. `{namespace}` stands for the name of the
@@ -96,87 +103,16 @@ pub struct KafkaTenantSpec {
     #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
     pub topic_configs: Option<Vec<String>>,
 
-    /// How much each of the namespaces may have.
+    /// How much each of the namespaces may have, as integers or quantities such as `10Gi`. A key
+    /// that is left out has no limit. `topics`: KafkaTopics. `partitions`: partitions of all
+    /// topics; each KafkaTopic must then set `partitions`. `storageBytes`: the sum of `partitions`
+    /// times `retention.bytes`, without replicas; each KafkaTopic must then set both.
+    /// `producerByteRate`, `consumerByteRate` (bytes per second and broker) and `requestPercentage`
+    /// (percent of one thread of each broker): the sum of that quota over all KafkaUsers; each
+    /// must then set it in `quotas`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "limits::schema")]
     pub limits: Option<TenantLimits>,
-}
-
-/// Namespaces with some labels.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct NamespaceSelector {
-    /// The labels. Kubernetes gives each namespace `kubernetes.io/metadata.name` with its name.
-    /// Without any, all namespaces are meant.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(schema_with = "labels")]
-    pub match_labels: BTreeMap<String, String>,
-}
-
-impl NamespaceSelector {
-    /// Whether a namespace with these labels is meant.
-    #[must_use]
-    pub fn selects(&self, labels: &BTreeMap<String, String>) -> bool {
-        self.match_labels.iter().all(|(name, value)| labels.get(name) == Some(value))
-    }
-
-    /// The only namespace that can be meant, if the labels name one.
-    #[must_use]
-    pub fn namespace(&self) -> Option<&str> {
-        self.match_labels.get(NAME_LABEL).map(String::as_str)
-    }
-}
-
-fn labels(_: &mut SchemaGenerator) -> Schema {
-    schemars::json_schema!({
-        "type": "object",
-        "additionalProperties": {"type": "string", "maxLength": 63},
-        "maxProperties": 16,
-    })
-}
-
-/// How much a namespace may have. What is left out has no limit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-#[x_kube(
-    validation = Rule::new(
-        "has(self.topics) || has(self.partitions) || has(self.storageBytes) || \
-         has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage)"
-    )
-    .message("limits names no limit: set one, or leave limits out")
-)]
-pub struct TenantLimits {
-    /// KafkaTopics.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub topics: Option<i64>,
-
-    /// Partitions of all topics together. Each KafkaTopic has to set `partitions` then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub partitions: Option<i64>,
-
-    /// Bytes of records that all topics together may keep: `partitions` times `retention.bytes` of
-    /// each KafkaTopic, which has to set both then. Replicas are not counted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub storage_bytes: Option<i64>,
-
-    /// Bytes per second and broker that all users together may produce. Each KafkaUser has to set
-    /// `quotas.producerByteRate` then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub producer_byte_rate: Option<i64>,
-
-    /// The same for what they consume.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub consumer_byte_rate: Option<i64>,
-
-    /// Time of each broker's threads that the requests of all users together may take, in percent
-    /// of one thread. Each KafkaUser has to set `quotas.requestPercentage` then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
-    pub request_percentage: Option<i64>,
 }
 
 /// What the operator knows about a tenant.
@@ -187,7 +123,7 @@ pub struct KafkaTenantStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`, and why it is not.
+    /// `Ready`, and why it is not. `Warning` while the grant differs from what it seems to be.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
@@ -196,6 +132,32 @@ pub struct KafkaTenantStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub namespaces: Vec<TenantUse>,
+
+    /// What the stored spec grants, with all defaults filled in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective_grant: Option<TenantGrant>,
+}
+
+/// What the stored spec grants, with all defaults filled in. Compare it with your manifest: Helm
+/// drops misspelled fields with only a warning. Texts are truncated to 512 characters.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TenantGrant {
+    /// `all namespaces`, or the selector as `kubectl get namespaces --selector` takes it.
+    pub namespaces: String,
+
+    /// The prefixes of topics.
+    pub topic_prefixes: Vec<String>,
+
+    /// The prefixes of consumer groups and transactional ids.
+    pub group_prefixes: Vec<String>,
+
+    /// The configs that KafkaTopics may set: `all`, `none`, or their names.
+    pub topic_configs: String,
+
+    /// Every limit: an integer, or `unlimited`.
+    #[schemars(schema_with = "effective::limits_schema")]
+    pub limits: BTreeMap<String, Value>,
 }
 
 /// What a namespace has of its limits.
@@ -229,8 +191,33 @@ impl KafkaTenantSpec {
 
     /// How names of consumer groups and transactional ids begin in a namespace.
     pub fn group_prefixes_of(&self, namespace: &str) -> impl Iterator<Item = String> {
-        let own = !self.group_prefixes.is_empty();
-        filled_in(if own { &self.group_prefixes } else { &self.topic_prefixes }, namespace)
+        filled_in(self.effective_group_prefixes(), namespace)
+    }
+
+    /// `groupPrefixes`, or its default.
+    #[must_use]
+    pub fn effective_group_prefixes(&self) -> &[String] {
+        if self.group_prefixes.is_empty() { &self.topic_prefixes } else { &self.group_prefixes }
+    }
+
+    /// What the spec grants, for the status.
+    #[must_use]
+    pub fn effective_grant(&self) -> TenantGrant {
+        let selector = &self.namespace_selector;
+        let namespaces =
+            if selector.is_empty() { "all namespaces".to_owned() } else { selector.to_string() };
+        let topic_configs = match self.topic_configs.as_deref() {
+            None => "all".to_owned(),
+            Some([]) => "none".to_owned(),
+            Some(names) => names.join(", "),
+        };
+        TenantGrant {
+            namespaces: effective::truncated(namespaces),
+            topic_prefixes: self.topic_prefixes.clone(),
+            group_prefixes: self.effective_group_prefixes().to_vec(),
+            topic_configs: effective::truncated(topic_configs),
+            limits: effective::limits(&self.limits.unwrap_or_default().by_key()),
+        }
     }
 }
 

@@ -14,10 +14,12 @@ use crate::topic::ClusterRef;
 
 mod acl;
 mod authentication;
+mod grant;
 mod quotas;
 
 pub use acl::{Acl, AclOperation, AclResource, PatternType, Permission, ResourceKind};
 pub use authentication::{Authentication, AuthenticationType, PasswordSource, Rotation};
+pub use grant::UserGrant;
 pub use quotas::Quotas;
 
 /// What the names of ServiceAccounts begin with in the tokens of Kubernetes.
@@ -174,7 +176,7 @@ pub struct KafkaUserSpec {
     /// several. If the KafkaCluster is in another namespace, the name in Kafka begins with this
     /// one, as in `shop.app`. Cannot change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 255), regex(pattern = r"^[ -~]+$"))]
+    #[schemars(length(min = 1, max = 255), regex(pattern = r"^[^\x00-\x1f\x7f-\x9f]+$"))]
     #[x_kube(
         validation = Rule::new("!(self in ['*', 'ANONYMOUS'])")
             .message("'*' is everybody and ANONYMOUS is every client without authentication: \
@@ -217,7 +219,7 @@ pub struct KafkaUserStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`; `Reconciling` and `Stalled` while they are true.
+    /// `Ready`; `Reconciling`, `Stalled` and `Warning` while they are true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
@@ -243,6 +245,18 @@ pub struct KafkaUserStatus {
     /// months before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
+
+    /// What the stored spec grants, with all defaults filled in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective_grant: Option<UserGrant>,
+}
+
+impl KafkaUserSpec {
+    /// What the spec grants, for the status.
+    #[must_use]
+    pub fn effective_grant(&self) -> UserGrant {
+        UserGrant::new(&self.acls, &self.quotas.clone().unwrap_or_default())
+    }
 }
 
 impl KafkaUser {

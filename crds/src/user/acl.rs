@@ -53,7 +53,12 @@ const STAR_ELSEWHERE: &str = "a '*' is for all names that begin so: move it to t
     .message(
         "the cluster has the operations All, Create, Alter, Describe, DescribeConfigs, \
          AlterConfigs and IdempotentWrite: move others to an ACL of their own"
+    ),
+    validation = Rule::new(
+        "!has(self.type) || self.type in ['allow', 'Allow'] || \
+         (self.type in ['deny', 'Deny'] && has(self.permission) && self.permission == 'Deny')"
     )
+    .message("type is Strimzi's field: replace it with permission: Deny or permission: Allow")
 )]
 pub struct Acl {
     /// Names of topics.
@@ -99,6 +104,12 @@ pub struct Acl {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub permission: Option<Permission>,
 
+    /// Use `permission` instead. Strimzi's field is declared so that `type: deny` is rejected, not
+    /// dropped. `type: allow` has no effect.
+    #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16))]
+    pub type_: Option<String>,
+
     /// The IP address that the client has to have, by default any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 45))]
@@ -115,6 +126,18 @@ pub struct Acl {
     pub host: Option<String>,
 }
 
+impl Acl {
+    /// `permission`, or its default. A `type` other than `allow` denies, should the API server have
+    /// let it through.
+    #[must_use]
+    pub fn effective_permission(&self) -> Permission {
+        match self.type_.as_deref() {
+            None | Some("allow" | "Allow") => self.permission.unwrap_or_default(),
+            Some(_) => Permission::Deny,
+        }
+    }
+}
+
 /// A resource by its exact name, or by the beginning of names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[x_kube(
@@ -123,7 +146,14 @@ pub struct Acl {
     validation = Rule::new(
         "self.type != 'Cluster' || !has(self.pattern) || self.pattern == 'Literal'"
     )
-        .message("there is only one cluster: remove pattern")
+        .message("there is only one cluster: remove pattern"),
+    validation = Rule::new(
+        "!has(self.patternType) || self.patternType == \
+         (has(self.pattern) && self.pattern == 'Prefixed' ? 'prefix' : 'literal')"
+    )
+    .message(
+        "patternType is Strimzi's field: replace it with pattern: Prefixed or pattern: Literal"
+    )
 )]
 pub struct AclResource {
     /// The kind of resource.
@@ -138,6 +168,12 @@ pub struct AclResource {
     /// `Literal` (default) for exactly this name, `Prefixed` for all that begin with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pattern: Option<PatternType>,
+
+    /// Use `pattern` instead. Strimzi's field is declared so that a value that differs from
+    /// `pattern` is rejected, not dropped.
+    #[serde(rename = "patternType", default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16))]
+    pub pattern_type: Option<String>,
 }
 
 /// A kind of resource (Kafka's `ResourceType`).

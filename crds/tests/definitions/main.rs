@@ -10,5 +10,6 @@ mod generated;
 mod go;
 mod kubernetes;
 mod manual;
+mod misspelled;
 mod refused;
 mod support;

@@ -12,10 +12,7 @@ pub(crate) fn refusals(
     object: &Value,
     old: Option<&Value>,
 ) -> Vec<String> {
-    let kind = object["kind"].as_str().unwrap();
-    let crd = crds.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
-    let schema = crd.spec.versions[0].schema.as_ref().unwrap();
-    let schema = serde_json::to_string(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();
+    let schema = schema_of(crds, object).to_string();
     // The rules are evaluated here without the function type().
     let schema = schema
         .replace("type(self) in [int]", "string(self) != self")
@@ -32,6 +29,41 @@ pub(crate) fn refusals(
         }));
     }
     found
+}
+
+/// `object` without the fields that its schema does not know, as the API server validates and
+/// stores it for Helm (`fieldValidation=Warn`).
+pub(crate) fn pruned(crds: &[CustomResourceDefinition], object: &Value) -> Value {
+    let mut pruned = object.clone();
+    prune(&schema_of(crds, object)["properties"]["spec"], &mut pruned["spec"]);
+    pruned
+}
+
+fn prune(schema: &Value, value: &mut Value) {
+    match value {
+        Value::Object(fields) => fields.retain(|name, field| {
+            let Some(known) = field_schema(schema, name) else { return preserves_unknown(schema) };
+            prune(known, field);
+            !field.is_null()
+        }),
+        Value::Array(items) => items.iter_mut().for_each(|item| prune(&schema["items"], item)),
+        _ => {}
+    }
+}
+
+fn schema_of(crds: &[CustomResourceDefinition], object: &Value) -> Value {
+    let kind = object["kind"].as_str().unwrap();
+    let crd = crds.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
+    let schema = crd.spec.versions[0].schema.as_ref().unwrap();
+    serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap()
+}
+
+fn field_schema<'a>(schema: &'a Value, name: &str) -> Option<&'a Value> {
+    schema["properties"].get(name).or_else(|| schema.get("additionalProperties"))
+}
+
+fn preserves_unknown(schema: &Value) -> bool {
+    schema["x-kubernetes-preserve-unknown-fields"] == true
 }
 
 /// The message of a rule; an API server adds it when the rule itself cannot be evaluated.
@@ -83,25 +115,36 @@ fn check(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
 }
 
 fn check_object(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
+    found.extend(key_errors(schema, value, path));
+    if let Some(branches) = schema["anyOf"].as_array()
+        && !branches.iter().any(|branch| key_errors(branch, value, path).is_empty())
+    {
+        found.push(format!("{path}: must validate at least one schema (anyOf)"));
+    }
+    for (name, field) in value.as_object().unwrap() {
+        let at = join(path, name);
+        match field_schema(schema, name) {
+            Some(schema) => check(schema, field, &at, found),
+            None if path.is_empty() || path == "metadata" || preserves_unknown(schema) => {}
+            None => found.push(format!("unknown field {at}")),
+        }
+    }
+}
+
+/// Violations of `required` and `maxProperties`.
+fn key_errors(schema: &Value, value: &Value, path: &str) -> Vec<String> {
+    let mut found = Vec::new();
     for required in schema["required"].as_array().into_iter().flatten() {
         let name = required.as_str().unwrap();
         if value.get(name).is_none() {
             found.push(format!("{}: required value", join(path, name)));
         }
     }
-    let object = value.as_object().unwrap();
-    if schema["maxProperties"].as_u64().is_some_and(|most| object.len() as u64 > most) {
+    let count = value.as_object().unwrap().len() as u64;
+    if schema["maxProperties"].as_u64().is_some_and(|most| count > most) {
         found.push(format!("{path}: too many"));
     }
-    for (name, field) in object {
-        let at = join(path, name);
-        let known = schema["properties"].get(name).or_else(|| schema.get("additionalProperties"));
-        match known {
-            Some(schema) => check(schema, field, &at, found),
-            None if path.is_empty() || path == "metadata" => {}
-            None => found.push(format!("unknown field {at}")),
-        }
-    }
+    found
 }
 
 fn check_array(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {

@@ -1,0 +1,142 @@
+//! The limits of a `KafkaTenant`.
+
+use schemars::{Schema, SchemaGenerator};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+/// The Kubernetes quantities that make sense for a limit: no sign, and no suffix below one.
+const QUANTITY: &str = "^[0-9]{1,19}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i|[eE][+]?[0-9]{1,2})?$";
+
+/// How much a namespace may have. What is left out has no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct TenantLimits {
+    /// KafkaTopics.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub topics: Option<i64>,
+
+    /// Partitions of all topics together.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<i64>,
+
+    /// The sum of `partitions` times `retention.bytes` over all topics.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub storage_bytes: Option<i64>,
+
+    /// Bytes per second and broker that all users together may produce.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub producer_byte_rate: Option<i64>,
+
+    /// Bytes per second and broker that all users together may consume.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub consumer_byte_rate: Option<i64>,
+
+    /// Request time of all users together on each broker, in percent of one thread.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub request_percentage: Option<i64>,
+}
+
+impl TenantLimits {
+    /// Every limit with its key in the spec.
+    pub(super) fn by_key(self) -> [(&'static str, Option<i64>); 6] {
+        [
+            ("topics", self.topics),
+            ("partitions", self.partitions),
+            ("storageBytes", self.storage_bytes),
+            ("producerByteRate", self.producer_byte_rate),
+            ("consumerByteRate", self.consumer_byte_rate),
+            ("requestPercentage", self.request_percentage),
+        ]
+    }
+}
+
+/// The schema is a map, because the API server never prunes the keys of a map. A misspelled field
+/// of an object would be dropped under Helm, and leave no limit.
+pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
+    let keys = TenantLimits::default().by_key().map(|(key, _)| key);
+    let known = format!("self.all(k, k in ['{}'])", keys.join("', '"));
+    let unknown = format!("limits has an unknown key: use only {}", keys.join(", "));
+    schemars::json_schema!({
+        "type": "object",
+        "maxProperties": 8,
+        "additionalProperties": {
+            "x-kubernetes-int-or-string": true,
+            "minimum": 0,
+            "maxLength": 32,
+            "pattern": QUANTITY,
+            "x-kubernetes-validations": [{
+                "rule": "type(self) in [int] || type(self) in [string] && isQuantity(self)",
+                "message": "is not a number: write it like 100, 500M or 10Gi, without B or %",
+            }],
+        },
+        "x-kubernetes-validations": [
+            {
+                "rule": "size(self) > 0",
+                "message": "limits names no limit: set one, or leave limits out",
+            },
+            {"rule": known, "message": unknown},
+        ],
+    })
+}
+
+/// Reads an integer or a quantity. Anything else counts as 0: an error would hide all KafkaTenants
+/// from the operator, and no limit would fail open.
+fn limit<'de, D: Deserializer<'de>>(given: D) -> Result<Option<i64>, D::Error> {
+    Ok(match Value::deserialize(given)? {
+        Value::Null => None,
+        Value::String(text) => Some(quantity(&text).unwrap_or(0)),
+        other => Some(other.as_i64().unwrap_or(0)),
+    })
+}
+
+/// The value of a text that matches [`QUANTITY`], rounded down and capped at `i64::MAX`.
+fn quantity(text: &str) -> Option<i64> {
+    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let (number, suffix) = text.split_at(end);
+    let power = |units: [&str; 7]| {
+        (0_u32..).zip(units).find_map(|(power, unit)| (unit == suffix).then_some(power))
+    };
+    let scale = if let Some(power) = power(["", "k", "M", "G", "T", "P", "E"]) {
+        1000_u128.pow(power)
+    } else if let Some(power) = power(["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"]) {
+        1024_u128.pow(power)
+    } else {
+        10_u128.saturating_pow(suffix.strip_prefix(['e', 'E'])?.parse().ok()?)
+    };
+    let (integer, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits: u128 = format!("{integer}{fraction}").parse().ok()?;
+    let divisor = 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
+    Some(i64::try_from(digits.saturating_mul(scale) / divisor).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_limit_is_an_integer_or_a_quantity_and_never_unlimited_by_mistake() {
+        for (given, expected) in [
+            (json!(100_000_000_000_i64), 100_000_000_000),
+            (json!(i64::MAX), i64::MAX),
+            (json!("20"), 20),
+            (json!("10Gi"), 10 << 30),
+            (json!("1.5Ki"), 1536),
+            (json!("500M"), 500_000_000),
+            (json!("1E"), 1_000_000_000_000_000_000),
+            (json!("1.5e+09"), 1_500_000_000),
+            (json!("9Ei"), i64::MAX),
+            (json!("1e99"), i64::MAX),
+            (json!("10GB"), 0),
+            (json!("-1"), 0),
+            (json!(""), 0),
+            (json!(true), 0),
+        ] {
+            let limits: TenantLimits =
+                serde_json::from_value(json!({"storageBytes": given})).unwrap();
+            let expected = TenantLimits { storage_bytes: Some(expected), ..Default::default() };
+            assert_eq!(limits, expected, "{given}");
+        }
+    }
+}

@@ -1,0 +1,8 @@
+# refused: In and NotIn need values
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {name: shop}
+spec:
+  clusterRef: {name: events}
+  topicPrefixes: [shop.]
+  namespaceSelector: {matchExpressions: [{key: team, operator: NotIn}]}
