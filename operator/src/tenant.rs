@@ -5,17 +5,24 @@
 //! KafkaTenant.
 
 mod controller;
+mod directory;
+mod findings;
 mod grant;
 mod limits;
 mod namespaces;
+mod overlap;
+mod reserved;
 mod ruling;
 mod status;
 mod tenants;
+mod warning;
 
 pub(crate) use controller::run;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;
 pub(crate) use grant::{Broken, Grant, Grants};
 pub(crate) use limits::{Amounts, ClaimState, Used};
+pub(crate) use reserved::never_gets_its_name;
 pub(crate) use ruling::{Asked, Rulings, rule};
 pub(crate) use tenants::{Kind, Tenants};
+pub(crate) use warning::{Warning, warn};

@@ -1,6 +1,6 @@
 //! Watches KafkaTenants, and writes into their statuses how they stand and what is used.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::pin::pin;
 use std::sync::Arc;
@@ -16,16 +16,21 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Client, ResourceExt};
 use tokio::time::{Instant, interval_at};
 
+use super::findings;
 use super::namespaces::Namespaces;
 use super::status::{Seen, status};
 use super::tenants::Tenants;
+use super::warning::Warning;
 use crate::condition::timeless;
 use crate::event::error_text;
+use crate::key::Key;
 use crate::watch::watch;
 use crate::write;
 
 /// How often statuses are compared with what is used.
 const STATUS_EVERY: Duration = Duration::from_secs(5);
+/// Most namespaces of a cluster that are read only because a selector names them.
+const NAMED_MAX: usize = 256;
 
 /// Keeps `tenants` up to date until `stop` is done.
 ///
@@ -70,7 +75,14 @@ async fn write_statuses(
 ) {
     // Before the KafkaClusters are known, nobody can say that one does not exist.
     let Some(clusters) = tenants.clusters() else { return };
-    for tenant in tenants.store.state() {
+    let all = tenants.store.state();
+    let keys: BTreeSet<Key> = all.iter().map(|tenant| key_of(tenant)).collect();
+    let mut found = BTreeMap::new();
+    for key in keys {
+        let warnings = warnings(client, tenants, &key, namespaces).await;
+        found.insert(key, warnings);
+    }
+    for tenant in all {
         let (spec, used) = (&tenant.spec, tenants.used(&tenant));
         let namespace = tenant.namespace().unwrap_or_default();
         let cluster = clusters.get(&ObjectRef::new(&spec.cluster_ref.name).within(&namespace));
@@ -78,7 +90,9 @@ async fn write_statuses(
         let lacks_namespace =
             used.is_empty() && namespaces.lack(client, &spec.namespace_selector).await;
         let cluster = cluster.as_deref();
-        let seen = Seen { cluster, watched, lacks_namespace, namespaces: used };
+        let warnings = found.get_mut(&key_of(&tenant)).and_then(|it| it.remove(&tenant.name_any()));
+        let warnings = warnings.unwrap_or_default();
+        let seen = Seen { cluster, watched, lacks_namespace, namespaces: used, warnings };
         let status = status(&tenant, seen, Timestamp::now());
         if tenant.status.as_ref().is_some_and(|said| is_same(said, &status)) {
             continue;
@@ -91,8 +105,36 @@ async fn write_statuses(
     }
 }
 
+fn key_of(tenant: &KafkaTenant) -> Key {
+    let namespace = tenant.namespace().unwrap_or_default();
+    Key { namespace, cluster: tenant.spec.cluster_ref.name.clone() }
+}
+
+/// The warnings of a cluster's KafkaTenants, by name. The operator may not list namespaces, so they
+/// cover those that have resources and those that a selector names.
+async fn warnings(
+    client: &Client,
+    tenants: &Tenants,
+    key: &Key,
+    namespaces: &mut Namespaces,
+) -> BTreeMap<String, Vec<Warning>> {
+    let (own, mut directory) = (tenants.of_cluster(key), tenants.recent());
+    let mut named: BTreeSet<String> = BTreeSet::new();
+    for tenant in &own {
+        named.extend(tenant.spec.namespace_selector.names().unwrap_or_default().iter().cloned());
+    }
+    named.retain(|name| !directory.contains_key(name));
+    for name in named.into_iter().take(NAMED_MAX) {
+        if let Some(facts) = namespaces.get(client, &name).await {
+            directory.insert(name, facts);
+        }
+    }
+    findings::warnings(&own, key, &directory, &tenants.owner_topics(key))
+}
+
 fn is_same(a: &KafkaTenantStatus, b: &KafkaTenantStatus) -> bool {
     a.observed_generation == b.observed_generation
         && a.namespaces == b.namespaces
+        && a.effective_grant == b.effective_grant
         && timeless(&a.conditions) == timeless(&b.conditions)
 }

@@ -31,6 +31,34 @@ impl Broken {
 /// at the moment are not in it.
 pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
+/// The kinds of names that have prefixes of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Scope {
+    Topics,
+    /// Consumer groups and transactional ids.
+    Groups,
+}
+
+impl Scope {
+    pub(super) const ALL: [Self; 2] = [Self::Topics, Self::Groups];
+
+    /// The prefixes in the spec, with `{namespace}` not filled in.
+    pub(super) fn prefixes(self, tenant: &KafkaTenant) -> &[String] {
+        match self {
+            Self::Topics => &tenant.spec.topic_prefixes,
+            Self::Groups => tenant.spec.effective_group_prefixes(),
+        }
+    }
+}
+
+/// Whether a KafkaTenant is in force for a cluster.
+#[must_use]
+pub(super) fn is_of(tenant: &KafkaTenant, key: &Key) -> bool {
+    tenant.metadata.namespace.as_deref() == Some(key.namespace.as_str())
+        && tenant.spec.cluster_ref.name == key.cluster
+        && tenant.metadata.deletion_timestamp.is_none()
+}
+
 /// What a namespace may have of a cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Grant {
@@ -38,6 +66,8 @@ pub(crate) struct Grant {
     pub tenant: Arc<KafkaTenant>,
     topic_prefixes: Vec<String>,
     group_prefixes: Vec<String>,
+    /// The prefixes that the namespace does not get, each with what it overlaps.
+    withheld: BTreeMap<(Scope, String), String>,
 }
 
 impl Grant {
@@ -46,7 +76,7 @@ impl Grant {
     pub(crate) fn new(tenant: Arc<KafkaTenant>, namespace: &str) -> Self {
         let topic_prefixes = tenant.spec.topic_prefixes_of(namespace).collect();
         let group_prefixes = tenant.spec.group_prefixes_of(namespace).collect();
-        Self { tenant, topic_prefixes, group_prefixes }
+        Self { tenant, topic_prefixes, group_prefixes, withheld: BTreeMap::new() }
     }
 
     /// What the KafkaTenants of a cluster allow a namespace with these labels.
@@ -58,13 +88,30 @@ impl Grant {
         labels: &BTreeMap<String, String>,
     ) -> Option<Self> {
         let is_for = |tenant: &&Arc<KafkaTenant>| {
-            tenant.metadata.namespace.as_deref() == Some(key.namespace.as_str())
-                && tenant.spec.cluster_ref.name == key.cluster
-                && tenant.metadata.deletion_timestamp.is_none()
-                && tenant.spec.namespace_selector.selects(labels)
+            is_of(tenant, key) && tenant.spec.namespace_selector.selects(labels)
         };
         let first = tenants.iter().filter(is_for).min_by_key(|tenant| tenant.name_any())?;
         Some(Self::new(Arc::clone(first), namespace))
+    }
+
+    /// Removes a filled-in prefix that overlaps `other`. It stays if the spec also has it written
+    /// out.
+    pub(super) fn withhold(&mut self, scope: Scope, prefix: &str, other: String) {
+        if scope.prefixes(&self.tenant).iter().any(|text| text == prefix) {
+            return;
+        }
+        let prefixes = match scope {
+            Scope::Topics => &mut self.topic_prefixes,
+            Scope::Groups => &mut self.group_prefixes,
+        };
+        prefixes.retain(|text| text != prefix);
+        self.withheld.insert((scope, prefix.to_owned()), other);
+    }
+
+    /// What a prefix overlaps, if it is withheld.
+    #[must_use]
+    pub(super) fn overlap(&self, scope: Scope, prefix: &str) -> Option<&str> {
+        self.withheld.get(&(scope, prefix.to_owned())).map(String::as_str)
     }
 
     /// Whether the names of topics may begin so.
@@ -82,13 +129,24 @@ impl Grant {
     /// How topics have to begin, for people.
     #[must_use]
     pub(crate) fn topic_prefixes(&self) -> String {
-        self.topic_prefixes.join(" or ")
+        self.describe(Scope::Topics, &self.topic_prefixes)
     }
 
     /// The same for consumer groups and transactional ids.
     #[must_use]
     pub(crate) fn group_prefixes(&self) -> String {
-        self.group_prefixes.join(" or ")
+        self.describe(Scope::Groups, &self.group_prefixes)
+    }
+
+    fn describe(&self, scope: Scope, prefixes: &[String]) -> String {
+        let granted =
+            if prefixes.is_empty() { "no prefix".to_owned() } else { prefixes.join(" or ") };
+        match self.withheld.iter().find(|((of, _), _)| *of == scope) {
+            None => granted,
+            Some(((_, prefix), other)) => {
+                format!("{granted} ({prefix} is withheld: it overlaps {other})")
+            }
+        }
     }
 
     /// Whether there are rules that only KafkaTopics keep to, and not topics that clients make.
@@ -117,6 +175,11 @@ pub(super) mod tests {
 
     use super::*;
 
+    /// The cluster of [`tenant`].
+    pub(crate) fn key() -> Key {
+        Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() }
+    }
+
     /// A tenant of the cluster `events` for the team `shop`.
     pub(crate) fn tenant(name: &str, spec: &Value) -> Arc<KafkaTenant> {
         let mut tenant = json!({
@@ -139,7 +202,7 @@ pub(super) mod tests {
             tenant("a", &json!({"topicPrefixes": ["first-"], "groupPrefixes": ["g-"]})),
             tenant("0", &json!({"clusterRef": {"name": "other"}})),
         ];
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let key = key();
         let find = |key: &Key, labels: &[(&str, &str)]| {
             let labels =
                 labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));

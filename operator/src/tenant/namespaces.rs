@@ -12,6 +12,7 @@ use kube::Client;
 use kube::api::Api;
 use tokio::time::Instant;
 
+use super::directory::{Facts, is_namespace_name};
 use crate::event::error_text;
 
 /// How often a namespace is read.
@@ -23,8 +24,8 @@ pub(super) struct Namespaces(BTreeMap<String, Read>);
 
 #[derive(Debug)]
 struct Read {
-    /// Those of a namespace that does not exist are empty. None if it could not be read.
-    labels: Option<BTreeMap<String, String>>,
+    /// None if it could not be read, and `Some(None)` if it does not exist.
+    found: Option<Option<Facts>>,
     at: Instant,
 }
 
@@ -32,24 +33,34 @@ impl Namespaces {
     /// Whether the namespace that a selector names is known not to exist, or to lack a label.
     pub(super) async fn lack(&mut self, client: &Client, selector: &NamespaceSelector) -> bool {
         let Some(name) = selector.namespace() else { return false };
+        let found = self.get(client, name).await;
+        found.is_some_and(|facts| facts.is_none_or(|facts| !selector.selects(&facts.labels)))
+    }
+
+    /// A namespace, or `Some(None)` if it does not exist. None if it cannot be read.
+    pub(super) async fn get(&mut self, client: &Client, name: &str) -> Option<Option<Facts>> {
         let is_fresh = |read: &Read| read.at.elapsed() < READ_EVERY;
         let read = match self.0.remove(name).filter(is_fresh) {
             Some(read) => read,
             None => {
                 self.0.retain(|_, read| is_fresh(read));
-                Read { labels: labels(client, name).await, at: Instant::now() }
+                Read { found: find(client, name).await, at: Instant::now() }
             }
         };
-        let lack = read.labels.as_ref().is_some_and(|labels| !selector.selects(labels));
+        let found = read.found.clone();
         self.0.insert(name.to_owned(), read);
-        lack
+        found
     }
 }
 
-async fn labels(client: &Client, name: &str) -> Option<BTreeMap<String, String>> {
+async fn find(client: &Client, name: &str) -> Option<Option<Facts>> {
+    // A selector may hold any text, such as an empty one.
+    if !is_namespace_name(name) {
+        return Some(None);
+    }
     let api: Api<Namespace> = Api::all(client.clone());
     match api.get_opt(name).await {
-        Ok(found) => Some(found.and_then(|found| found.metadata.labels).unwrap_or_default()),
+        Ok(found) => Some(found.map(Facts::from)),
         Err(error) => {
             let error = error_text(&error);
             tracing::debug!(namespace = name, error, "cannot see whether a namespace exists");
@@ -59,7 +70,7 @@ async fn labels(client: &Client, name: &str) -> Option<BTreeMap<String, String>>
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use kube::Config;
     use serde_json::json;
     use warp::Filter;
@@ -67,16 +78,17 @@ mod tests {
 
     use super::*;
 
-    /// An API server with the namespace `shop`, which does not let anybody see `secret`.
-    async fn api_server() -> Client {
+    /// An API server with the namespaces `shop` and `dev-shop`. It does not let anybody see
+    /// `secret` and `secret-shop`.
+    pub(crate) async fn api_server() -> Client {
         let all = warp::path::full().map(|path: warp::path::FullPath| {
             let (code, reply) = match path.as_str().rsplit('/').next() {
-                Some("shop") => {
-                    let labels = json!({"kubernetes.io/metadata.name": "shop", "team": "shop"});
-                    let metadata = json!({"name": "shop", "labels": labels});
+                Some(name @ ("shop" | "dev-shop")) => {
+                    let labels = json!({"kubernetes.io/metadata.name": name, "team": "shop"});
+                    let metadata = json!({"name": name, "labels": labels});
                     (200, json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
                 }
-                Some("secret") => (403, json!({"status": "Failure", "code": 403})),
+                Some("secret" | "secret-shop") => (403, json!({"status": "Failure", "code": 403})),
                 _ => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
             };
             let code = StatusCode::from_u16(code).unwrap();

@@ -9,6 +9,7 @@ use kube::{Resource, ResourceExt};
 
 use super::grant::{Broken, Grant, Grants};
 use super::limits::{Amounts, Claim, ClaimState, Used, judge};
+use super::warning::Warning;
 use crate::condition::Health;
 
 /// What a resource asks for.
@@ -29,6 +30,8 @@ pub(crate) struct Rulings {
     pub foreign: BTreeSet<String>,
     /// Those that nothing is known of at the moment: they are left as they are.
     pub unknown: BTreeSet<String>,
+    /// Warnings for resources that keep working.
+    pub warnings: BTreeMap<String, Warning>,
     /// What is used.
     pub used: Used,
     /// What they were ruled by.

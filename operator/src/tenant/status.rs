@@ -5,6 +5,7 @@ use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTenantStatus};
 use jiff::Timestamp;
 use kube::ResourceExt;
 
+use super::warning::{Warning, warn};
 use crate::condition::Health;
 
 /// What a status follows from, beside the spec.
@@ -18,6 +19,8 @@ pub(super) struct Seen<'a> {
     pub lacks_namespace: bool,
     /// What namespaces have.
     pub namespaces: Vec<TenantUse>,
+    /// The causes of the `Warning` condition.
+    pub warnings: Vec<Warning>,
 }
 
 /// The status of a KafkaTenant.
@@ -25,10 +28,19 @@ pub(super) struct Seen<'a> {
 pub(super) fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> KafkaTenantStatus {
     let before = tenant.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let generation = tenant.metadata.generation;
+    let mut health = health(tenant, &seen);
+    // `kubectl get` shows only the message of `Ready`.
+    if let Some(first) = seen.warnings.first() {
+        health.message =
+            format!("{} (see the Warning condition: {})", health.message, first.reason);
+    }
+    let mut conditions = health.conditions(before, generation, now);
+    warn(&mut conditions, &seen.warnings, before, now);
     KafkaTenantStatus {
         observed_generation: generation,
-        conditions: health(tenant, &seen).conditions(before, generation, now),
+        conditions,
         namespaces: seen.namespaces,
+        effective_grant: Some(tenant.spec.effective_grant()),
     }
 }
 
@@ -121,7 +133,13 @@ mod tests {
     }
 
     fn seen<'a>(cluster: Option<&'a KafkaCluster>, watched: &'a [Option<String>]) -> Seen<'a> {
-        Seen { cluster, watched, lacks_namespace: false, namespaces: Vec::new() }
+        Seen {
+            cluster,
+            watched,
+            lacks_namespace: false,
+            namespaces: Vec::new(),
+            warnings: Vec::new(),
+        }
     }
 
     #[test]
@@ -137,6 +155,20 @@ mod tests {
         let (ready, reason, message, _) = reported(&json!({}), seen(Some(&closed()), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "Granted"));
         assert_eq!(message, "no namespace uses it");
+    }
+
+    #[test]
+    fn a_tenant_with_a_warning_stays_ready_and_states_its_grant() {
+        let cluster = closed();
+        let warnings = vec![Warning { reason: "AllNamespaces", message: "all".to_owned() }];
+        let seen = Seen { warnings, ..seen(Some(&cluster), ALL) };
+        let all = tenant("a", &json!({"namespaceSelector": {"matchLabels": null}}));
+        let status = json!(status(&all, seen, Timestamp::UNIX_EPOCH));
+        let (ready, warning) = (&status["conditions"][0], &status["conditions"][1]);
+        assert!(ready["status"] == "True" && ready["reason"] == "Granted", "{ready}");
+        assert!(warning["type"] == "Warning" && warning["reason"] == "AllNamespaces", "{warning}");
+        assert_eq!(status["effectiveGrant"]["namespaces"], "all namespaces");
+        assert_eq!(status["effectiveGrant"]["limits"]["topics"], "unlimited");
     }
 
     #[test]

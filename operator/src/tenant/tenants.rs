@@ -5,19 +5,23 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
+use barnabas_crds::cluster::ListenerAuthenticationType;
 use barnabas_crds::tenant::TenantUse;
-use barnabas_crds::{KafkaCluster, KafkaTenant};
+use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
 use futures::StreamExt;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::Api;
 use kube::runtime::reflector::store::Writer;
-use kube::runtime::reflector::{self, Store};
+use kube::runtime::reflector::{self, ObjectRef, Store};
 use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::grant::{Grant, Grants};
+use super::directory::{Directory, Facts};
+use super::grant::{Grant, Grants, is_of};
 use super::limits::{Amounts, Used};
+use super::ruling::Rulings;
+use super::{overlap, reserved};
 use crate::event::error_text;
 use crate::key::Key;
 use crate::poison::Unpoisoned;
@@ -30,12 +34,12 @@ const LABELS_EVERY: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_secs(5);
 /// After how long the labels of a namespace that nobody asks about are forgotten.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
+/// How long the statuses of KafkaTenants use labels that were not read again.
+const REPORTED_FOR: Duration = Duration::from_secs(180);
 /// Namespaces that are read at the same time.
 const REQUESTS: usize = 16;
 /// Most namespaces in the status of a KafkaTenant.
 const NAMESPACES_MAX: usize = 100;
-
-type Labels = BTreeMap<String, String>;
 
 /// The kind of resources that use something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,6 +55,7 @@ pub(crate) struct Tenants {
     /// What a watch knows of them.
     pub store: Store<KafkaTenant>,
     clusters: OnceLock<Store<KafkaCluster>>,
+    topics: OnceLock<Store<KafkaTopic>>,
     is_listed: watch::Sender<bool>,
     listed_by: Instant,
     labels: Mutex<BTreeMap<String, Known>>,
@@ -61,14 +66,34 @@ pub(crate) struct Tenants {
 #[derive(Clone)]
 struct Known {
     read_at: Instant,
-    /// None if they were never read.
-    labels: Option<Labels>,
+    /// None if it was never read.
+    facts: Option<Facts>,
+    /// Whether it does not exist, or is one that the operator does not manage.
+    is_missing: bool,
+}
+
+/// Why a namespace is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lookup {
+    /// It has resources, so it should exist.
+    Member,
+    /// Its name is part of a prefix or of a user name. Usually there is no such namespace.
+    Name,
 }
 
 impl Known {
-    fn is_fresh(&self) -> bool {
-        let lasts = if self.labels.is_some() { LABELS_EVERY } else { RETRY };
-        self.read_at.elapsed() < lasts
+    fn is_fresh(&self, lookup: Lookup) -> bool {
+        let is_settled =
+            if self.is_missing { lookup == Lookup::Name } else { self.facts.is_some() };
+        self.read_at.elapsed() < if is_settled { LABELS_EVERY } else { RETRY }
+    }
+
+    /// The entry of a [`Directory`], if anything is known.
+    fn entry(&self, lookup: Lookup) -> Option<Option<Facts>> {
+        if self.is_missing && lookup == Lookup::Name {
+            return Some(None);
+        }
+        self.facts.clone().map(Some)
     }
 }
 
@@ -78,8 +103,8 @@ impl Tenants {
     pub(crate) fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
         let (store, writer) = reflector::store();
         let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LISTED_MAX);
-        let (clusters, labels, used) = Default::default();
-        (Arc::new(Self { store, clusters, is_listed, listed_by, labels, used }), writer)
+        let (clusters, topics, labels, used) = Default::default();
+        (Arc::new(Self { store, clusters, topics, is_listed, listed_by, labels, used }), writer)
     }
 
     /// Notes that all KafkaTenants are known.
@@ -95,6 +120,39 @@ impl Tenants {
     /// All KafkaClusters; none before they are known.
     pub(super) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
         self.clusters.get()
+    }
+
+    /// Notes where all KafkaTopics are.
+    pub(crate) fn note_topics(&self, topics: &Store<KafkaTopic>) {
+        self.topics.get_or_init(|| topics.clone());
+    }
+
+    /// The topics of the KafkaTopics in a cluster's own namespace.
+    pub(super) fn owner_topics(&self, key: &Key) -> BTreeSet<String> {
+        let Some(store) = self.topics.get() else { return BTreeSet::new() };
+        let home = Some(key.namespace.as_str());
+        let own = store.state_filter(|topic| {
+            topic.metadata.namespace.as_deref() == home
+                && topic.spec.cluster_ref.name == key.cluster
+                && topic.spec.cluster_ref.elsewhere(home).is_none()
+        });
+        own.iter().map(|topic| topic.topic_name().to_owned()).collect()
+    }
+
+    /// The KafkaTenants that are in force for a cluster, sorted by name.
+    pub(super) fn of_cluster(&self, key: &Key) -> Vec<Arc<KafkaTenant>> {
+        let mut tenants = self.store.state_filter(|tenant| is_of(tenant, key));
+        tenants.sort_by_cached_key(|tenant| tenant.name_any());
+        tenants
+    }
+
+    /// The namespaces that were read lately.
+    pub(super) fn recent(&self) -> Directory {
+        let all = lock(&self.labels);
+        let recent = all.iter().filter(|(_, known)| known.read_at.elapsed() < REPORTED_FOR);
+        recent
+            .filter_map(|(name, known)| Some((name.clone(), known.entry(Lookup::Name)?)))
+            .collect()
     }
 
     /// Whether all KafkaTenants are known. That is waited for after a start, or resources of other
@@ -115,41 +173,117 @@ impl Tenants {
         if namespaces.is_empty() || !self.are_listed().await {
             return Grants::new();
         }
-        let reads = namespaces.into_iter().map(|namespace| async move {
-            let labels = self.labels(client, &namespace).await;
-            (namespace, labels)
+        let mut directory = self.read_all(client, namespaces.clone(), Lookup::Member).await;
+        let tenants = self.of_cluster(key);
+        let mut others = BTreeSet::new();
+        for namespace in &namespaces {
+            others.extend(overlap::needed(&tenants, key, namespace, &directory));
+        }
+        others.retain(|other| !directory.contains_key(other));
+        directory.extend(self.read_all(client, others, Lookup::Name).await);
+        let grant = |namespace: String| {
+            let grant = overlap::resolve(&tenants, key, &namespace, &directory)?;
+            Some((namespace, grant))
+        };
+        namespaces.into_iter().filter_map(grant).collect()
+    }
+
+    /// Adds rulings on those of `users` that are in the cluster's own namespace and have a name of
+    /// a tenant. `elsewhere` are all KafkaUsers of the cluster in other namespaces.
+    pub(crate) async fn reserve_names(
+        &self,
+        client: &Client,
+        key: &Key,
+        (users, elsewhere): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
+        rulings: &mut Rulings,
+    ) {
+        let mut named = Vec::new();
+        for user in users {
+            named.extend(reserved::namespace_in_name(user, key).map(|namespace| (user, namespace)));
+        }
+        if named.is_empty() {
+            return;
+        }
+        let namespaces = named.iter().map(|(_, namespace)| namespace.clone()).collect();
+        let open = self.can_get_certificates(client, key, namespaces).await;
+        let certified = reserved::certified(elsewhere);
+        for (user, namespace) in named {
+            let facts = (open.get(&namespace).copied(), certified.contains(&*user.user_name()));
+            reserved::judge(user, &namespace, facts, rulings);
+        }
+    }
+
+    /// Whether these namespaces can get client certificates for a cluster. Those that cannot be
+    /// read are left out.
+    async fn can_get_certificates(
+        &self,
+        client: &Client,
+        key: &Key,
+        namespaces: BTreeSet<String>,
+    ) -> BTreeMap<String, bool> {
+        let Some(clusters) = self.clusters() else { return BTreeMap::new() };
+        let cluster = clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace));
+        let has_mtls = cluster.is_some_and(|cluster| {
+            let mut listeners = cluster.spec.listeners.iter();
+            listeners.any(|it| it.authentication_type() == Some(ListenerAuthenticationType::Tls))
         });
-        let read: Vec<(String, Option<Labels>)> = futures::stream::iter(reads.collect::<Vec<_>>())
+        if has_mtls && !self.are_listed().await {
+            return BTreeMap::new();
+        }
+        let tenants = self.of_cluster(key);
+        if !has_mtls || tenants.is_empty() {
+            return namespaces.into_iter().map(|namespace| (namespace, false)).collect();
+        }
+        let mut open = BTreeMap::new();
+        for (namespace, facts) in self.read_all(client, namespaces, Lookup::Name).await {
+            let grant = facts.and_then(|it| Grant::find(&tenants, key, &namespace, &it.labels));
+            open.insert(namespace, grant.is_some());
+        }
+        open
+    }
+
+    async fn read_all(
+        &self,
+        client: &Client,
+        names: BTreeSet<String>,
+        lookup: Lookup,
+    ) -> Directory {
+        let reads = names.into_iter().map(|name| async move {
+            let known = self.read(client, &name, lookup).await;
+            (name, known)
+        });
+        let read: Vec<(String, Known)> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
             .collect()
             .await;
-        let tenants = self.store.state();
-        let grant = |(namespace, labels): (String, Option<Labels>)| {
-            let grant = Grant::find(&tenants, key, &namespace, &labels?);
-            Some((namespace, grant))
-        };
-        read.into_iter().filter_map(grant).collect()
+        read.into_iter().filter_map(|(name, known)| Some((name, known.entry(lookup)?))).collect()
     }
 
-    async fn labels(&self, client: &Client, namespace: &str) -> Option<Labels> {
+    async fn read(&self, client: &Client, namespace: &str, lookup: Lookup) -> Known {
         let known = lock(&self.labels).get(namespace).cloned();
-        if let Some(known) = known.as_ref().filter(|known| known.is_fresh()) {
-            return known.labels.clone();
+        if let Some(known) = known.as_ref().filter(|known| known.is_fresh(lookup)) {
+            return known.clone();
         }
         let api: Api<Namespace> = Api::all(client.clone());
-        let labels = match api.get(namespace).await {
-            Ok(found) => Some(found.metadata.labels.unwrap_or_default()),
+        let (facts, is_missing) = match api.get(namespace).await {
+            Ok(found) => (Some(Facts::from(found)), false),
             Err(error) => {
-                let error = error_text(&error);
-                tracing::warn!(namespace, error, "cannot see the labels of a tenant's namespace");
-                known.and_then(|known| known.labels)
+                let facts = known.and_then(|known| known.facts);
+                // With `watchNamespaces`, the operator may read only its own namespaces.
+                let is_missing = matches!(&error, kube::Error::Api(status)
+                    if status.code == 404 || (status.code == 403 && facts.is_none()));
+                if !is_missing || lookup == Lookup::Member {
+                    let error = error_text(&error);
+                    tracing::warn!(namespace, error, "cannot read the labels of a namespace");
+                }
+                (facts, is_missing)
             }
         };
+        let known = Known { read_at: Instant::now(), facts, is_missing };
         let mut all = lock(&self.labels);
         all.retain(|_, known| known.read_at.elapsed() < FORGOTTEN_AFTER);
-        let known = Known { read_at: Instant::now(), labels: labels.clone() };
-        all.insert(namespace.to_owned(), known);
-        labels
+        all.insert(namespace.to_owned(), known.clone());
+        known
     }
 
     /// Notes what resources of a kind use of a cluster.
@@ -193,9 +327,11 @@ impl fmt::Debug for Tenants {
 
 #[cfg(test)]
 mod tests {
+    use kube::runtime::watcher::Event;
     use serde_json::json;
 
-    use super::super::grant::tests::tenant;
+    use super::super::grant::tests::{key, tenant};
+    use super::super::namespaces::tests::api_server;
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -218,10 +354,28 @@ mod tests {
         assert!(tenants.are_listed().await);
     }
 
+    #[tokio::test]
+    async fn a_colliding_namespace_is_looked_up_by_its_name() {
+        let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
+        let prefixes = ["{namespace}.", "dev-{namespace}.", "secret-{namespace}."];
+        let tenant = tenant("a", &json!({"topicPrefixes": prefixes}));
+        writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(tenant)));
+        tenants.note_listed();
+        let asked = ["shop", "dev-shop", "secret"].map(str::to_owned);
+        let grants = tenants.grants(&client, &key(), asked.into()).await;
+        assert_eq!(grants.keys().collect::<Vec<_>>(), ["dev-shop", "shop"], "secret is unreadable");
+        let shop = grants["shop"].as_ref().unwrap();
+        assert!(shop.has_topics("dev-shop.a") && shop.has_topics("secret-shop.a"));
+        // The older namespace keeps its prefix even while it has no resources.
+        let grants = tenants.grants(&client, &key(), ["dev-shop".to_owned()].into()).await;
+        let younger = grants["dev-shop"].as_ref().unwrap();
+        assert!(!younger.has_topics("dev-shop.a") && younger.has_topics("dev-dev-shop.a"));
+    }
+
     #[test]
     fn topics_and_users_of_a_namespace_are_counted_together() {
         let (tenants, _writer) = Tenants::new();
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let key = key();
         let of = |tenant: &str, amounts: Amounts| {
             BTreeMap::from([((tenant.to_owned(), "shop".to_owned()), amounts)])
         };

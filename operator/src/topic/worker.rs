@@ -61,6 +61,7 @@ impl Worker {
     #[must_use]
     pub(super) fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
         let admin = context.reach.admin(&key);
+        context.tenants.note_topics(&context.members);
         Self { key, context, admin, written: BTreeMap::new(), found: None }
     }
 

@@ -1,0 +1,231 @@
+//! Prefixes with `{namespace}` that reach into the names of another namespace. Pure.
+//!
+//! Such a prefix promises each namespace names of its own, and a namespace must not break that by
+//! its choice of name. The prefix is withheld:
+//!
+//! - from a namespace whose prefix covers those of other namespaces wholesale, such as `dlq` with
+//!   `{namespace}.` and `dlq.{namespace}.`;
+//! - from the younger of two namespaces that collide, such as `shop` and `dev-shop` with
+//!   `{namespace}.` and `dev-{namespace}.`.
+//!
+//! A prefix without `{namespace}` is an explicit decision of the cluster's owner, and the way to
+//! share topics. It is never withheld.
+//!
+//! The operator may not list namespaces. The name of a colliding one follows from the prefix.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_crds::KafkaTenant;
+use barnabas_crds::tenant::NAMESPACE;
+
+use super::directory::{Directory, Facts, is_namespace_name};
+use super::grant::{Grant, Scope};
+use crate::key::Key;
+
+/// One of these follows `{namespace}` in a prefix. No namespace has them in its name.
+const SEPARATORS: [char; 2] = ['.', '_'];
+
+/// A prefix with `{namespace}`.
+struct Template<'a> {
+    tenant: &'a KafkaTenant,
+    text: &'a str,
+    /// The text before `{namespace}`.
+    head: &'a str,
+}
+
+/// The other namespaces that [`resolve`] must find in the directory. `tenants` are those of the
+/// cluster.
+#[must_use]
+pub(super) fn needed(
+    tenants: &[Arc<KafkaTenant>],
+    key: &Key,
+    namespace: &str,
+    directory: &Directory,
+) -> BTreeSet<String> {
+    let facts = directory.get(namespace).and_then(Option::as_ref);
+    let grant = facts.and_then(|facts| Grant::find(tenants, key, namespace, &facts.labels));
+    let own = grant.map(|grant| filled_in(&grant.tenant, namespace)).unwrap_or_default();
+    let all = own.iter().flat_map(|(scope, prefix)| rivals(tenants, *scope, namespace, prefix));
+    all.map(|(other, _)| other).collect()
+}
+
+/// The grant of a namespace, if it has one, without the prefixes that are withheld. The outer
+/// `None` means that the directory lacks a namespace that the result depends on.
+#[must_use]
+pub(super) fn resolve(
+    tenants: &[Arc<KafkaTenant>],
+    key: &Key,
+    namespace: &str,
+    directory: &Directory,
+) -> Option<Option<Grant>> {
+    let facts = directory.get(namespace)?.as_ref()?;
+    let Some(mut grant) = Grant::find(tenants, key, namespace, &facts.labels) else {
+        return Some(None);
+    };
+    let rank = |name: &str, facts: &Facts| (facts.created.clone(), name.len(), name.to_owned());
+    for (scope, prefix) in filled_in(&grant.tenant, namespace) {
+        if let Some(template) = covered(tenants, scope, namespace, &prefix) {
+            grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
+            continue;
+        }
+        for (other, tenant) in rivals(tenants, scope, namespace, &prefix) {
+            let Some(theirs) = directory.get(&other)? else { continue };
+            let has_it = Grant::find(tenants, key, &other, &theirs.labels)
+                .is_some_and(|grant| grant.tenant.metadata.name == tenant.metadata.name);
+            if has_it && rank(&other, theirs) < rank(namespace, facts) {
+                grant.withhold(scope, &prefix, format!("a prefix of the older namespace {other}"));
+                break;
+            }
+        }
+    }
+    Some(Some(grant))
+}
+
+/// The prefixes with `{namespace}` that a KafkaTenant gives a namespace.
+#[must_use]
+pub(super) fn filled_in(tenant: &KafkaTenant, namespace: &str) -> Vec<(Scope, String)> {
+    let all = Scope::ALL.into_iter().flat_map(|scope| {
+        let own = scope.prefixes(tenant).iter().filter(|text| text.contains(NAMESPACE));
+        own.map(move |text| (scope, text.replace(NAMESPACE, namespace)))
+    });
+    all.collect()
+}
+
+fn templates(tenants: &[Arc<KafkaTenant>], scope: Scope) -> impl Iterator<Item = Template<'_>> {
+    tenants.iter().map(|tenant| &**tenant).flat_map(move |tenant| {
+        scope.prefixes(tenant).iter().filter_map(move |text| {
+            let (head, _) = text.split_once(NAMESPACE)?;
+            Some(Template { tenant, text: text.as_str(), head })
+        })
+    })
+}
+
+/// A template that `prefix` covers for any number of other namespaces: the prefix ends before the
+/// name of the namespace does.
+fn covered<'a>(
+    tenants: &'a [Arc<KafkaTenant>],
+    scope: Scope,
+    namespace: &str,
+    prefix: &str,
+) -> Option<&'a str> {
+    templates(tenants, scope).find_map(|template| {
+        let start = if template.head.starts_with(prefix) {
+            ""
+        } else {
+            prefix.strip_prefix(template.head).filter(|rest| !rest.contains(SEPARATORS))?
+        };
+        let is_other = |name: &String| name != namespace && name.starts_with(start);
+        let names = template.tenant.spec.namespace_selector.names();
+        names.is_none_or(|names| names.iter().any(is_other)).then_some(template.text)
+    })
+}
+
+/// The namespaces that would collide with `prefix`, each if it exists and has the KafkaTenant.
+fn rivals<'a>(
+    tenants: &'a [Arc<KafkaTenant>],
+    scope: Scope,
+    namespace: &str,
+    prefix: &str,
+) -> Vec<(String, &'a KafkaTenant)> {
+    let all = templates(tenants, scope).filter_map(|template| {
+        let (other, _) = prefix.strip_prefix(template.head)?.split_once(SEPARATORS)?;
+        // The namespace of the cluster uses no grant.
+        let is_home = template.tenant.metadata.namespace.as_deref() == Some(other);
+        if other == namespace || is_home || !is_namespace_name(other) {
+            return None;
+        }
+        let theirs = template.text.replace(NAMESPACE, other);
+        let overlaps = theirs.starts_with(prefix) || prefix.starts_with(&theirs);
+        let collides = overlaps && covered(tenants, scope, other, &theirs).is_none();
+        collides.then(|| (other.to_owned(), template.tenant))
+    });
+    all.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::directory::tests::directory;
+    use super::super::grant::tests::{key, tenant};
+    use super::*;
+
+    /// The grants of namespaces that were created in this order.
+    fn grants(tenants: &[Arc<KafkaTenant>], names: &[&str]) -> Vec<Grant> {
+        let mut directory = directory(names);
+        for name in names {
+            for other in needed(tenants, &key(), name, &directory) {
+                directory.entry(other).or_insert(None);
+            }
+        }
+        let all = names.iter().map(|name| resolve(tenants, &key(), name, &directory));
+        all.map(|grant| grant.unwrap().unwrap()).collect()
+    }
+
+    fn with(prefixes: &[&str]) -> [Arc<KafkaTenant>; 1] {
+        [tenant("a", &json!({"topicPrefixes": prefixes}))]
+    }
+
+    #[test]
+    fn no_namespace_gets_the_dead_letters_of_all_others() {
+        let found = grants(&with(&["{namespace}.", "dlq.{namespace}."]), &["dlq", "shop"]);
+        let (dlq, shop) = (&found[0], &found[1]);
+        assert!(!dlq.has_topics("dlq.shop.orders") && !dlq.has_groups("dlq.shop.app"));
+        assert!(dlq.has_topics("dlq.dlq.orders"), "its other prefix stays");
+        assert!(shop.has_topics("dlq.shop.orders") && shop.has_topics("shop.orders"));
+        let text = dlq.topic_prefixes();
+        assert!(text.contains("dlq. is withheld: it overlaps dlq.{namespace}."), "{text}");
+    }
+
+    #[test]
+    fn the_older_of_two_namespaces_keeps_a_prefix() {
+        let tenants = with(&["{namespace}.", "dev-{namespace}."]);
+        for names in [["shop", "dev-shop"], ["dev-shop", "shop"]] {
+            let found = grants(&tenants, &names);
+            assert!(found[0].has_topics("dev-shop.a") && !found[1].has_topics("dev-shop.a"));
+        }
+        assert!(grants(&tenants, &["dev-shop"])[0].has_topics("dev-shop.a"), "there is no shop");
+        let unread = resolve(&tenants, &key(), "shop", &directory(&["shop"]));
+        assert!(unread.is_none(), "dev-shop may exist");
+    }
+
+    #[test]
+    fn a_namespace_without_the_grant_takes_no_prefix_away() {
+        let tenants = with(&["{namespace}.", "dev-{namespace}."]);
+        let mut directory = directory(&["dev-shop", "shop"]);
+        directory.insert("dev-shop".to_owned(), Some(Facts::default()));
+        let shop = resolve(&tenants, &key(), "shop", &directory).unwrap().unwrap();
+        assert!(shop.has_topics("dev-shop.a"));
+    }
+
+    #[test]
+    fn a_prefix_without_the_placeholder_is_shared() {
+        let found = grants(&with(&["{namespace}.", "public."]), &["shop", "public"]);
+        assert!(found.iter().all(|grant| grant.has_topics("public.news")));
+    }
+
+    #[test]
+    fn no_two_namespaces_ever_share_a_name_through_the_placeholder() {
+        let texts = ["", "a-", "a.", "a.a-", "a_"]
+            .map(|head| [".", "_", ".b."].map(|tail| format!("{head}{NAMESPACE}{tail}")));
+        let texts = texts.as_flattened();
+        let names = ["b", "a-a", "a", "a-b"];
+        let only_b = json!({"matchLabels": {"kubernetes.io/metadata.name": "b"}});
+        for (one, two) in texts.iter().flat_map(|one| texts.iter().map(move |two| (one, two))) {
+            let together = with(&[one.as_str(), two.as_str()]);
+            let apart = [
+                tenant("a", &json!({"topicPrefixes": [one], "namespaceSelector": only_b})),
+                tenant("b", &json!({"topicPrefixes": [two]})),
+            ];
+            for found in [grants(&together, &names), grants(&apart, &names)] {
+                for name in names {
+                    for topic in [one, two].map(|text| text.replace(NAMESPACE, name)) {
+                        let owners = found.iter().filter(|it| it.has_topics(&topic)).count();
+                        assert!(owners <= 1, "{topic} with {one} and {two}");
+                    }
+                }
+            }
+        }
+    }
+}

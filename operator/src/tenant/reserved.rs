@@ -1,0 +1,158 @@
+//! User names that belong to a tenant's namespace: pure.
+//!
+//! A tenant can get a certificate for any name that begins with its namespace and a dot. The
+//! certificate cannot be revoked. So a KafkaUser in the cluster's own namespace must not have such
+//! a name: the tenant could act with its ACLs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_crds::KafkaUser;
+use barnabas_crds::condition::STALLED;
+use kube::ResourceExt;
+
+use super::directory::is_namespace_name;
+use super::grant::Broken;
+use super::ruling::Rulings;
+use super::warning::Warning;
+use crate::key::Key;
+
+/// The reason of the `Stalled` or `Warning` condition.
+const NAME_RESERVED: &str = "NameReserved";
+
+/// The namespace that the name of a user in the cluster's own namespace begins with.
+#[must_use]
+pub(super) fn namespace_in_name(user: &KafkaUser, key: &Key) -> Option<String> {
+    if user.metadata.namespace.as_deref() != Some(key.namespace.as_str()) {
+        return None;
+    }
+    let name = user.user_name();
+    let (namespace, _) = name.split_once('.')?;
+    (is_namespace_name(namespace) && namespace != key.namespace).then(|| namespace.to_owned())
+}
+
+/// Whether a resource was rejected for its name before it got anything. It must not take the name
+/// from the tenant's KafkaUser, whose changes would no longer reach Kafka.
+#[must_use]
+pub(crate) fn never_gets_its_name(user: &KafkaUser) -> bool {
+    is_stalled(user) && !had_access(user)
+}
+
+/// The names for which tenants' KafkaUsers are known to have got a certificate.
+#[must_use]
+pub(super) fn certified(elsewhere: &[Arc<KafkaUser>]) -> BTreeSet<String> {
+    let with_certificate = elsewhere.iter().filter(|user| {
+        user.status.as_ref().is_some_and(|status| status.certificate_expires.is_some())
+    });
+    with_certificate.map(|user| user.user_name().into_owned()).collect()
+}
+
+/// Rules on a user whose name begins with `namespace`. `is_open` says whether that namespace can
+/// get certificates, if known, and `is_certified` whether it has one for this name.
+///
+/// A user that works already only gets a warning, unless the tenant has a certificate. A rejection
+/// is final, because certificates outlive the tenant's resources and its grant.
+pub(super) fn judge(
+    user: &KafkaUser,
+    namespace: &str,
+    (is_open, is_certified): (Option<bool>, bool),
+    rulings: &mut Rulings,
+) {
+    let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
+    let message = format!(
+        "names that begin with \"{namespace}.\" belong to the tenant in namespace {namespace}, \
+         which may hold a certificate for {}: replace this KafkaUser by one with another userName",
+        user.user_name()
+    );
+    if is_stalled(user) || is_certified || (is_new && is_open == Some(true)) {
+        if is_new {
+            rulings.foreign.insert(uid.clone());
+        }
+        rulings.refused.insert(uid, Broken { rule: NAME_RESERVED, message });
+    } else if is_open == Some(true) {
+        rulings.warnings.insert(uid, Warning { reason: NAME_RESERVED, message });
+    } else if is_new && is_open.is_none() {
+        rulings.unknown.insert(uid);
+    }
+}
+
+fn is_stalled(user: &KafkaUser) -> bool {
+    let mut conditions = user.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|it| it.type_ == STALLED && it.reason == NAME_RESERVED)
+}
+
+fn had_access(user: &KafkaUser) -> bool {
+    user.status.as_ref().is_some_and(|status| status.secret_name.is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::super::grant::tests::key;
+    use super::*;
+
+    fn user(namespace: &str, name: &str, status: &Value) -> KafkaUser {
+        serde_json::from_value(json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaUser",
+            "metadata": {"name": "app", "namespace": namespace, "uid": "1"},
+            "spec": {
+                "clusterRef": {"name": "events", "namespace": "kafka"},
+                "userName": name, "authentication": {"type": "tls"},
+            },
+            "status": status,
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn only_a_name_beside_the_cluster_can_be_reserved() {
+        let of = |namespace: &str, name: &str| {
+            namespace_in_name(&user(namespace, name, &json!({})), &key())
+        };
+        assert_eq!(of("kafka", "api.partner.com").as_deref(), Some("api"));
+        for name in ["api", "kafka.app", "CN=api.partner.com,O=x", "Api.x", ".x"] {
+            assert_eq!(of("kafka", name), None, "{name}");
+        }
+        assert_eq!(of("api", "partner.com"), None);
+    }
+
+    #[test]
+    fn a_user_beside_the_cluster_gives_no_tenant_its_acls() {
+        let stalled = json!({"conditions": [{
+            "type": STALLED, "status": "True", "reason": NAME_RESERVED, "message": "",
+            "lastTransitionTime": "1970-01-01T00:00:00Z",
+        }]});
+        let (new, working) = (json!({}), json!({"secretName": "app"}));
+        // Rejected, never touched, warned, waiting.
+        for (status, facts, expected) in [
+            (&new, (Some(true), false), [true, true, false, false]),
+            (&new, (Some(false), false), [false; 4]),
+            (&new, (Some(false), true), [true, true, false, false]),
+            (&new, (None, false), [false, false, false, true]),
+            (&stalled, (Some(false), false), [true, true, false, false]),
+            (&working, (Some(true), false), [false, false, true, false]),
+            (&working, (Some(true), true), [true, false, false, false]),
+            (&working, (None, false), [false; 4]),
+        ] {
+            let mut rulings = Rulings::default();
+            judge(&user("kafka", "api.partner.com", status), "api", facts, &mut rulings);
+            let found = [
+                rulings.refused.contains_key("1"),
+                rulings.foreign.contains("1"),
+                rulings.warnings.contains_key("1"),
+                rulings.unknown.contains("1"),
+            ];
+            assert_eq!(found, expected, "{status} {facts:?}");
+        }
+        assert!(never_gets_its_name(&user("kafka", "api.x", &stalled)));
+        assert!(!never_gets_its_name(&user("kafka", "api.x", &new)));
+    }
+
+    #[test]
+    fn the_status_of_a_tenants_user_shows_its_certificate() {
+        let issued = json!({"certificateExpires": "1971-01-01T00:00:00Z"});
+        let users = [user("api", "partner.com", &issued), user("api", "other", &json!({}))];
+        assert_eq!(certified(&users.map(Arc::new)), BTreeSet::from(["api.partner.com".to_owned()]));
+    }
+}

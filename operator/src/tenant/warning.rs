@@ -1,0 +1,59 @@
+//! The `Warning` condition: a resource works, but grants something other than it seems to. Pure.
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+
+/// The type of the condition, as in Strimzi. It is present only while it is `True`.
+const WARNING: &str = "Warning";
+
+/// One cause of the `Warning` condition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Warning {
+    /// The reason of the condition.
+    pub reason: &'static str,
+    /// The cause and the next step.
+    pub message: String,
+}
+
+/// Adds warnings to the conditions of a new status. A status has one condition of each type, so the
+/// first warning gives the reason and the others are appended to its message.
+pub(crate) fn warn(
+    conditions: &mut Vec<Condition>,
+    warnings: &[Warning],
+    before: &[Condition],
+    now: Timestamp,
+) {
+    let since = before.iter().find(|old| old.type_ == WARNING);
+    let since = since.map_or(Time(now), |old| old.last_transition_time.clone());
+    let observed_generation = conditions.first().and_then(|ready| ready.observed_generation);
+    for Warning { reason, message } in warnings {
+        if let Some(first) = conditions.iter_mut().find(|it| it.type_ == WARNING) {
+            first.message = format!("{}. {reason}: {message}", first.message);
+        } else {
+            conditions.push(Condition {
+                type_: WARNING.to_owned(),
+                status: "True".to_owned(),
+                reason: (*reason).to_owned(),
+                message: message.clone(),
+                observed_generation,
+                last_transition_time: since.clone(),
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warnings_share_one_condition_that_keeps_its_time() {
+        let warnings = ["A", "B"].map(|reason| Warning { reason, message: reason.to_lowercase() });
+        let (mut first, mut second) = (Vec::new(), Vec::new());
+        warn(&mut first, &warnings, &[], Timestamp::UNIX_EPOCH);
+        warn(&mut second, &warnings, &first, Timestamp::from_second(60).unwrap());
+        assert_eq!(first, second);
+        assert_eq!(first.len(), 1);
+        assert_eq!((first[0].reason.as_str(), first[0].message.as_str()), ("A", "a. B: b"));
+    }
+}
