@@ -1,6 +1,9 @@
 //! Raw resources in, typed users out: pure.
 
+mod subject;
+
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use barnabas_crds::KafkaUser;
@@ -16,6 +19,7 @@ use super::claims::{Claim, Lost, Owner, Thing};
 use super::groups::{Group, Groups, may_join};
 use super::step::Step;
 use crate::kafka::{AclEntry, Quotas};
+use crate::tenant::Warning;
 
 /// Stands for all names, and for all hosts.
 const ALL: &str = "*";
@@ -37,7 +41,8 @@ pub(super) struct User {
     pub quotas: Quotas,
     /// The groups whose configs the resource looks after.
     pub groups: Groups,
-    /// What is in the way of the configs of some other group.
+    /// What stalls the resource although its user gets everything else: a name that no client can
+    /// have, or the configs of some group.
     pub obstacle: Option<Step>,
     /// Another resource that has this user.
     pub owner: Option<Owner>,
@@ -154,8 +159,41 @@ pub(super) fn validate(resource: &Arc<KafkaUser>) -> User {
         },
         acls: spec.acls.iter().flat_map(entries).collect(),
         quotas: quotas(resource),
+        obstacle: invalid_subject(resource),
         ..user
     }
+}
+
+fn invalid_subject(resource: &KafkaUser) -> Option<Step> {
+    if resource.spec.authentication.type_ != AuthenticationType::TlsExternal {
+        return None;
+    }
+    subject::problem(&resource.user_name()).map(|message| Step::stall("InvalidSubject", message))
+}
+
+/// A warning about the first `Deny` ACL that matches no request, so that the user may do more than
+/// its spec suggests.
+#[must_use]
+pub(super) fn ineffective_deny(resource: &KafkaUser) -> Option<Warning> {
+    let acls = resource.spec.acls.iter().enumerate();
+    let mut denials = acls.filter(|(_, acl)| acl.effective_permission() == Permission::Deny);
+    denials.find_map(|(index, acl)| {
+        let host = acl.host.as_deref().unwrap_or(ALL);
+        let has_star = acl.resource.as_ref().is_some_and(|resource| {
+            let name = resource.name.as_deref().unwrap_or_default();
+            let is_wildcard = name == ALL && resource.pattern != Some(PatternType::Prefixed);
+            resource.type_ == ResourceKind::Topic && name.contains(ALL) && !is_wildcard
+        });
+        let cause = if host != ALL && host.parse::<IpAddr>().is_err() {
+            "host is not an IP address: correct it"
+        } else if has_star {
+            "resource.name has a '*', which no topic has: remove it, and set pattern: Prefixed"
+        } else {
+            return None;
+        };
+        let message = format!("the Deny in spec.acls[{index}] has no effect, because {cause}");
+        Some(Warning { reason: "IneffectiveDeny", message })
+    })
 }
 
 fn quotas(resource: &KafkaUser) -> Quotas {
@@ -188,7 +226,7 @@ pub(super) fn entries(acl: &Acl) -> Vec<AclEntry> {
         )
     }));
     let host = acl.host.as_deref().unwrap_or(ALL);
-    let permission_type = match acl.permission.unwrap_or_default() {
+    let permission_type = match acl.effective_permission() {
         Permission::Deny => 2,
         Permission::Allow => 3,
     };
@@ -247,5 +285,59 @@ fn operation_code(operation: AclOperation) -> i8 {
         AclOperation::IdempotentWrite => 12,
         AclOperation::CreateTokens => 13,
         AclOperation::DescribeTokens => 14,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::super::plan::tests::resource;
+    use super::*;
+
+    fn with_acl(more: &Value) -> Arc<KafkaUser> {
+        let mut acl = json!({"topics": ["salaries"], "operations": ["All"]});
+        json_patch::merge(&mut acl, more);
+        resource(&json!({}), &json!({"acls": [acl]}))
+    }
+
+    #[test]
+    fn strimzis_type_never_turns_a_denial_into_an_allowance() {
+        for (more, expected) in [
+            (json!({"type": "allow"}), 3),
+            (json!({"type": "allow", "permission": "Deny"}), 2),
+            (json!({"type": "deny"}), 2),
+            (json!({"type": "other", "permission": "Allow"}), 2),
+        ] {
+            let acls = validate(&with_acl(&more)).acls;
+            assert_eq!(acls.first().unwrap().permission_type, expected, "{more}");
+        }
+    }
+
+    #[test]
+    fn a_denial_that_matches_nothing_gets_a_warning() {
+        let topic = |name: &str| json!({"type": "Topic", "name": name});
+        for (more, expected) in [
+            (json!({"permission": "Deny", "host": "10.0.0.256"}), true),
+            (json!({"permission": "Deny", "resource": topic("hr-*")}), true),
+            (json!({"permission": "Deny", "resource": topic("*"), "host": "::1"}), false),
+            (json!({"host": "10.0.0.256"}), false),
+        ] {
+            assert_eq!(ineffective_deny(&with_acl(&more)).is_some(), expected, "{more}");
+        }
+    }
+
+    #[test]
+    fn a_subject_that_no_client_can_have_stalls_the_resource() {
+        let obstacle = |name: &str| {
+            let spec = json!({"userName": name, "authentication": {"type": "tls-external"}});
+            validate(&resource(&json!({}), &spec)).obstacle
+        };
+        let Some(Step::Stall { reason, message }) = obstacle("CN=app, O=Example") else {
+            panic!("accepted")
+        };
+        assert_eq!(reason, "InvalidSubject");
+        assert!(message.contains("'CN=app,O=Example'"), "{message}");
+        assert_eq!([obstacle("CN=app,O=Example"), obstacle("app")], [None, None]);
     }
 }
