@@ -22,6 +22,15 @@ const FOR_DISKS: [&str; 4] = [
     "storage-class-of-disks.yaml",
 ];
 
+/// Manifests that would grant more if the API server dropped their unknown field, as it does for
+/// Helm.
+const WIDER_IF_PRUNED: [&str; 4] = [
+    "tenant-limit-misspelled.yaml",
+    "tenant-selector-misspelled.yaml",
+    "user-acl-pattern-type-prefix.yaml",
+    "user-acl-type-deny.yaml",
+];
+
 /// Each file of the corpus starts with the part of the message that it expects. A file with two
 /// documents is an update: the first is accepted, the second refused.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
@@ -52,6 +61,14 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     ensure!(unclear.is_empty(), "refused with another message:\n{}", unclear.join("\n"));
     accepted.retain(|file| !FOR_DISKS.iter().any(|name| file.ends_with(name)));
     ensure!(accepted.is_empty(), "accepted: {accepted:#?}");
+    refuse_under_helm(&Creator { validation: "Warn", ..creator })
+}
+
+fn refuse_under_helm(creator: &Creator<'_>) -> Result<()> {
+    for name in WIDER_IF_PRUNED {
+        let text = fs::read_to_string(repository().join("crds/tests/bad").join(name))?;
+        ensure!(creator.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");
+    }
     Ok(())
 }
 
@@ -94,13 +111,15 @@ struct Creator<'a> {
     runtime: Runtime,
     client: Client,
     namespace: &'a str,
+    /// `fieldValidation`: `Strict` as kubectl, or `Warn` as Helm.
+    validation: &'static str,
 }
 
 impl<'a> Creator<'a> {
     fn new(stage: &'a Stage<'_>) -> Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let client = runtime.block_on(stage.kubernetes.client())?;
-        Ok(Self { runtime, client, namespace: &stage.namespace })
+        Ok(Self { runtime, client, namespace: &stage.namespace, validation: "Strict" })
     }
 
     /// Why the API server refuses an object, if it does.
@@ -111,7 +130,8 @@ impl<'a> Creator<'a> {
         let path = DynamicObject::url_path(&ApiResource::from_gvk(&kind), Some(self.namespace));
         let body = serde_json::to_vec(&object)?;
         let mut request = Request::new(path.as_str()).create(&Default::default(), body)?;
-        *request.uri_mut() = format!("{path}?fieldValidation=Strict&dryRun=All").parse()?;
+        let validation = self.validation;
+        *request.uri_mut() = format!("{path}?fieldValidation={validation}&dryRun=All").parse()?;
         match self.runtime.block_on(self.client.request_text(request)) {
             Ok(_) => Ok(None),
             Err(kube::Error::Api(status)) => Ok(Some(status.message)),

@@ -31,9 +31,10 @@ kind: KafkaTenant
 metadata: {{name: shop}}
 spec:
   clusterRef: {{name: {CLUSTER}}}
-  namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {}}}}}
+  namespaceSelector:
+    matchExpressions: [{{key: kubernetes.io/metadata.name, operator: In, values: [{}]}}]
   topicPrefixes: ['{{namespace}}.']
-  limits: {{partitions: 3, storageBytes: 3000000, producerByteRate: 1000000}}
+  limits: {{partitions: 3, storageBytes: 3M, producerByteRate: 1000000}}
 ",
         shop.namespace
     ))?;
@@ -72,6 +73,7 @@ spec:
     };
     stage.kubernetes.until("the KafkaTenant says what is used", READY_MAX, uses)?;
     by_command_line(stage, &shop.namespace)?;
+    reports_grants(stage, shop)?;
     let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
     shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
@@ -81,6 +83,33 @@ spec:
     shop.refused("kafkauser/app", "NotGranted")?;
     ensure!(app.receive(&own).is_err(), "the user keeps its rights without a KafkaTenant");
     Ok(())
+}
+
+/// Statuses state the effective grant, and a second KafkaTenant for all namespaces gets warnings.
+fn reports_grants(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+    let tenant = stage.get("kafkatenant/shop")?;
+    let limits = &tenant["status"]["effectiveGrant"]["limits"];
+    ensure!(limits["storageBytes"] == 3_000_000 && limits["topics"] == "unlimited", "{limits}");
+    let user = shop.get("kafkauser/app")?;
+    let acl = user["status"]["effectiveGrant"]["acls"][0].as_str().unwrap_or_default();
+    ensure!(acl.starts_with("Allow Read, Write from any host"), "the user's grant is {acl:?}");
+    stage.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {{name: world}}
+spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes: [public.]}}
+"
+    ))?;
+    let lost = format!("namespace {} goes to KafkaTenant shop", shop.namespace);
+    let warns = || -> Result<bool> {
+        let tenant = stage.get("kafkatenant/world")?;
+        let warning = condition(&tenant, "Warning")?;
+        let names_it = warning["message"].as_str().is_some_and(|text| text.contains(&lost));
+        ensure!(warning["reason"] == "AllNamespaces" && names_it, "the warning is {warning}");
+        Ok(true)
+    };
+    stage.kubernetes.until("the KafkaTenant has warnings", READY_MAX, warns)?;
+    stage.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
 }
 
 /// The command line shows the same beside the limits.
