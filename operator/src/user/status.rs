@@ -5,8 +5,9 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::step::Step;
-use super::validate::User;
+use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
+use crate::tenant::{Rulings, Warning, warn};
 
 /// How a user stands. `step` is what it still needs after the pass, `open` a listener of the
 /// cluster where nobody is asked who they are, and `expires` the end of the user's certificate.
@@ -55,7 +56,22 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
         groups: before.groups,
         secret_name: before.secret_name,
         certificate_expires: before.certificate_expires,
+        effective_grant: Some(resource.spec.effective_grant()),
     }
+}
+
+/// Adds the `Warning` condition to the new status of a user, if there is a cause.
+pub(super) fn add_warnings(
+    status: &mut KafkaUserStatus,
+    user: &User,
+    rulings: &Rulings,
+    now: Timestamp,
+) {
+    let resource = &user.resource;
+    let reserved = resource.uid().and_then(|uid| rulings.warnings.get(&uid).cloned());
+    let warnings: Vec<Warning> = reserved.into_iter().chain(ineffective_deny(resource)).collect();
+    let before = resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
+    warn(&mut status.conditions, &warnings, before, now);
 }
 
 /// What to report of the user's certificate if it is another one than `before`.

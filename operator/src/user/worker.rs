@@ -32,7 +32,7 @@ use crate::failure::{Failure, Outage};
 use crate::kafka::Admin;
 use crate::key::Key;
 use crate::member::{Context, Member, Name};
-use crate::tenant::{Amounts, Grant, Kind, Rulings, rule};
+use crate::tenant::{Amounts, Grant, Kind, Rulings, never_gets_its_name, rule};
 use crate::write;
 
 /// How often everything is compared with Kafka: drift is reverted within this and a pass.
@@ -182,7 +182,8 @@ impl Worker {
         let others: Vec<Rival> = others
             .filter(|other| other.claims.iter().any(|claim| things.contains(&claim.thing)))
             .collect();
-        let lost = claims::lost(own.iter().chain(&others));
+        let rivals = own.iter().chain(&others);
+        let lost = claims::lost(rivals.filter(|rival| !never_gets_its_name(&rival.resource)));
         own.iter().flat_map(|own| users(&own.resource, &own.claims, &lost)).collect()
     }
 
@@ -217,6 +218,9 @@ impl Worker {
         let unclaimed = |_: &Grant| Amounts::default();
         let mut rulings = rule(&elsewhere, grants, tenancy::ask, state, unclaimed);
         self.context.tenants.note(&self.key, Kind::Users, std::mem::take(&mut rulings.used));
+        let resources: Vec<_> = users.iter().map(|user| Arc::clone(&user.resource)).collect();
+        let (client, all) = (&self.context.client, (resources.as_slice(), elsewhere.as_slice()));
+        self.context.tenants.reserve_names(client, &self.key, all, &mut rulings).await;
         rulings
     }
 
@@ -252,7 +256,10 @@ impl Worker {
         let converged = self.converge(users, &rulings, full).await;
         self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
         match converged {
-            Ok(reports) => {
+            Ok(mut reports) => {
+                for report in &mut reports {
+                    status::add_warnings(&mut report.status, &report.user, &rulings, now);
+                }
                 // A broker that is cut off from the controllers refuses for ever.
                 if full && reports.iter().any(Report::is_refused) {
                     self.admin.ask_another().await;
