@@ -1,14 +1,42 @@
 //! Records as lines of JSON. What `consume` prints so, `produce` takes again.
 
+mod raw;
+
+use std::collections::BTreeMap;
+
 use barnabas_records::Record;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 
+use self::raw::Raw;
+
 /// Bytes that are no text have this behind the name of their member.
 const BASE64: &str = "Base64";
 /// What a record takes beside key, value and headers, bytes.
 const LENGTHS: usize = 32;
+const RECORD_MEMBERS: &[&str] = &[
+    "key",
+    "keyBase64",
+    "value",
+    "valueBase64",
+    "headers",
+    "topic",
+    "partition",
+    "offset",
+    "timestamp",
+];
+const HEADER_MEMBERS: &[&str] = &["name", "nameBase64", "value", "valueBase64"];
+/// Characters of an unknown member's name that an error shows.
+const NAME_SHOWN_MAX: usize = 40;
+const OBJECT: &str = "expected an object such as {\"key\": \"a\", \"value\": \"b\"}";
+const HEADERS: &str = "headers: expected a list such as [{\"name\": \"a\", \"value\": \"b\"}]";
+const NO_VALUE: &str =
+    "it has neither value nor valueBase64: write \"value\": null for a tombstone";
+const WHOLE_LINES: &str = "To send each line as the value of a record, leave out --json.";
+const FROM_KCAT: &str = "Convert the output of kcat -J with `jq -c '{key, value: .payload}'`.";
+
+type Members<'a> = BTreeMap<&'static str, Raw<'a>>;
 
 /// A record to produce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -16,6 +44,21 @@ pub(crate) struct Entry {
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// `None` for the time of sending.
+    pub timestamp_ms: Option<i64>,
+    /// `None` if the options or the key select it.
+    pub partition: Option<i32>,
+}
+
+/// A parsed line of JSON.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Envelope<'a> {
+    /// Key, value and headers.
+    pub entry: Entry,
+    /// The member as it is written, unless it is missing or null.
+    pub timestamp: Option<&'a str>,
+    /// The member as it is written, unless it is missing or null.
+    pub partition: Option<&'a str>,
 }
 
 impl Entry {
@@ -25,40 +68,94 @@ impl Entry {
         let headers = self.headers.iter().map(|(name, value)| name.len() + len(value));
         LENGTHS + len(&self.key) + len(&self.value) + headers.sum::<usize>()
     }
+}
 
-    /// Reads a line of JSON. A value that is no text is taken as it is written.
-    pub(crate) fn from_json(line: &[u8]) -> Result<Self, String> {
-        let parsed: Value = serde_json::from_slice(line).map_err(|error| error.to_string())?;
-        let Value::Object(members) = parsed else {
-            return Err("expected an object such as {\"key\": \"a\", \"value\": \"b\"}".to_owned());
+impl<'a> Envelope<'a> {
+    /// Parses a line. Only an explicit `"value": null` is a tombstone, and unknown members are
+    /// errors: a line in another format must not delete a key. A key or value that is not a string
+    /// keeps its JSON text, without whitespace between tokens.
+    pub(crate) fn parse(line: &'a [u8]) -> Result<Self, String> {
+        let text = std::str::from_utf8(line).map_err(|error| {
+            format!(
+                "byte {} is not UTF-8, which JSON requires: convert text in ISO 8859-1 or \
+                 Windows-1252 with `iconv -f WINDOWS-1252 -t UTF-8`",
+                error.valid_up_to() + 1
+            )
+        })?;
+        let object = Raw::parse(text).map_err(|error| {
+            let reason = error.to_string().replace(" at line 1 column ", " at column ");
+            format!("invalid JSON: {reason}; each line must hold one complete object")
+        })?;
+        let all = object.members().ok_or_else(|| format!("{OBJECT}\n{WHOLE_LINES}"))?;
+        let members = known(all, RECORD_MEMBERS).map_err(|reason| {
+            let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
+            let step = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
+            format!("{reason}\n{WHOLE_LINES} {step}").trim_end().to_owned()
+        })?;
+        let value = bytes(&members, "value")?;
+        if value.is_none() && !members.contains_key("value") {
+            return Err(NO_VALUE.to_owned());
+        }
+        let headers = match present(&members, "headers") {
+            None => Vec::new(),
+            Some(list) => list.items().ok_or(HEADERS)?.map(header).collect::<Result<_, _>>()?,
         };
-        let headers = match members.get("headers") {
-            None | Some(Value::Null) => Vec::new(),
-            Some(Value::Array(all)) => all.iter().map(header).collect::<Result<_, _>>()?,
-            Some(_) => return Err(HEADERS.to_owned()),
-        };
-        Ok(Self { key: bytes(&members, "key")?, value: bytes(&members, "value")?, headers })
+        Ok(Self {
+            entry: Entry { key: bytes(&members, "key")?, value, headers, ..Entry::default() },
+            timestamp: present(&members, "timestamp").map(Raw::text),
+            partition: present(&members, "partition").map(Raw::text),
+        })
     }
 }
 
-const HEADERS: &str = "headers: expected a list such as [{\"name\": \"a\", \"value\": \"b\"}]";
-
-fn header(header: &Value) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
-    let members = header.as_object().ok_or(HEADERS)?;
-    let name = bytes(members, "name")?.ok_or(HEADERS)?;
-    Ok((name, bytes(members, "value")?))
+/// The members by name. Each must be one of `names`, and occur once.
+fn known<'a>(
+    all: impl Iterator<Item = (Raw<'a>, Raw<'a>)>,
+    names: &[&'static str],
+) -> Result<Members<'a>, String> {
+    let mut members = Members::new();
+    for (written, value) in all {
+        let name = written.string().and_then(Result::ok).unwrap_or_default();
+        let Some(name) = names.iter().copied().find(|known| *known == name) else {
+            let shown: String = written.text().chars().take(NAME_SHOWN_MAX).collect();
+            return Err(format!("unknown member {shown}: expected {}", names.join(", ")));
+        };
+        if members.insert(name, value).is_some() {
+            return Err(format!("the member {name} occurs twice"));
+        }
+    }
+    Ok(members)
 }
 
-fn bytes(members: &Map<String, Value>, name: &str) -> Result<Option<Vec<u8>>, String> {
+fn present<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
+    members.get(name).copied().filter(|value| !value.is_null())
+}
+
+fn header(header: Raw<'_>) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
+    let members = known(header.members().ok_or(HEADERS)?, HEADER_MEMBERS);
+    let members = members.map_err(|reason| format!("headers: {reason}"))?;
+    let name = bytes(&members, "name")?.ok_or(HEADERS)?;
+    Ok((name, bytes(&members, "value")?))
+}
+
+/// The content of the member `name`, or of its Base64 form.
+fn bytes(members: &Members<'_>, name: &str) -> Result<Option<Vec<u8>>, String> {
     let encoded = format!("{name}{BASE64}");
-    if let Some(Value::String(text)) = members.get(&encoded) {
-        return STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"));
+    match (present(members, name), present(members, &encoded)) {
+        (None, None) => Ok(None),
+        (Some(_), Some(_)) => Err(format!("it has both {name} and {encoded}: keep one")),
+        (Some(value), None) => {
+            let text = value.string().unwrap_or_else(|| Ok(value.compact()));
+            let text =
+                text.map_err(|_| format!("{name}: a \\u escape is an unpaired surrogate"))?;
+            Ok(Some(text.into_bytes()))
+        }
+        (None, Some(value)) => {
+            let text = value.string().and_then(Result::ok);
+            let text = text.ok_or_else(|| format!("{encoded}: expected a string"))?;
+            STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"))
+        }
     }
-    Ok(match members.get(name) {
-        None | Some(Value::Null) => None,
-        Some(Value::String(text)) => Some(text.clone().into_bytes()),
-        Some(other) => Some(other.to_string().into_bytes()),
-    })
 }
 
 /// A record with where it is.
@@ -95,31 +192,92 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn what_is_printed_can_be_produced_again() {
-        let headers: [(&[u8], Option<&[u8]>); 2] = [(b"a", Some(b"\xff")), (b"b", None)];
-        let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.append_with_headers(7, Some(b"\x00\xfe"), Some(b"{\"x\":1}"), &headers);
-        let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
-        let payload = batch.payload();
-        let record = batch.records(&payload).next().unwrap().unwrap();
-        let line = to_json("t", 3, &record).to_string();
-        assert!(!line.contains('\n'));
-        let expected = Entry {
-            key: Some(b"\x00\xfe".to_vec()),
-            value: Some(b"{\"x\":1}".to_vec()),
-            headers: vec![(b"a".to_vec(), Some(b"\xff".to_vec())), (b"b".to_vec(), None)],
-        };
-        assert_eq!(Entry::from_json(line.as_bytes()), Ok(expected));
+    fn entry(line: &str) -> Result<Entry, String> {
+        Envelope::parse(line.as_bytes()).map(|envelope| envelope.entry)
     }
 
     #[test]
-    fn json_without_quotes_is_taken_as_it_is() {
-        let entry = Entry::from_json(br#"{"value": {"a": 1}}"#).unwrap();
-        assert_eq!((entry.key, entry.value), (None, Some(br#"{"a":1}"#.to_vec())));
-        for wrong in ["", "[]", "{\"headers\": 1}", "{\"headers\": [1]}", "{\"keyBase64\": \"?\"}"]
-        {
-            assert!(Entry::from_json(wrong.as_bytes()).is_err(), "{wrong}");
+    fn what_is_printed_can_be_produced_again() {
+        let headers: [(&[u8], Option<&[u8]>); 2] = [(b"a", Some(b"\xff")), (b"b", None)];
+        let values: [Option<&[u8]>; 5] =
+            [Some(b"{\"x\": 1}\r"), Some(b"\xff"), Some(b"null"), Some(b""), None];
+        for value in values {
+            let mut builder = BatchBuilder::new(BatchOptions::default());
+            builder.append_with_headers(7, Some(b"\x00\xfe"), value, &headers);
+            let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
+            let payload = batch.payload();
+            let record = batch.records(&payload).next().unwrap().unwrap();
+            let line = to_json("t", 3, &record).to_string();
+            assert!(!line.contains('\n'));
+            let entry = Entry {
+                key: Some(b"\x00\xfe".to_vec()),
+                value: value.map(<[u8]>::to_vec),
+                headers: vec![(b"a".to_vec(), Some(b"\xff".to_vec())), (b"b".to_vec(), None)],
+                ..Entry::default()
+            };
+            let expected = Envelope { entry, timestamp: Some("7"), partition: Some("3") };
+            assert_eq!(Envelope::parse(line.as_bytes()), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn numbers_and_the_order_of_members_are_preserved() {
+        let texts = [
+            "12345678901234567890123",
+            "1234567890.123456789012",
+            "19.90",
+            "-0",
+            "1E400",
+            r#"{"z":19.90,"a":[1e2,"\u00e4 b"],"z":null}"#,
+        ];
+        for text in texts {
+            let header = format!(r#"{{"name": "a", "value": {text}}}"#);
+            let line = format!(r#"{{"key": {text}, "value": {text} , "headers": [{header}]}}"#);
+            let Entry { key, value, mut headers, .. } = entry(&line).unwrap();
+            for found in [key, value, headers.remove(0).1] {
+                assert_eq!(found.as_deref(), Some(text.as_bytes()), "{text}");
+            }
+        }
+        assert_eq!(entry(r#"{"value": {"a": 1}}"#).unwrap().value, Some(br#"{"a":1}"#.to_vec()));
+    }
+
+    #[test]
+    fn only_an_explicit_null_is_a_tombstone() {
+        assert_eq!(entry(r#"{"key": "a", "value": null}"#).unwrap().value, None);
+        let cases = [
+            ("{}", "neither value nor valueBase64"),
+            (r#"{"key": "a"}"#, "neither value nor valueBase64"),
+            (r#"{"key": "a", "valueBase64": null}"#, "neither value nor valueBase64"),
+            (r#"{"key": "a", "valueBase64": 5}"#, "valueBase64: expected a string"),
+            (r#"{"id": 1, "name": "Ann"}"#, "leave out --json"),
+            (r#"{"key": "a", "ts": 1, "payload": "b"}"#, "kcat -J"),
+            (r#"{"key": "a", "Value": "b"}"#, "unknown member \"Value\""),
+            (r#"{"key": "a", "value": null, "unit": "b"}"#, "unknown member \"unit\""),
+            (r#"{"key": "a", "value": "b", "value": null}"#, "value occurs twice"),
+            (r#"{"key": "a", "value": NULL}"#, "invalid JSON: expected value at column 23"),
+        ];
+        for (line, cause) in cases {
+            let error = entry(line).unwrap_err();
+            assert!(error.contains(cause), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn malformed_lines_are_rejected_with_the_cause() {
+        let cases = [
+            ("[]", "expected an object"),
+            ("{", "one complete object"),
+            (r#"{"value": 1} {"value": 2}"#, "one complete object"),
+            (r#"{"value": 1, "headers": 1}"#, "headers: expected a list"),
+            (r#"{"value": 1, "headers": [1]}"#, "headers: expected a list"),
+            (r#"{"value": 1, "headers": [{"name": "a", "val": 1}]}"#, "headers: unknown member"),
+            (r#"{"value": 1, "keyBase64": "?"}"#, "keyBase64"),
+            (r#"{"value": 1, "valueBase64": "AA=="}"#, "keep one"),
+            (r#"{"value": "\ud800"}"#, "surrogate"),
+        ];
+        for (line, cause) in cases {
+            let error = entry(line).unwrap_err();
+            assert!(error.contains(cause), "{line}: {error}");
         }
     }
 }

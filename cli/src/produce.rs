@@ -1,7 +1,10 @@
 //! `barnabas produce`.
 
+mod encoding;
 mod lines;
 mod partitioner;
+mod rules;
+mod separator;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -18,7 +21,10 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 
+use self::lines::Line;
 use self::partitioner::Partitioner;
+use self::rules::{Partitions, Rules};
+use self::separator::Separator;
 use crate::assignment;
 use crate::cluster::{CHANGE_MS, Cluster, Metadata, settle};
 use crate::envelope::Entry;
@@ -39,9 +45,11 @@ pub(crate) struct Produce {
     /// The key of each record.
     #[arg(short, long)]
     key: Option<String>,
-    /// What is before this text in a line is the key of its record.
+    /// Splits each line into key and value at this text, which may contain \t or \x1f. Blank lines
+    /// are skipped.
     #[arg(short = 'K', long, value_name = "TEXT", conflicts_with = "key")]
-    key_separator: Option<String>,
+    #[arg(value_parser = Separator::parse)]
+    key_separator: Option<Separator>,
     /// A header of each record; can be repeated.
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
@@ -52,9 +60,22 @@ pub(crate) struct Produce {
     /// Compresses the records: gzip, snappy, lz4 or zstd.
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec, default_value = "none")]
     compression: Codec,
-    /// Lines are JSON, as `consume --output json` prints them.
+    /// Lines are JSON, as `consume --output json` prints them. Each needs a value, which is null
+    /// for a tombstone. Blank lines are skipped.
     #[arg(long, conflicts_with_all = ["key", "key_separator"])]
     json: bool,
+    /// Uses the timestamp of each JSON line instead of the current time. Retention counts from it.
+    #[arg(long, requires = "json")]
+    keep_timestamps: bool,
+    /// Uses the partition of each JSON line instead of selecting one by the key.
+    #[arg(long, requires = "json", conflicts_with = "partition")]
+    keep_partitions: bool,
+    /// Keeps carriage returns at the end of a line as part of the value.
+    #[arg(long, conflicts_with = "file")]
+    keep_cr: bool,
+    /// Skips the first lines of the input: a CSV header, or lines that were sent before an error.
+    #[arg(long, value_name = "COUNT", conflicts_with = "file")]
+    skip_lines: Option<u64>,
     /// Sends this file as one record, instead of lines of the standard input.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["json", "key_separator"])]
     file: Option<PathBuf>,
@@ -63,8 +84,60 @@ pub(crate) struct Produce {
     dry_run: bool,
 }
 
+impl Produce {
+    /// `count` is the topic's partition count.
+    fn rules(&self, count: i32) -> Rules {
+        let header = |(name, value): &(String, String)| {
+            (name.clone().into_bytes(), Some(value.clone().into_bytes()))
+        };
+        let partitions = match self.partition {
+            Some(_) => Partitions::Fixed,
+            None if self.keep_partitions => Partitions::Kept(count),
+            None => Partitions::ByKey,
+        };
+        Rules {
+            key: self.key.clone().map(String::into_bytes),
+            separator: self.key_separator.clone(),
+            headers: self.headers.iter().map(header).collect(),
+            are_json: self.json,
+            keeps_cr: self.keep_cr,
+            keeps_timestamps: self.keep_timestamps,
+            partitions,
+            skipped_lines: self.skip_lines.unwrap_or_default(),
+        }
+    }
+}
+
 fn codec(name: &str) -> std::result::Result<Codec, String> {
-    Codec::from_name(name).ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
+    let codec = Codec::from_name(&name.to_ascii_lowercase());
+    codec.ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
+}
+
+/// An amount of input.
+#[derive(Clone, Copy, Debug, Default)]
+struct Progress {
+    records: u64,
+    /// The line of the last record.
+    last_line: u64,
+}
+
+impl Progress {
+    /// Adds to an error what was sent before it, and how to resume without duplicates.
+    /// `in_flight` is the last line of a batch that has failed.
+    fn explain(self, error: &Error, in_flight: Option<u64>) -> Error {
+        let Self { records: count, last_line } = self;
+        let mut text = format!("{error}\nSent before: {}.", records(count));
+        if count > 0 {
+            text.push_str(&format!(
+                " To resume after line {last_line}, repeat the command with --skip-lines \
+                 {last_line}."
+            ));
+        }
+        if let Some(line) = in_flight {
+            text.push_str(&format!(" Further records up to line {line} may have been stored."));
+        }
+        Error::Failed(text)
+    }
 }
 
 /// Records that go out together.
@@ -72,24 +145,26 @@ struct Batches {
     options: BatchOptions,
     by_partition: BTreeMap<i32, BatchBuilder>,
     bytes: usize,
-    records: u64,
+    content: Progress,
 }
 
 impl Batches {
     fn new(codec: Codec) -> Self {
         let options = BatchOptions { codec, ..BatchOptions::default() };
-        Self { options, by_partition: BTreeMap::new(), bytes: 0, records: 0 }
+        Self { options, by_partition: BTreeMap::new(), bytes: 0, content: Progress::default() }
     }
 
-    fn add(&mut self, partition: i32, now_ms: i64, entry: &Entry) {
+    fn add(&mut self, partition: i32, now_ms: i64, line: &Line) {
+        let entry = &line.entry;
+        let time_ms = entry.timestamp_ms.unwrap_or(now_ms);
         let headers: Vec<(&[u8], Option<&[u8]>)> =
             entry.headers.iter().map(|(name, value)| (name.as_slice(), value.as_deref())).collect();
         let options = self.options;
         let batch =
             self.by_partition.entry(partition).or_insert_with(|| BatchBuilder::new(options));
-        batch.append_with_headers(now_ms, entry.key.as_deref(), entry.value.as_deref(), &headers);
+        batch.append_with_headers(time_ms, entry.key.as_deref(), entry.value.as_deref(), &headers);
         self.bytes += entry.size();
-        self.records += 1;
+        self.content = Progress { records: self.content.records + 1, last_line: line.number };
     }
 }
 
@@ -101,49 +176,63 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
         metadata.leader(topic, partition)?;
     }
     let mut partitioner = Partitioner::new(partitions, machine::random());
-    let mut entries = lines::entries(produce)?;
-    let mut sent = 0;
-    let stopped =
-        |sent: u64, error: Error| if produce.dry_run { error } else { after(sent, &error) };
-    let mut next = entries.recv().await;
+    let rules = produce.rules(partitions);
+    let mut input = match &produce.file {
+        Some(path) => lines::of_file(path, &rules)?,
+        None => lines::of_stdin(rules, !produce.dry_run),
+    };
+    let mut sent = Progress::default();
+    let mut next = input.recv().await;
     while let Some(first) = next {
-        let first = first.map_err(|error| stopped(sent, error))?;
+        let first = match first {
+            Ok(line) => line,
+            Err(error) if produce.dry_run => return Err(error),
+            Err(error) => return Err(sent.explain(&error, None)),
+        };
         let mut batches = Batches::new(produce.compression);
-        let left = fill(&mut batches, first, &mut entries, |entry| {
-            produce.partition.unwrap_or_else(|| partitioner.choose(entry.key.as_deref()))
+        let left = fill(&mut batches, first, &mut input, |entry| {
+            let chosen = produce.partition.or(entry.partition);
+            chosen.unwrap_or_else(|| partitioner.choose(entry.key.as_deref()))
         });
-        let count = batches.records;
-        if !produce.dry_run {
-            send(cluster, &metadata, topic, batches).await.map_err(|error| after(sent, &error))?;
+        let (content, is_single) = (batches.content, batches.by_partition.len() == 1);
+        if !produce.dry_run
+            && let Err(error) = send(cluster, &metadata, topic, batches).await
+        {
+            let in_flight = (!is_single || may_be_stored(&error)).then_some(content.last_line);
+            return Err(sent.explain(&error, in_flight));
         }
-        sent += count;
+        sent = Progress { records: sent.records + content.records, ..content };
         partitioner.next_batch();
-        next = if left.is_some() { left } else { entries.recv().await };
+        next = if left.is_some() { left } else { input.recv().await };
     }
     let mut table = Table::new(&["name", "records"]);
-    table.push([json!(topic), json!(sent)]);
+    table.push([json!(topic), json!(sent.records)]);
     let would = if produce.dry_run { "would be " } else { "" };
-    Ok(Report::of("topics", table).saying(format!("{} {would}sent\n", records(sent))))
+    Ok(Report::of("topics", table).saying(format!("{} {would}sent\n", records(sent.records))))
 }
 
-/// Whoever reads it has to know where to go on.
-fn after(sent: u64, error: &Error) -> Error {
-    Error::Failed(format!("{error}\nSent before: {}.", records(sent)))
+/// Whether the leader may have appended a batch that failed with this error.
+fn may_be_stored(error: &Error) -> bool {
+    let after_append = [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND];
+    match error {
+        Error::Refused(refusal) => after_append.contains(&refusal.code),
+        _ => true,
+    }
 }
 
 /// Takes what is there and fits, and returns what has to wait: the next record, or a mistake.
 fn fill(
     batches: &mut Batches,
-    first: Entry,
-    entries: &mut Receiver<Result<Entry>>,
+    first: Line,
+    input: &mut Receiver<Result<Line>>,
     mut partition: impl FnMut(&Entry) -> i32,
-) -> Option<Result<Entry>> {
+) -> Option<Result<Line>> {
     let now_ms = Timestamp::now().as_millisecond();
-    let mut entry = first;
+    let mut line = first;
     loop {
-        batches.add(partition(&entry), now_ms, &entry);
-        match entries.try_recv().ok()? {
-            Ok(next) if batches.bytes + next.size() <= BATCH_BYTES => entry = next,
+        batches.add(partition(&line.entry), now_ms, &line);
+        match input.try_recv().ok()? {
+            Ok(next) if batches.bytes + next.entry.size() <= BATCH_BYTES => line = next,
             left => return Some(left),
         }
     }
@@ -212,8 +301,19 @@ mod tests {
 
     use super::*;
 
-    fn entry(value: &str) -> Entry {
-        Entry { value: Some(value.as_bytes().to_vec()), ..Entry::default() }
+    fn entry(value: &str) -> Line {
+        let entry = Entry { value: Some(value.as_bytes().to_vec()), ..Entry::default() };
+        Line { number: 1, entry }
+    }
+
+    #[test]
+    fn an_error_says_where_to_resume() {
+        let error = Error::Failed("line 9: bad".to_owned());
+        let text = Progress::default().explain(&error, None).to_string();
+        assert_eq!(text, "line 9: bad\nSent before: 0 records.");
+        let sent = Progress { records: 5, last_line: 7 };
+        assert!(sent.explain(&error, None).to_string().ends_with("--skip-lines 7."));
+        assert!(sent.explain(&error, Some(12)).to_string().contains("up to line 12 may"));
     }
 
     #[test]
@@ -225,7 +325,7 @@ mod tests {
         let mut batches = Batches::new(Codec::None);
         let left = fill(&mut batches, entry("a"), &mut entries, |_| 1);
         assert_eq!(left.unwrap().unwrap_err().to_string(), "line 3");
-        assert_eq!((batches.records, batches.by_partition[&1].count()), (2, 2));
+        assert_eq!((batches.content.records, batches.by_partition[&1].count()), (2, 2));
     }
 
     #[test]
@@ -244,7 +344,7 @@ mod tests {
         sender.try_send(Ok(large.clone())).unwrap();
         let mut batches = Batches::new(Codec::None);
         let left = fill(&mut batches, entry("a"), &mut entries, |_| 0);
-        assert_eq!((batches.records, left.unwrap().unwrap()), (1, large));
+        assert_eq!((batches.content.records, left.unwrap().unwrap()), (1, large));
     }
 
     #[test]

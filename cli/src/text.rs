@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write as _};
 use std::io::{self, Write as _};
+use std::str::Chars;
 
 /// Control characters, and those that change the order or the lines of what is shown.
 fn is_dangerous(character: char) -> bool {
@@ -46,6 +47,23 @@ pub(crate) fn printable_json(json: &str) -> String {
         }
     }
     shown
+}
+
+/// The byte of an escape in an option's value. `rest` starts after the backslash.
+pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
+    match rest.next() {
+        Some('n') => Ok(b'\n'),
+        Some('r') => Ok(b'\r'),
+        Some('t') => Ok(b'\t'),
+        Some('\\') => Ok(b'\\'),
+        Some('x') => {
+            let digits: String = rest.take(2).collect();
+            let is_byte = digits.len() == 2 && digits.bytes().all(|it| it.is_ascii_hexdigit());
+            let byte = u8::from_str_radix(&digits, 16).ok().filter(|_| is_byte);
+            byte.ok_or("\\x needs two hexadecimal digits")
+        }
+        _ => Err("after \\ expected n, r, t, x or \\"),
+    }
 }
 
 /// A number of records, in words.

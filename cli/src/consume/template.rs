@@ -2,7 +2,7 @@
 
 use barnabas_records::Record;
 
-use crate::text::printable_bytes;
+use crate::text::{printable_bytes, unescape};
 
 /// A text with places for parts of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,20 +45,7 @@ impl Template {
                     pieces.push(Piece::Bytes(std::mem::take(&mut bytes)));
                     pieces.push(piece);
                 }
-                '\\' => match rest.next() {
-                    Some('n') => bytes.push(b'\n'),
-                    Some('r') => bytes.push(b'\r'),
-                    Some('t') => bytes.push(b'\t'),
-                    Some('\\') => bytes.push(b'\\'),
-                    Some('x') => {
-                        let digits: String = rest.by_ref().take(2).collect();
-                        let is_byte =
-                            digits.len() == 2 && digits.bytes().all(|it| it.is_ascii_hexdigit());
-                        let byte = u8::from_str_radix(&digits, 16).ok().filter(|_| is_byte);
-                        bytes.push(byte.ok_or("\\x needs two hexadecimal digits")?);
-                    }
-                    _ => return Err("after \\ expected n, r, t, x or \\".to_owned()),
-                },
+                '\\' => bytes.push(unescape(&mut rest)?),
                 other => bytes.extend(other.encode_utf8(&mut [0; 4]).bytes()),
             }
         }

@@ -1,60 +1,126 @@
-//! The records that a person types, or another program writes.
+//! Reads the records to send from the standard input or a file.
 
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::os::fd::AsFd;
 use std::path::Path;
 
 use tokio::sync::mpsc::{self, Receiver};
 
-use super::Produce;
+use super::encoding::{has_cr_line_ends, is_utf16};
+use super::rules::Rules;
 use crate::envelope::Entry;
 use crate::error::{Error, Result};
+use crate::text::remark;
 
 /// Longest line and largest file, bytes: no broker takes more by default than the 60th part of it.
 const LINE_MAX: usize = 64 << 20;
 /// Lines that wait to be sent.
 const QUEUE: usize = 256;
+const UTF16: &str = "the input is UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`, or send \
+                     binary data with --file or --json";
+const CR_LINE_ENDS: &str = "lines end with CR alone: convert the input with `tr '\\r' '\\n'`, or \
+                            send it as one line with --keep-cr";
 
-/// How lines become records.
-#[derive(Clone, Debug, Default)]
-struct Rules {
-    key: Option<Vec<u8>>,
-    separator: Option<String>,
-    headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    are_json: bool,
+/// A record and its line in the input.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Line {
+    /// From 1.
+    pub number: u64,
+    pub entry: Entry,
 }
 
-/// The records to send. They are read in a thread of their own: whoever types may take long.
-pub(super) fn entries(produce: &Produce) -> Result<Receiver<Result<Entry>>> {
-    let header = |(name, value): &(String, String)| {
-        (name.clone().into_bytes(), Some(value.clone().into_bytes()))
-    };
-    let rules = Rules {
-        key: produce.key.clone().map(String::into_bytes),
-        separator: produce.key_separator.clone(),
-        headers: produce.headers.iter().map(header).collect(),
-        are_json: produce.json,
-    };
-    let (sender, entries) = mpsc::channel(QUEUE);
-    if let Some(path) = &produce.file {
-        // The channel is empty.
-        let _ = sender.try_send(Ok(rules.record(content(path, LINE_MAX)?)));
-        return Ok(entries);
-    }
+/// The content of a file as the only record.
+pub(super) fn of_file(path: &Path, rules: &Rules) -> Result<Receiver<Result<Line>>> {
+    let (sender, lines) = mpsc::channel(1);
+    // The channel is empty.
+    let _ = sender.try_send(Ok(Line { number: 1, entry: rules.record(content(path, LINE_MAX)?) }));
+    Ok(lines)
+}
+
+/// The records of the standard input, up to the first error. A thread reads them, because reading
+/// blocks. With `checks_first`, a regular file yields no record unless all its lines are valid.
+pub(super) fn of_stdin(rules: Rules, checks_first: bool) -> Receiver<Result<Line>> {
+    let (sender, lines) = mpsc::channel(QUEUE);
     std::thread::spawn(move || {
-        let mut input = io::stdin().lock();
-        let mut number = 0_u64;
-        while let Some(line) = next_line(&mut input).transpose() {
-            number += 1;
-            let entry = line.and_then(|line| rules.entry(line));
-            let entry = entry.map_err(|reason| Error::Failed(format!("line {number}: {reason}")));
-            let is_over = entry.is_err();
-            if sender.blocking_send(entry).is_err() || is_over {
-                return;
+        let send_all = || {
+            if checks_first && let Some(file) = regular_stdin() {
+                check(&file, &rules)?;
             }
+            let take = |line: Line| sender.blocking_send(Ok(line)).is_ok();
+            read(io::stdin().lock(), &rules, take, remark)
+        };
+        if let Err(reason) = send_all() {
+            // The receiver is gone if sending has failed already.
+            let _ = sender.blocking_send(Err(Error::Failed(reason)));
         }
     });
-    Ok(entries)
+    lines
+}
+
+/// The standard input, if it is a regular file. Both handles share one position.
+fn regular_stdin() -> Option<File> {
+    let file = File::from(io::stdin().as_fd().try_clone_to_owned().ok()?);
+    file.metadata().ok()?.is_file().then_some(file)
+}
+
+/// Validates the rest of a file, and restores its position.
+fn check(mut file: &File, rules: &Rules) -> std::result::Result<(), String> {
+    let start = file.stream_position().map_err(|error| unreadable(&error))?;
+    read(BufReader::new(file), rules, |_| true, |_| {})?;
+    file.seek(SeekFrom::Start(start)).map_err(|error| unreadable(&error))?;
+    Ok(())
+}
+
+/// Passes records to `take` until it returns false. `note` gets each kind of note once.
+fn read(
+    mut input: impl BufRead,
+    rules: &Rules,
+    mut take: impl FnMut(Line) -> bool,
+    mut note: impl FnMut(&str),
+) -> std::result::Result<(), String> {
+    let start = input.fill_buf().map_err(|error| unreadable(&error))?;
+    if start.is_empty() {
+        // A terminal reports the end of its input only once.
+        return Ok(());
+    }
+    if is_utf16(start) {
+        return Err(UTF16.to_owned());
+    }
+    let mut noted = BTreeSet::new();
+    let mut number = 0_u64;
+    loop {
+        number += 1;
+        let located = |reason: &str| format!("line {number}: {reason}");
+        let Some(line) = next_line(&mut input).map_err(|reason| located(&reason))? else {
+            return Ok(());
+        };
+        let without_lf = line.strip_suffix(b"\n");
+        if number == 1 && without_lf.is_none() && !rules.keeps_cr && has_cr_line_ends(&line) {
+            return Err(CR_LINE_ENDS.to_owned());
+        }
+        if number <= rules.skipped_lines {
+            continue;
+        }
+        let entry = rules.entry(number, without_lf.unwrap_or(&line), |text| {
+            if noted.insert(text) {
+                note(&located(text));
+            }
+        });
+        if let Some(entry) = entry.map_err(|reason| located(&reason))?
+            && !take(Line { number, entry })
+        {
+            return Ok(());
+        }
+    }
+}
+
+fn unreadable(error: &io::Error) -> String {
+    format!("cannot read the standard input: {error}")
 }
 
 /// What a file holds, up to so many bytes.
@@ -70,7 +136,7 @@ fn content(path: &Path, most: usize) -> Result<Vec<u8>> {
     Err(Error::Usage(format!("cannot send {}: {reason}", path.display())))
 }
 
-/// The next line without its end; none after the last one.
+/// The next line with its LF, if it has one; `None` after the last line.
 fn next_line(input: &mut impl BufRead) -> std::result::Result<Option<Vec<u8>>, String> {
     let mut line = Vec::new();
     let most = u64::try_from(LINE_MAX).unwrap_or(u64::MAX);
@@ -79,71 +145,5 @@ fn next_line(input: &mut impl BufRead) -> std::result::Result<Option<Vec<u8>>, S
     if read > LINE_MAX {
         return Err(format!("it is longer than {} MiB", LINE_MAX >> 20));
     }
-    if line.last() == Some(&b'\n') {
-        line.pop();
-    }
     Ok((read > 0).then_some(line))
-}
-
-impl Rules {
-    fn entry(&self, line: Vec<u8>) -> std::result::Result<Entry, String> {
-        if self.are_json {
-            let mut entry = Entry::from_json(&line)?;
-            entry.headers.extend(self.headers.iter().cloned());
-            return Ok(entry);
-        }
-        let Some(separator) = self.separator.as_ref().map(String::as_bytes) else {
-            return Ok(self.record(line));
-        };
-        let at = line.windows(separator.len().max(1)).position(|window| window == separator);
-        let at = at.ok_or("it has no key: the text of --key-separator is not in it")?;
-        let value = line[at + separator.len()..].to_vec();
-        Ok(Entry { key: Some(line[..at].to_vec()), ..self.record(value) })
-    }
-
-    fn record(&self, value: Vec<u8>) -> Entry {
-        Entry { key: self.key.clone(), value: Some(value), headers: self.headers.clone() }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lines_are_records() {
-        let mut input = &b"a\n\nlast"[..];
-        let mut lines = Vec::new();
-        while let Some(line) = next_line(&mut input).unwrap() {
-            lines.push(line);
-        }
-        assert_eq!(lines, [&b"a"[..], b"", b"last"]);
-    }
-
-    #[test]
-    fn files_are_records_unless_they_are_too_large() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), "a\nb").unwrap();
-        assert_eq!(content(file.path(), 3).unwrap(), b"a\nb");
-        assert_eq!(content(file.path(), 2).unwrap_err().exit_code(), 2);
-        assert!(content(Path::new("/missing"), 2).unwrap_err().to_string().contains("/missing"));
-    }
-
-    #[test]
-    fn keys_come_from_the_line_or_are_the_same() {
-        let rules = Rules { separator: Some("::".to_owned()), ..Rules::default() };
-        let entry = rules.entry(b"a::b::c".to_vec()).unwrap();
-        assert_eq!((entry.key, entry.value), (Some(b"a".to_vec()), Some(b"b::c".to_vec())));
-        assert!(rules.entry(b"a:b".to_vec()).unwrap_err().contains("--key-separator"));
-        let rules = Rules { key: Some(b"k".to_vec()), ..Rules::default() };
-        assert_eq!(rules.entry(b"v".to_vec()).unwrap().key, Some(b"k".to_vec()));
-    }
-
-    #[test]
-    fn json_lines_are_records_with_keys() {
-        let rules = Rules { are_json: true, ..Rules::default() };
-        let entry = rules.entry(br#"{"key": "k", "value": null}"#.to_vec()).unwrap();
-        assert_eq!((entry.key, entry.value), (Some(b"k".to_vec()), None));
-        assert!(rules.entry(b"plain".to_vec()).is_err());
-    }
 }

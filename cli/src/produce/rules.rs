@@ -1,0 +1,119 @@
+//! How a line of input becomes a record. Pure.
+
+use super::separator::Separator;
+use crate::envelope::{Entry, Envelope};
+
+const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
+const NO_KEY: &str = "it has no key: the text of --key-separator is not in it";
+const TIMESTAMP_IGNORED: &str =
+    "timestamp is ignored, and records get the current time: --keep-timestamps uses it";
+const PARTITION_IGNORED: &str =
+    "partition is ignored, and the key selects the partition: --keep-partitions uses it";
+const NOT_UTF8: &str = "it is not UTF-8, and its bytes are sent unchanged: convert text in ISO \
+                        8859-1 or Windows-1252 with `iconv -f WINDOWS-1252 -t UTF-8`";
+const INNER_CR: &str = "it contains a carriage return, which is sent too: only LF ends a line";
+const TRAILING_BLANKS: &str = "it has trailing blanks, which are sent as part of the value";
+
+/// The options of `produce` that describe its input.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Rules {
+    pub key: Option<Vec<u8>>,
+    pub separator: Option<Separator>,
+    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    pub are_json: bool,
+    pub keeps_cr: bool,
+    pub keeps_timestamps: bool,
+    pub partitions: Partitions,
+    pub skipped_lines: u64,
+}
+
+/// What the member `partition` of a JSON line means.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Partitions {
+    /// Nothing: the key selects the partition.
+    #[default]
+    ByKey,
+    /// Nothing: `--partition` is set.
+    Fixed,
+    /// The partition to write to, of so many.
+    Kept(i32),
+}
+
+impl Rules {
+    /// The record of a line without its LF; `None` for a blank line of JSON or keyed input. `note`
+    /// gets what is valid but may be unintended.
+    pub(super) fn entry(
+        &self,
+        number: u64,
+        mut line: &[u8],
+        mut note: impl FnMut(&'static str),
+    ) -> Result<Option<Entry>, String> {
+        // Concatenated files have a byte order mark each. Plain values may be binary.
+        if number == 1 || self.are_json || self.separator.is_some() {
+            line = line.strip_prefix(UTF8_BOM).unwrap_or(line);
+        }
+        while !self.keeps_cr
+            && let Some(shorter) = line.strip_suffix(b"\r")
+        {
+            line = shorter;
+        }
+        let is_blank = line.trim_ascii().is_empty();
+        if self.are_json {
+            return if is_blank { Ok(None) } else { self.json_entry(line, note).map(Some) };
+        }
+        let (key, value) = match self.separator.as_ref().map(|separator| separator.split(line)) {
+            None => (self.key.clone(), line),
+            Some(Some((key, value))) => (Some(key.to_vec()), value),
+            Some(None) if is_blank => return Ok(None),
+            Some(None) => return Err(NO_KEY.to_owned()),
+        };
+        if std::str::from_utf8(line).is_err() {
+            note(NOT_UTF8);
+        } else if !self.keeps_cr && line.contains(&b'\r') {
+            note(INNER_CR);
+        } else if value.ends_with(b" ") || value.ends_with(b"\t") {
+            note(TRAILING_BLANKS);
+        }
+        Ok(Some(Entry { key, ..self.record(value.to_vec()) }))
+    }
+
+    /// A record with this value, and the key and headers of the options.
+    pub(super) fn record(&self, value: Vec<u8>) -> Entry {
+        let (key, headers) = (self.key.clone(), self.headers.clone());
+        Entry { key, value: Some(value), headers, ..Entry::default() }
+    }
+
+    fn json_entry(&self, line: &[u8], mut note: impl FnMut(&'static str)) -> Result<Entry, String> {
+        let Envelope { mut entry, timestamp, partition } = Envelope::parse(line)?;
+        entry.headers.extend(self.headers.iter().cloned());
+        match timestamp {
+            Some(text) if self.keeps_timestamps => entry.timestamp_ms = timestamp_ms(text)?,
+            Some(_) => note(TIMESTAMP_IGNORED),
+            None => {}
+        }
+        match (partition, self.partitions) {
+            (Some(text), Partitions::Kept(count)) => entry.partition = Some(index(text, count)?),
+            (Some(_), Partitions::ByKey) => note(PARTITION_IGNORED),
+            (Some(_), Partitions::Fixed) | (None, _) => {}
+        }
+        Ok(entry)
+    }
+}
+
+/// `None` for -1, which `consume` prints for a record without a timestamp.
+fn timestamp_ms(text: &str) -> Result<Option<i64>, String> {
+    match text.parse::<i64>() {
+        Ok(-1) => Ok(None),
+        Ok(time_ms) if time_ms >= 0 => Ok(Some(time_ms)),
+        _ => Err("timestamp: expected an integer, in milliseconds since 1970".to_owned()),
+    }
+}
+
+fn index(text: &str, count: i32) -> Result<i32, String> {
+    text.parse::<i32>().ok().filter(|index| (0..count).contains(index)).ok_or_else(|| {
+        format!(
+            "partition: expected an integer below {count}, the topic's partition count; without \
+             --keep-partitions the key selects the partition"
+        )
+    })
+}

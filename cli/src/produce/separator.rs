@@ -1,0 +1,60 @@
+//! The text between key and value in a line.
+
+use crate::text::unescape;
+
+/// The value of `--key-separator`. Never empty.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Separator(Vec<u8>);
+
+impl Separator {
+    /// Resolves the escapes that `consume --format` knows. Any other backslash is literal.
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let mut bytes = Vec::new();
+        let mut rest = text.chars();
+        while let Some(next) = rest.next() {
+            let mut after = rest.clone();
+            if next == '\\'
+                && let Ok(byte) = unescape(&mut after)
+            {
+                bytes.push(byte);
+                rest = after;
+            } else {
+                bytes.extend(next.encode_utf8(&mut [0; 4]).bytes());
+            }
+        }
+        if bytes.is_empty() || bytes.contains(&b'\n') {
+            return Err("expected text within a line, such as : or \\t".to_owned());
+        }
+        Ok(Self(bytes))
+    }
+
+    /// The parts before and after the first occurrence.
+    pub(super) fn split<'a>(&self, line: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
+        let at = line.windows(self.0.len()).position(|window| window == self.0.as_slice())?;
+        Some((&line[..at], &line[at + self.0.len()..]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_are_resolved_and_other_backslashes_are_literal() {
+        let cases = [
+            (r"\t", "\t"),
+            ("\t", "\t"),
+            (r"\x1f", "\x1f"),
+            (r"\\t", r"\t"),
+            (r"\", r"\"),
+            (r"\|", r"\|"),
+            ("§", "§"),
+        ];
+        for (text, expected) in cases {
+            assert_eq!(Separator::parse(text), Ok(Separator(expected.into())), "{text}");
+        }
+        for wrong in ["", r"\n"] {
+            assert!(Separator::parse(wrong).is_err(), "{wrong}");
+        }
+    }
+}
