@@ -20,7 +20,7 @@ use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::Instant;
 
-use crate::Credentials;
+use crate::{Credentials, LoginFailure};
 
 /// Of both APIs; every broker since Apache Kafka 2.2 has it.
 const VERSION: i16 = 1;
@@ -55,6 +55,22 @@ enum Refused {
     Encode(#[from] EncodeError),
 }
 
+impl Refused {
+    fn failure(&self) -> LoginFailure {
+        match self {
+            Self::Code(code, _) if *code == ErrorCode::SASL_AUTHENTICATION_FAILED => {
+                LoginFailure::Rejected
+            }
+            Self::Mechanism(..) => LoginFailure::Mechanism,
+            Self::Credentials(_) => LoginFailure::NoToken,
+            Self::Login(_) => LoginFailure::UntrustedPeer,
+            Self::Io(_) | Self::Code(..) | Self::Size(_) | Self::Decode(_) | Self::Encode(_) => {
+                LoginFailure::Protocol
+            }
+        }
+    }
+}
+
 impl SaslDialer {
     /// A dialer that logs in on the connections which `inner` opens; `inner` itself without login.
     #[must_use]
@@ -81,7 +97,7 @@ impl Dialer for SaslDialer {
                 Err(Refused::Io(error)) => Err(error),
                 Err(error) => {
                     tracing::warn!(host, port, user = %self.credentials, %error, "not let in");
-                    Err(io::Error::new(io::ErrorKind::PermissionDenied, error.to_string()))
+                    Err(error.failure().with_message(error.to_string()))
                 }
             }
         })
@@ -157,7 +173,10 @@ impl Session {
                 check(answer.error_code, None)?;
                 let nonce = random_text(&machine::random::<[u8; 26]>());
                 let login = self.credentials.login().map_err(Refused::Credentials)?;
-                let (message, proof) = login.begin(nonce);
+                let (message, proof) = match self.credentials {
+                    Credentials::DelegationToken(_) => login.begin_with_delegation_token(nonce),
+                    _ => login.begin(nonce),
+                };
                 self.proof = Some(proof);
                 message
             }

@@ -17,6 +17,8 @@ const TOKEN_MAX: u64 = 64 << 10;
 pub enum Credentials {
     /// Always in the same way.
     Fixed(Login),
+    /// By a delegation token over SCRAM (KIP-48): its ID is the user, its HMAC the password.
+    DelegationToken(Login),
     /// By a token out of a file, which is read for each login and each renewal: tokens expire, and
     /// whoever issues them writes new ones in time.
     TokenFile(PathBuf),
@@ -58,7 +60,7 @@ impl Credentials {
     #[must_use]
     pub fn mechanism(&self) -> Mechanism {
         match self {
-            Self::Fixed(login) => login.mechanism,
+            Self::Fixed(login) | Self::DelegationToken(login) => login.mechanism,
             Self::TokenFile(_) | Self::Issued(_) => Mechanism::OauthBearer,
         }
     }
@@ -71,7 +73,7 @@ impl Credentials {
 
     pub(crate) fn login(&self) -> io::Result<Login> {
         let token = match self {
-            Self::Fixed(login) => return Ok(login.clone()),
+            Self::Fixed(login) | Self::DelegationToken(login) => return Ok(login.clone()),
             Self::TokenFile(path) => read_token(path)?,
             Self::Issued(token) => token.get()?,
         };
@@ -84,6 +86,7 @@ impl fmt::Display for Credentials {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Fixed(login) => f.write_str(&login.user),
+            Self::DelegationToken(login) => write!(f, "the owner of the token {}", login.user),
             Self::TokenFile(path) => write!(f, "the owner of {}", path.display()),
             Self::Issued(token) => write!(f, "the owner of the token from {}", token.issuer),
         }

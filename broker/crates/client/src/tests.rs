@@ -20,7 +20,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use crate::setup::SETUP;
 use crate::{
-    ConfiguredDialer, Credentials, IssuedToken, PeerAddress, PeerError, Peers, Probe, SaslDialer,
+    ConfiguredDialer, Credentials, IssuedToken, LoginFailure, PeerAddress, PeerError, Peers, Probe,
+    SaslDialer,
 };
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -424,6 +425,32 @@ async fn a_probe_renews_its_session_before_it_ends() {
     };
     let (ended, ()) = tokio::join!(attend, serve);
     assert_eq!(ended, PeerError::Disconnected);
+}
+
+#[tokio::test]
+async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
+    let (near, far) = tokio::io::duplex(1 << 16);
+    let (dialer, mut other) = (Arc::new(Prepared::default()), Other(far));
+    dialer.0.lock().unwrap().push_back(near);
+    let mechanism = Mechanism::from_name("SCRAM-SHA-256").unwrap();
+    let login = Login { mechanism, user: "id".to_owned(), password: Secret::new("hmac") };
+    let dialer = SaslDialer::over(dialer, Some(&Credentials::DelegationToken(login)));
+    let serve = async {
+        let (header, _) = other.request().await;
+        other.answer(&header, header.api_version, &SaslHandshakeResponse::default()).await;
+        let (header, mut body) = other.request().await;
+        let request = SaslAuthenticateRequest::decode(&mut body, header.api_version).unwrap();
+        assert!(request.auth_bytes.0.ends_with(b",tokenauth=true"));
+        let response = SaslAuthenticateResponse {
+            error_code: ErrorCode::SASL_AUTHENTICATION_FAILED,
+            ..SaslAuthenticateResponse::default()
+        };
+        other.answer(&header, header.api_version, &response).await;
+    };
+    let (dialed, ()) = tokio::join!(dialer.dial("peer", 9), serve);
+    let error = dialed.err().unwrap();
+    assert_eq!(LoginFailure::of(&error), Some(LoginFailure::Rejected));
+    assert_eq!(error.kind(), io::ErrorKind::PermissionDenied);
 }
 
 #[tokio::test]
