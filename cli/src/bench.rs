@@ -7,7 +7,6 @@ mod tally;
 mod writer;
 
 use std::cell::RefCell;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_runtime::machine;
@@ -127,7 +126,7 @@ pub(crate) async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report>
     let (BenchCommand::Produce { load, .. }
     | BenchCommand::Consume(load)
     | BenchCommand::EndToEnd { load, .. }) = command;
-    let cluster = || Cluster::new(Arc::clone(&reach.dialer), &reach.bootstrap);
+    let cluster = || reach.cluster();
     let own = format!("barnabas-bench-{:08x}", machine::random::<u32>());
     let topic = load.topic.as_deref().unwrap_or(&own);
     let bench = Bench { writing: cluster()?, reading: cluster()?, load, topic };

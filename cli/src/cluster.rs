@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use barnabas_client::{PeerAddress, PeerError, Peers};
 use barnabas_runtime::network::Dialer;
+use barnabas_security::SecurityProtocol;
 use barnabas_wire::api::{FindCoordinatorRequest, MetadataRequest};
 use barnabas_wire::{ErrorCode, Request, VersionRange};
 use tokio::time::{Instant, sleep};
@@ -20,9 +21,10 @@ pub(crate) use configs::{Change, Resource, ResourceKind};
 pub(crate) use metadata::Metadata;
 pub(crate) use offsets::{EARLIEST, Isolation, LATEST, Partition};
 
+use crate::advice::Cause;
 use crate::error::{Error, Refusal, Result};
 use crate::properties::address;
-use crate::reasons::Reasons;
+use crate::reasons::{Reason, Reasons};
 
 /// How long a connection may take to come about, login included.
 const SETUP_MAX: Duration = Duration::from_secs(10);
@@ -41,6 +43,8 @@ pub(crate) struct Cluster {
     peers: Peers,
     reasons: Arc<Reasons>,
     bootstrap: Vec<PeerAddress>,
+    /// Only for advice in errors.
+    protocol: SecurityProtocol,
 }
 
 impl Cluster {
@@ -54,7 +58,12 @@ impl Cluster {
         let bootstrap = (1..).zip(bootstrap).map(place).collect::<Result<Vec<_>>>()?;
         let dialer: Arc<dyn Dialer> = reasons.clone();
         let peers = Peers::new(dialer, "barnabas".to_owned()).with_setup_limit(SETUP_MAX);
-        Ok(Self { peers, reasons, bootstrap })
+        Ok(Self { peers, reasons, bootstrap, protocol: SecurityProtocol::Plaintext })
+    }
+
+    /// The same cluster, whose dialer connects with this protocol.
+    pub(crate) fn with_protocol(self, protocol: SecurityProtocol) -> Self {
+        Self { protocol, ..self }
     }
 
     /// Asks a broker, in the highest version that both sides know.
@@ -169,19 +178,25 @@ impl Cluster {
 
     fn explain(&self, to: &PeerAddress, error: PeerError) -> Error {
         let address = format!("{}:{}", to.host, to.port);
-        let other_protocol = "if the listener has TLS or SASL, set security.protocol in a file \
-                              for --properties";
+        let recorded = |cause: Cause| {
+            let reason = self.reasons.of(&to.host, to.port);
+            let Reason { text, cause } =
+                reason.unwrap_or_else(|| Reason { text: error.to_string(), cause });
+            (text, cause.advice(self.protocol))
+        };
         match error {
             PeerError::Unreachable(_) => {
-                let reason = self.reasons.of(&to.host, to.port);
-                let reason = reason.unwrap_or_else(|| error.to_string());
-                Error::Unreachable { address, reason }
+                let (reason, advice) = recorded(Cause::Network);
+                Error::Unreachable { address, reason, advice }
             }
             PeerError::Timeout(limit) if limit == SETUP_MAX => {
-                Error::Unreachable { address, reason: error.to_string() }
+                let causes = [Cause::Network, Cause::Protocol];
+                let advice = causes.map(|cause| cause.advice(self.protocol)).join(" ");
+                Error::Unreachable { address, reason: error.to_string(), advice }
             }
             PeerError::Disconnected | PeerError::Frame(_) => {
-                Error::Unanswered { address, reason: format!("{error}; {other_protocol}") }
+                let (reason, advice) = recorded(Cause::Protocol);
+                Error::Unanswered { address, reason: format!("{reason}\n{advice}") }
             }
             PeerError::Unsupported(key) => Error::Unsupported(format!(
                 "{address} and this program have no version of {} in common: update the older one",

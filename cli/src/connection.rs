@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use barnabas_runtime::network::{Dialer, TcpDialer};
+use barnabas_security::SecurityProtocol;
 use clap::{Args, Command, FromArgMatches};
 
 use crate::cluster::Cluster;
@@ -46,6 +47,23 @@ pub(crate) struct Reach {
     pub dialer: Arc<dyn Dialer>,
     /// Their first addresses.
     pub bootstrap: Vec<String>,
+    pub protocol: SecurityProtocol,
+}
+
+impl Reach {
+    fn new(found: &Found) -> Result<Self> {
+        let dialer = found.properties.dialer(Arc::clone(&found.dialer))?;
+        Ok(Self {
+            dialer,
+            bootstrap: found.bootstrap.clone(),
+            protocol: found.properties.protocol()?,
+        })
+    }
+
+    /// The cluster, with connections of its own.
+    pub(crate) fn cluster(&self) -> Result<Cluster> {
+        Ok(Cluster::new(Arc::clone(&self.dialer), &self.bootstrap)?.with_protocol(self.protocol))
+    }
 }
 
 impl ConnectionArguments {
@@ -61,21 +79,19 @@ impl ConnectionArguments {
 
     /// The cluster. Connections to it are opened when something is asked.
     pub(crate) async fn cluster(&self) -> Result<Cluster> {
-        let Reach { dialer, bootstrap } = self.reach().await?;
-        Cluster::new(dialer, &bootstrap)
+        self.reach().await?.cluster()
     }
 
     /// What is needed to connect to the cluster.
     pub(crate) async fn reach(&self) -> Result<Reach> {
-        let Found { dialer, properties, bootstrap } = self.find().await?;
-        Ok(Reach { dialer: properties.dialer(dialer)?, bootstrap })
+        Reach::new(&self.find().await?)
     }
 
     /// The cluster, and the configs of the connection to it.
     pub(crate) async fn cluster_with_configs(&self) -> Result<(Cluster, Properties)> {
-        let Found { dialer, properties, bootstrap } = self.find().await?;
-        let cluster = Cluster::new(properties.dialer(dialer)?, &bootstrap)?;
-        Ok((cluster, properties.with("bootstrap.servers", bootstrap.join(","))))
+        let found = self.find().await?;
+        let cluster = Reach::new(&found)?.cluster()?;
+        Ok((cluster, found.properties.with("bootstrap.servers", found.bootstrap.join(","))))
     }
 
     async fn find(&self) -> Result<Found> {
@@ -137,8 +153,8 @@ impl ConnectionArguments {
     /// The brokers of the KafkaCluster with this name.
     pub(crate) async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
         let named = self.kubernetes.named(name);
-        let Found { dialer, properties, bootstrap } = Box::pin(named.find()).await?;
-        Cluster::new(properties.dialer(dialer)?, &bootstrap)
+        let found = Box::pin(named.find()).await?;
+        Reach::new(&found)?.cluster()
     }
 
     fn name_brokers(&self) -> bool {
@@ -168,6 +184,11 @@ impl ConnectionArguments {
     }
 
     fn client_properties(&self) -> Result<Properties> {
+        let kafka_opts = std::env::var_os("KAFKA_OPTS").unwrap_or_default();
+        self.properties_file()?.or_jaas_file(&kafka_opts.to_string_lossy())
+    }
+
+    fn properties_file(&self) -> Result<Properties> {
         if let Some(path) = &self.properties {
             return Properties::read(&file(path));
         }

@@ -22,11 +22,8 @@ pub(crate) enum Error {
     #[error("{0}")]
     Unhealthy(String),
     /// No connection: nothing was asked.
-    #[error(
-        "cannot connect to {address}: {reason}\n--bootstrap names other brokers, --properties a \
-         file with the configs of a client. Its security.protocol has to be that of the listener."
-    )]
-    Unreachable { address: String, reason: String },
+    #[error("cannot connect to {address}: {reason}\n{advice}")]
+    Unreachable { address: String, reason: String, advice: String },
     /// A request without an answer: whether the broker acted on it is not known.
     #[error("{address} did not answer: {reason}")]
     Unanswered { address: String, reason: String },

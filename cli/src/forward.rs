@@ -11,7 +11,6 @@ use clap::Args;
 use tokio::signal;
 
 use self::nodes::Nodes;
-use crate::cluster::Cluster;
 use crate::connection::Reach;
 use crate::error::{Error, Result};
 use crate::output::Report;
@@ -30,7 +29,7 @@ pub(crate) async fn run(reach: Reach, forward: &Forward) -> Result<Report> {
         reach.bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
     let shown = reach.bootstrap.join(",");
     // A cluster that is not there could be this port itself, which would call itself for ever.
-    Cluster::new(Arc::clone(&reach.dialer), &reach.bootstrap)?.metadata(Some(&[])).await?;
+    reach.cluster()?.metadata(Some(&[])).await?;
     let nodes = Arc::new(Nodes::new(reach.dialer));
     let port = nodes.listen(forward.port, bootstrap).map_err(|error| {
         let port = forward.port;
@@ -67,7 +66,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_cluster_that_is_there_is_forwarded() {
-        let reach = Reach { dialer: Arc::new(Nobody), bootstrap: vec!["b:1".to_owned()] };
+        let protocol = barnabas_security::SecurityProtocol::Plaintext;
+        let reach = Reach { dialer: Arc::new(Nobody), bootstrap: vec!["b:1".to_owned()], protocol };
         let error = run(reach, &Forward { port: 0 }).await.unwrap_err().to_string();
         assert!(error.starts_with("cannot connect to b:1"), "{error}");
     }

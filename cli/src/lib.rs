@@ -21,6 +21,7 @@
 //!   hostile input for a terminal.
 
 mod acl;
+mod advice;
 mod arguments;
 mod assignment;
 mod bench;

@@ -289,7 +289,7 @@ pub(crate) async fn store(
 
 /// A leader that cannot be reached was not asked anything, and another one follows it soon.
 fn may_pass(topic: &str, partition: i32, error: Error) -> Error {
-    let Error::Unreachable { address, reason } = error else { return error };
+    let Error::Unreachable { address, reason, .. } = error else { return error };
     let what = format!("{topic}-{partition}");
     let message = format!("cannot connect to {address}: {reason}");
     Refusal { what, code: ErrorCode::LEADER_NOT_AVAILABLE, message }.into()
@@ -333,7 +333,7 @@ mod tests {
         let (address, reason) = ("b:1".to_owned(), "refused".to_owned());
         let lost = Error::Unanswered { address: address.clone(), reason: reason.clone() };
         assert!(!may_pass("t", 0, lost).is_transient());
-        let error = may_pass("t", 0, Error::Unreachable { address, reason });
+        let error = may_pass("t", 0, Error::Unreachable { address, reason, advice: String::new() });
         assert!(error.is_transient() && error.to_string().contains("b:1: refused"), "{error}");
     }
 

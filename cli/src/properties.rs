@@ -1,7 +1,11 @@
 //! How to connect, by the configs of Kafka's Java clients: what such a client is given works here.
 
+mod file;
+mod readings;
+mod stores;
+
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use barnabas_client::{Credentials, SaslDialer};
@@ -10,49 +14,53 @@ use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::{Login, LoginModule, Mechanism, Secret};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings, TrustStore};
 
+use self::readings::Readings;
 use crate::error::{Error, Result};
 
 /// The port of a broker that is named without one.
 const PORT: u16 = 9092;
+const JAAS_CONFIG: &str = "sasl.jaas.config";
 
 /// Client configs by name. They hold secrets: only `settings` shows them, to whoever asks for it.
 #[derive(Clone, Default)]
-pub(crate) struct Properties(BTreeMap<String, String>);
+pub(crate) struct Properties {
+    configs: BTreeMap<String, String>,
+    /// `sasl.jaas.config` as Java reads it from the file, if that differs.
+    java_jaas_config: Option<String>,
+}
 
 impl Properties {
-    /// Reads a file.
-    pub(crate) fn read(path: &Path) -> Result<Self> {
-        let text = std::fs::read_to_string(path).map_err(|error| {
-            Error::Usage(format!("cannot read the client properties {}: {error}", path.display()))
-        })?;
-        Self::parse(&text).map_err(|reason| Error::Usage(format!("{}: {reason}", path.display())))
-    }
-
     /// Takes the text of a file.
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
         let properties = barnabas_properties::parse(text).map_err(|error| error.to_string())?;
-        Ok(Self(properties.into_iter().map(|one| (one.name, one.value)).collect()))
+        let mut configs: BTreeMap<String, String> =
+            properties.into_iter().map(|one| (one.name, one.value)).collect();
+        // Java clients, for which `user config` prints it, need upper case.
+        if let Some(mechanism) = configs.get_mut("sasl.mechanism") {
+            mechanism.make_ascii_uppercase();
+        }
+        Ok(Self { configs, java_jaas_config: None })
     }
 
     /// The same with another value for one config.
     pub(crate) fn with(mut self, name: &str, value: String) -> Self {
-        self.0.insert(name.to_owned(), value);
+        self.configs.insert(name.to_owned(), value);
         self
     }
 
     /// All names and values.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+        self.configs.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// A config that has a value.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+        self.configs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// `bootstrap.servers`.
+    /// `bootstrap.servers`, without schemes.
     pub(crate) fn bootstrap(&self) -> Option<Vec<String>> {
-        let servers = self.get("bootstrap.servers")?.split(',').map(str::trim);
+        let servers = self.get("bootstrap.servers")?.split(',').map(without_scheme);
         Some(servers.filter(|one| !one.is_empty()).map(str::to_owned).collect())
     }
 
@@ -77,30 +85,43 @@ impl Properties {
             let connector = Arc::new(TlsConnector::new(settings).map_err(usage)?);
             dialer = Arc::new(TlsDialer::new(dialer, connector));
         }
-        let credentials = protocol.has_sasl().then(|| self.credentials()).transpose()?;
-        Ok(SaslDialer::over(dialer, credentials.as_ref()))
+        if !protocol.has_sasl() {
+            return Ok(dialer);
+        }
+        let utf8 = SaslDialer::over(Arc::clone(&dialer), Some(&self.credentials()?));
+        let as_java = self.java_jaas_config.clone();
+        match as_java.and_then(|text| self.clone().with(JAAS_CONFIG, text).credentials().ok()) {
+            Some(java) => Ok(Arc::new(Readings::new(utf8, SaslDialer::over(dialer, Some(&java))))),
+            None => Ok(utf8),
+        }
     }
 
     /// With the default of clients: the certificate has to be for the host.
     fn tls_config(&self, name: &str) -> Option<String> {
         let default = (name == "ssl.endpoint.identification.algorithm").then(|| "https".to_owned());
-        self.0.get(name).cloned().or(default)
+        self.configs.get(name).cloned().or(default)
     }
 
-    /// Who connects, where brokers ask by SASL.
-    pub(crate) fn credentials(&self) -> Result<Credentials> {
+    fn mechanism(&self) -> Result<Mechanism> {
         let known = Mechanism::ALL.map(Mechanism::name).join(", ");
         let name = self.get("sasl.mechanism").ok_or_else(|| {
             Error::Usage(format!("sasl.mechanism is missing: set it to one of {known}"))
         })?;
-        let mechanism = Mechanism::from_name(name).ok_or_else(|| {
+        Mechanism::from_name(name).ok_or_else(|| {
             Error::Usage(format!("sasl.mechanism is {name}: expected one of {known}"))
-        })?;
+        })
+    }
+
+    /// Who connects, where brokers ask by SASL.
+    pub(crate) fn credentials(&self) -> Result<Credentials> {
+        let mechanism = self.mechanism()?;
         if mechanism == Mechanism::OauthBearer {
             return self.token_file().map(Credentials::TokenFile);
         }
-        let text = self.get("sasl.jaas.config").ok_or_else(|| {
-            Error::Usage("sasl.jaas.config is missing: it has username and password".to_owned())
+        let text = self.get(JAAS_CONFIG).ok_or_else(|| {
+            let text = "sasl.jaas.config is missing: set it with username and password, or name a \
+                        JAAS file in KAFKA_OPTS with -Djava.security.auth.login.config";
+            Error::Usage(text.to_owned())
         })?;
         let module = LoginModule::parse(text)
             .map_err(|error| Error::Usage(format!("sasl.jaas.config: {error}")))?;
@@ -109,18 +130,29 @@ impl Properties {
             module.options.get(name).cloned().ok_or_else(missing)
         };
         let user = option("username")?.reveal().to_owned();
-        Ok(Credentials::Fixed(Login { mechanism, user, password: option("password")? }))
+        let login = Login { mechanism, user, password: option("password")? };
+        let token_auth = module.options.get("tokenauth").map(|it| it.reveal().to_ascii_lowercase());
+        match (token_auth.as_deref(), mechanism) {
+            (None | Some("false"), _) => Ok(Credentials::Fixed(login)),
+            (Some("true"), Mechanism::Scram(_)) => Ok(Credentials::DelegationToken(login)),
+            (Some(_), _) => {
+                let text = "tokenauth must be \"false\", or \"true\" with a SCRAM sasl.mechanism";
+                Err(Error::Usage(format!("sasl.jaas.config: {text}")))
+            }
+        }
     }
 
     /// Whether these configs are for a user. A certificate or a token counts for any user: the name
     /// is inside it, not in the configs.
     pub(crate) fn are_for(&self, user: &str) -> Result<bool> {
         if !self.protocol()?.has_sasl() {
-            return Ok(self.0.keys().any(|name| name.starts_with("ssl.keystore.")));
+            return Ok(self.configs.keys().any(|name| name.starts_with("ssl.keystore.")));
         }
         Ok(match self.credentials()? {
             Credentials::Fixed(login) => login.user == user,
-            Credentials::TokenFile(_) | Credentials::Issued(_) => true,
+            Credentials::DelegationToken(_)
+            | Credentials::TokenFile(_)
+            | Credentials::Issued(_) => true,
         })
     }
 
@@ -133,12 +165,7 @@ impl Properties {
         if let Some(brokers) = self.get("bootstrap.servers") {
             configs = configs.with("bootstrap.servers", brokers.to_owned());
         }
-        if let Some(pem) = self.get("ssl.truststore.certificates").filter(|_| has_tls) {
-            configs = configs
-                .with("ssl.truststore.type", "PEM".to_owned())
-                .with("ssl.truststore.certificates", pem.to_owned());
-        }
-        Ok(configs)
+        if has_tls { self.share_tls(configs) } else { Ok(configs) }
     }
 
     /// Whether these are the configs of a user with this password.
@@ -180,9 +207,10 @@ pub(crate) fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -
         .with("sasl.jaas.config", jaas)
 }
 
-/// Host and port of `host:port`, `[address]:port` or a host alone.
-pub(crate) fn address(text: &str) -> Result<(String, u16)> {
-    let malformed = || Error::Usage(format!("{text} is no address: expected HOST:PORT"));
+/// Host and port of `host:port`, `[address]:port` or a host alone, with or without a scheme.
+pub(crate) fn address(given: &str) -> Result<(String, u16)> {
+    let malformed = || Error::Usage(format!("{given} is no address: expected HOST:PORT"));
+    let text = without_scheme(given);
     // An address of IPv6 without brackets has no port.
     let is_bare = text.parse::<std::net::Ipv6Addr>().is_ok();
     let (host, port) = match text.rsplit_once(':') {
@@ -193,6 +221,19 @@ pub(crate) fn address(text: &str) -> Result<(String, u16)> {
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
     if host.is_empty() || host.contains('/') { Err(malformed()) } else { Ok((host.into(), port)) }
+}
+
+/// Drops the scheme of `PLAINTEXT://host:port`. As in Java clients it has no effect, since it can
+/// be the name of any listener.
+fn without_scheme(address: &str) -> &str {
+    let address = address.trim();
+    let is_name = |text: &str| {
+        text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.'))
+    };
+    address
+        .split_once("://")
+        .filter(|(scheme, _)| is_name(scheme))
+        .map_or(address, |(_, rest)| rest)
 }
 
 #[cfg(test)]
@@ -229,6 +270,25 @@ mod tests {
     }
 
     #[test]
+    fn tokenauth_selects_a_delegation_token() {
+        let credentials = |mechanism: &str, value: &str| {
+            let jaas = format!("a.B required username=\"a\" password=\"b\" tokenauth=\"{value}\";");
+            let text = format!("sasl.mechanism={mechanism}\nsasl.jaas.config={jaas}");
+            Properties::parse(&text).unwrap().credentials()
+        };
+        for value in ["true", "TRUE"] {
+            assert!(matches!(
+                credentials("SCRAM-SHA-256", value),
+                Ok(Credentials::DelegationToken(_))
+            ));
+        }
+        assert!(matches!(credentials("PLAIN", "false"), Ok(Credentials::Fixed(_))));
+        for (mechanism, value) in [("PLAIN", "true"), ("SCRAM-SHA-256", "yes")] {
+            assert!(credentials(mechanism, value).unwrap_err().to_string().contains("tokenauth"));
+        }
+    }
+
+    #[test]
     fn a_new_user_connects_to_the_same_brokers() {
         let login = || of_password(Mechanism::Plain, "a", &Secret::new("b"));
         for (own, expected) in [
@@ -260,7 +320,10 @@ mod tests {
         assert_eq!(address("[::1]:9093"), found("::1", 9093));
         assert_eq!(address("::1"), found("::1", 9092));
         assert_eq!(address("[::1]"), found("::1", 9092));
-        for wrong in ["", ":9092", "b:port", "b:99999", "kafka://b:9092"] {
+        assert_eq!(address("PLAINTEXT://b:9093"), found("b", 9093));
+        assert_eq!(address(" SASL_SSL://[::1]:9093 "), found("::1", 9093));
+        for wrong in ["", ":9092", "b:port", "b:99999", "SSL://", "SSL://:9092", "kafka://b:9092/a"]
+        {
             assert_eq!(address(wrong), None, "{wrong}");
         }
     }

@@ -1,44 +1,107 @@
-//! Why connections did not come about, in the words of those who tried.
+//! Records why connections failed.
 
 use std::collections::BTreeMap;
 use std::io;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
 
 use barnabas_runtime::Unpoisoned;
-use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
 use futures::future::BoxFuture;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use crate::advice::Cause;
+
+type Address = (String, u16);
+type Failures = Arc<Mutex<BTreeMap<Address, Reason>>>;
+
+/// A connection's error.
+#[derive(Clone, Debug)]
+pub(crate) struct Reason {
+    pub text: String,
+    pub cause: Cause,
+}
 
 /// A dialer that remembers its last failure for each address. The connections above it pass on
 /// only what kind of failure it was.
 #[derive(Debug)]
 pub(crate) struct Reasons {
     inner: Arc<dyn Dialer>,
-    failed: Mutex<BTreeMap<(String, u16), String>>,
+    failed: Failures,
 }
 
 impl Reasons {
     pub(crate) fn new(inner: Arc<dyn Dialer>) -> Self {
-        Self { inner, failed: Mutex::default() }
+        Self { inner, failed: Failures::default() }
     }
 
-    /// Why there was no connection to an address at the last attempt.
-    pub(crate) fn of(&self, host: &str, port: u16) -> Option<String> {
+    /// Why the last connection to an address failed, if it had an error.
+    pub(crate) fn of(&self, host: &str, port: u16) -> Option<Reason> {
         self.failed.lock().unpoisoned().get(&(host.to_owned(), port)).cloned()
     }
 }
 
 impl Dialer for Reasons {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let host = host.to_owned();
+        let address = (host.to_owned(), port);
         Box::pin(async move {
-            let dialed = self.inner.dial(&host, port).await;
-            let mut failed = self.failed.lock().unpoisoned();
-            match &dialed {
-                Ok(_) => failed.remove(&(host, port)),
-                Err(error) => failed.insert((host, port), error.to_string()),
-            };
-            drop(failed);
-            dialed
+            let dialed = self.inner.dial(&address.0, port).await;
+            let stream = dialed.inspect_err(|error| record(&self.failed, &address, error))?;
+            self.failed.lock().unpoisoned().remove(&address);
+            let failed = Arc::clone(&self.failed);
+            Ok(Box::new(Watched { stream, address, failed }) as Box<dyn PeerStream>)
         })
+    }
+}
+
+fn record(failed: &Failures, address: &Address, error: &io::Error) {
+    let reason = Reason { text: error.to_string(), cause: Cause::of(error) };
+    failed.lock().unpoisoned().insert(address.clone(), reason);
+}
+
+/// Records read errors. With TLS 1.3, a broker rejects a client certificate only after the client
+/// has finished its handshake.
+struct Watched {
+    stream: Box<dyn PeerStream>,
+    address: Address,
+    failed: Failures,
+}
+
+impl PeerStream for Watched {
+    fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
+        self.stream.renewal()
+    }
+}
+
+impl AsyncRead for Watched {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let read = Pin::new(&mut self.stream).poll_read(context, buffer);
+        if let Poll::Ready(Err(error)) = &read {
+            record(&self.failed, &self.address, error);
+        }
+        read
+    }
+}
+
+impl AsyncWrite for Watched {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }

@@ -1,4 +1,4 @@
-//! How clients in many languages connect, out of the configs of a Java client. Pure.
+//! How clients in many languages connect, out of the configs of a Java client.
 //!
 //! Passwords and keys are in it: this is for whoever asks for them.
 
@@ -70,28 +70,31 @@ struct Access {
     authorities: Option<String>,
     /// Certificates and key, PEM.
     identity: Option<(String, String)>,
+    /// The path of a PEM file with `authorities`, if there is one.
+    ca_file: Option<String>,
+    /// The path of a PEM file with `identity`, if there is one.
+    key_file: Option<String>,
 }
 
 impl Access {
     fn of(configs: &Properties) -> Result<Self> {
         let protocol = configs.protocol()?;
-        for name in ["ssl.truststore.location", "ssl.keystore.location", "ssl.key.password"] {
-            if protocol.has_tls() && configs.get(name).is_some() {
-                let text = "is for Java alone: put the PEM text into configs such as \
-                            ssl.truststore.certificates, or use --for java";
-                return Err(Error::Usage(format!("{name} {text}")));
-            }
-        }
-        let text = |name: &str| {
-            configs.get(name).filter(|_| protocol.has_tls()).map(|pem| format!("{pem}\n"))
-        };
-        let access = Self {
+        let mut access = Self {
             brokers: configs.bootstrap().unwrap_or_default(),
             protocol,
             login: protocol.has_sasl().then(|| configs.credentials()).transpose()?,
-            authorities: text("ssl.truststore.certificates"),
-            identity: text("ssl.keystore.certificate.chain").zip(text("ssl.keystore.key")),
+            authorities: None,
+            identity: None,
+            ca_file: None,
+            key_file: None,
         };
+        if protocol.has_tls() {
+            access.add_stores(configs)?;
+        }
+        if matches!(access.login, Some(Credentials::DelegationToken(_))) {
+            let text = "settings with a delegation token are for Java clients only: use --for java";
+            return Err(Error::Usage(text.to_owned()));
+        }
         let is_unfit = |value: &str| value.trim() != value || value.contains(char::is_control);
         if let Some(Credentials::Fixed(login)) = &access.login
             && (is_unfit(&login.user) || is_unfit(login.password.reveal()))
@@ -101,6 +104,29 @@ impl Access {
             return Err(Error::Usage(text.to_owned()));
         }
         Ok(access)
+    }
+
+    fn add_stores(&mut self, configs: &Properties) -> Result<()> {
+        let key_store = configs.pem_file("ssl.keystore.location")?;
+        if key_store.is_none() && configs.get("ssl.keystore.location").is_some() {
+            let text = "ssl.keystore.location is not a PEM file: convert it, or use --for java";
+            return Err(Error::Usage(text.to_owned()));
+        }
+        let text = |name: &str| configs.get(name).map(|pem| format!("{pem}\n"));
+        self.identity = text("ssl.keystore.certificate.chain").zip(text("ssl.keystore.key"));
+        if let Some(file) = key_store {
+            // Clients pick the blocks that they need.
+            self.identity = Some((file.text.clone(), file.text));
+            self.key_file = Some(file.path);
+        }
+        if self.identity.is_some() && configs.get("ssl.key.password").is_some() {
+            let text =
+                "ssl.key.password is for Java clients only: decrypt the key, or use --for java";
+            return Err(Error::Usage(text.to_owned()));
+        }
+        self.authorities = configs.ca_certificates()?.map(|pem| pem + "\n");
+        self.ca_file = configs.ca_file()?;
+        Ok(())
     }
 
     /// By the names of librdkafka.
@@ -161,11 +187,18 @@ fn spring((name, value): (&str, &str)) -> Result<String> {
 }
 
 fn librdkafka(access: &Access) -> String {
-    let line = |(name, value): (&str, String)| match FILES.iter().find(|(text, ..)| *text == name) {
-        Some((_, location, file)) => {
-            format!("# The Secret of a KafkaUser has this file.\n{location}={file}\n")
+    let line = |(name, value): (&str, String)| {
+        let Some((_, location, file)) = FILES.iter().find(|(text, ..)| *text == name) else {
+            return format!("{name}={value}\n");
+        };
+        let own = if name == "ssl.ca.pem" { &access.ca_file } else { &access.key_file };
+        match own {
+            Some(path) => format!("{location}={path}\n"),
+            None => format!(
+                "# The Secret of a KafkaUser has this file. `--for env` prints its content.\n\
+                 {location}={file}\n"
+            ),
         }
-        None => format!("{name}={value}\n"),
     };
     access.properties().into_iter().map(line).collect()
 }
@@ -195,7 +228,9 @@ fn kafkajs(access: &Access) -> Result<String> {
     }
     match &access.login {
         None => {}
-        Some(Credentials::TokenFile(_) | Credentials::Issued(_)) => {
+        Some(
+            Credentials::DelegationToken(_) | Credentials::TokenFile(_) | Credentials::Issued(_),
+        ) => {
             return Err(no_token("KafkaJS"));
         }
         Some(Credentials::Fixed(login)) => {
@@ -235,7 +270,9 @@ fn franz_go(access: &Access) -> Result<String> {
     }
     match &access.login {
         None => {}
-        Some(Credentials::TokenFile(_) | Credentials::Issued(_)) => {
+        Some(
+            Credentials::DelegationToken(_) | Credentials::TokenFile(_) | Credentials::Issued(_),
+        ) => {
             return Err(no_token("franz-go"));
         }
         Some(Credentials::Fixed(login)) => {
@@ -300,6 +337,24 @@ mod tests {
         let go = text(Client::FranzGo);
         let login = "kgo.SASL(scram.Auth{User: \"alice\", Pass: \"a\\\\\\\"b'é$\u{1f511}\"}";
         assert!(go.contains(&format!("{login}.AsSha512Mechanism())")), "{go}");
+    }
+
+    #[test]
+    fn a_pem_trust_store_in_a_file_works_for_every_client() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let pem = "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n";
+        std::fs::write(file.path(), pem).unwrap();
+        let path = file.path().display().to_string();
+        let configs = Properties::default()
+            .with("security.protocol", "SSL".to_owned())
+            .with("bootstrap.servers", "SSL://a:1".to_owned())
+            .with("ssl.truststore.location", path.clone());
+        let expected =
+            format!("bootstrap.servers=a:1\nsecurity.protocol=SSL\nssl.ca.location={path}\n");
+        assert_eq!(settings(Client::Librdkafka, &configs).unwrap(), expected);
+        for client in [Client::Env, Client::Kafkajs, Client::FranzGo] {
+            assert!(settings(client, &configs).unwrap().contains("MAA="), "{client:?}");
+        }
     }
 
     #[test]

@@ -272,7 +272,7 @@ fn typed(input: &mut impl BufRead) -> Result<Secret> {
     let mut line = String::new();
     let read = input.read_line(&mut line);
     read.map_err(|error| Error::Usage(format!("the standard input: {error}")))?;
-    let password = line.trim_end_matches(['\r', '\n']);
+    let password = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if password.is_empty() {
         return Err(Error::Usage("the standard input has no password".to_owned()));
     }
@@ -300,6 +300,7 @@ mod tests {
     #[test]
     fn a_password_is_one_line() {
         assert!(typed(&mut &b"a b \r\nmore"[..]).unwrap().is("a b "));
+        assert!(typed(&mut "\u{feff}a\r\n".as_bytes()).unwrap().is("a"));
         assert_eq!(typed(&mut &b"\n"[..]).unwrap_err().exit_code(), 2);
     }
 

@@ -1,0 +1,94 @@
+//! Why a connection failed, and what the user can change. Pure.
+
+use std::io::{self, ErrorKind};
+
+use barnabas_client::LoginFailure;
+use barnabas_security::SecurityProtocol;
+use barnabas_tls::CertificateFailure;
+
+/// The kind of a connection failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The broker cannot be reached.
+    Network,
+    /// The broker closed the connection, or sent something unexpected.
+    Protocol,
+    Certificate(CertificateFailure),
+    Login(LoginFailure),
+}
+
+impl Cause {
+    pub(crate) fn of(error: &io::Error) -> Self {
+        let known = CertificateFailure::of(error).map(Self::Certificate);
+        let known = known.or_else(|| LoginFailure::of(error).map(Self::Login));
+        known.unwrap_or(match error.kind() {
+            ErrorKind::UnexpectedEof
+            | ErrorKind::ConnectionReset
+            | ErrorKind::ConnectionAborted
+            | ErrorKind::BrokenPipe
+            | ErrorKind::InvalidData => Self::Protocol,
+            _ => Self::Network,
+        })
+    }
+
+    /// The next step for a client that connects with this protocol.
+    pub(crate) fn advice(self, protocol: SecurityProtocol) -> String {
+        let text = match self {
+            Self::Network => {
+                "Check the address: --bootstrap names other brokers, --properties a file with the \
+                 configs of a client."
+            }
+            Self::Protocol | Self::Login(LoginFailure::Protocol) => return mismatch(protocol),
+            Self::Certificate(failure) => return format!("TLS: {failure}."),
+            Self::Login(LoginFailure::Rejected) => {
+                "Check the credentials in sasl.jaas.config or the token, and that the user has a \
+                 password for this sasl.mechanism. A delegation token needs tokenauth=\"true\"."
+            }
+            Self::Login(LoginFailure::Mechanism) => "Set sasl.mechanism to one of these.",
+            Self::Login(LoginFailure::NoToken) => {
+                "Check the file that sasl.oauthbearer.token.endpoint.url names."
+            }
+            Self::Login(LoginFailure::UntrustedPeer) => {
+                "Check that the address belongs to a broker of the intended cluster."
+            }
+        };
+        text.to_owned()
+    }
+}
+
+fn mismatch(protocol: SecurityProtocol) -> String {
+    if !protocol.has_tls() && !protocol.has_sasl() {
+        return "If the listener has TLS or SASL, set security.protocol in a file for --properties."
+            .to_owned();
+    }
+    let certificate = if protocol.has_tls() {
+        " If the listener requires a client certificate, check ssl.keystore.location."
+    } else {
+        ""
+    };
+    format!("Check that the listener's security.protocol is {}.{certificate}", protocol.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_protocol_mismatch_is_blamed_on_the_protocol() {
+        let advice = |cause: Cause| cause.advice(SecurityProtocol::SaslSsl);
+        let cases = [
+            (Cause::of(&ErrorKind::ConnectionRefused.into()), "--bootstrap"),
+            (Cause::Certificate(CertificateFailure::ClientMissing), "ssl.keystore.location"),
+            (Cause::Certificate(CertificateFailure::ServerUntrusted), "ssl.truststore.location"),
+            (Cause::Login(LoginFailure::Rejected), "sasl.jaas.config"),
+            (Cause::Login(LoginFailure::Mechanism), "sasl.mechanism"),
+        ];
+        for (cause, config) in cases {
+            let text = advice(cause);
+            assert!(text.contains(config) && !text.contains("security.protocol"), "{text}");
+        }
+        let closed = Cause::of(&ErrorKind::UnexpectedEof.into());
+        assert!(advice(closed).contains("security.protocol is SASL_SSL"));
+        assert!(closed.advice(SecurityProtocol::Plaintext).contains("set security.protocol"));
+    }
+}

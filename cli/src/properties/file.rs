@@ -1,0 +1,184 @@
+//! Reads a client's properties file, and the JAAS file of `KAFKA_OPTS`.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use barnabas_properties::{JaasFile, JavaOptions, decode, decode_as_java};
+use barnabas_security::SecurityProtocol;
+use barnabas_security::sasl::{LoginModule, Mechanism};
+
+use super::{JAAS_CONFIG, Properties};
+use crate::error::{Error, Result};
+
+/// Largest properties file, JAAS file or store, bytes.
+const FILE_MAX: u64 = 16 << 20;
+const JAAS_SECTION: &str = "KafkaClient";
+/// Configs whose default is another cluster or no encryption, with their misspellings as
+/// [`letters`] returns them.
+const CRITICAL: [(&str, &[&str]); 2] = [
+    (
+        "bootstrap.servers",
+        &["bootstrapservers", "bootstrapserver", "metadatabrokerlist", "kafkabootstrapservers"],
+    ),
+    ("security.protocol", &["securityprotocol", "kafkasecurityprotocol"]),
+];
+
+impl Properties {
+    /// Reads a file in UTF-8, UTF-16 or ISO 8859-1.
+    pub(crate) fn read(path: &Path) -> Result<Self> {
+        let shown = path.display();
+        let bytes = content(path).map_err(|reason| {
+            Error::Usage(format!("cannot read the client properties {shown}: {reason}"))
+        })?;
+        Self::from_bytes(&bytes).map_err(|reason| Error::Usage(format!("{shown}: {reason}")))
+    }
+
+    fn from_bytes(bytes: &[u8]) -> std::result::Result<Self, String> {
+        let mut properties = Self::parse(&decode(bytes).map_err(|error| error.to_string())?)?;
+        properties.check_names()?;
+        let as_java = decode_as_java(bytes).ok().and_then(|text| Self::parse(&text).ok());
+        let as_java = as_java.and_then(|mut other| other.configs.remove(JAAS_CONFIG));
+        properties.java_jaas_config =
+            as_java.filter(|text| Some(text) != properties.configs.get(JAAS_CONFIG));
+        Ok(properties)
+    }
+
+    /// Unknown configs are ignored, as in Java, except near misses of a missing critical one.
+    fn check_names(&self) -> std::result::Result<(), String> {
+        for (expected, misspellings) in CRITICAL {
+            let is_near_miss = |name: &&String| misspellings.contains(&letters(name).as_str());
+            if !self.configs.contains_key(expected)
+                && let Some(found) = self.configs.keys().find(is_near_miss)
+            {
+                return Err(format!("unknown config {found:?}: write {expected}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the login from the JAAS file that `kafka_opts` names, if a password is needed and
+    /// `sasl.jaas.config` is not set.
+    pub(crate) fn or_jaas_file(self, kafka_opts: &str) -> Result<Self> {
+        let needs_login = self.protocol().is_ok_and(SecurityProtocol::has_sasl)
+            && self.mechanism().is_ok_and(|mechanism| mechanism != Mechanism::OauthBearer)
+            && self.get(JAAS_CONFIG).is_none();
+        let options = JavaOptions::parse(kafka_opts);
+        let Some(path) = options.jaas_path().filter(|_| needs_login) else { return Ok(self) };
+        let login = client_login(Path::new(path), &options).map_err(|reason| {
+            Error::Usage(format!("{path}, the JAAS file of KAFKA_OPTS: {reason}"))
+        })?;
+        Ok(self.with(JAAS_CONFIG, login))
+    }
+}
+
+/// The bytes of a file.
+pub(super) fn content(path: &Path) -> std::result::Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let mut file = File::open(path).map_err(|error| error.to_string())?.take(FILE_MAX + 1);
+    file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
+    if file.limit() == 0 {
+        return Err(format!("it is larger than {} MiB", FILE_MAX >> 20));
+    }
+    Ok(bytes)
+}
+
+/// The first login module of the client section, as a value of `sasl.jaas.config`.
+fn client_login(path: &Path, options: &JavaOptions) -> std::result::Result<String, String> {
+    let text = decode(&content(path)?).map_err(|error| error.to_string())?;
+    let file = JaasFile::parse(&text, options).map_err(|error| error.to_string())?;
+    let Some([entry, ..]) = file.section(JAAS_SECTION) else {
+        return Err(format!("it has no section {JAAS_SECTION}: add one, or set {JAAS_CONFIG}"));
+    };
+    let line = entry.line;
+    let module =
+        LoginModule::parse(&entry.text).map_err(|error| format!("line {line}: {error}"))?;
+    match ["username", "password"].into_iter().find(|name| !module.options.contains_key(*name)) {
+        Some(name) => Err(format!("line {line}: {name} is missing")),
+        None => Ok(entry.text.clone()),
+    }
+}
+
+/// The ASCII letters of a name, in lower case.
+fn letters(name: &str) -> String {
+    name.chars().filter(char::is_ascii_alphabetic).map(|it| it.to_ascii_lowercase()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLIENT: &str = "bootstrap.servers=b:1\n\
+        # Größe\n\
+        security.protocol=SASL_SSL\n\
+        sasl.mechanism=SCRAM-SHA-512\n\
+        sasl.jaas.config=a.B required username=\"app\" password=\"päss\";\n";
+
+    fn latin1(text: &str) -> Vec<u8> {
+        text.chars().map(|character| u8::try_from(character).unwrap()).collect()
+    }
+
+    #[test]
+    fn encoding_line_ends_blanks_and_letter_case_change_nothing() {
+        let with_bom = format!("\u{feff}{CLIENT}");
+        let lower_case = CLIENT.replace("SASL_SSL", "sasl_ssl").replace("SCRAM-SHA", "scram-sha");
+        let variants: [Vec<u8>; 9] = [
+            CLIENT.into(),
+            with_bom.as_str().into(),
+            with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            CLIENT.replace('\n', "\r\n").into(),
+            CLIENT.replace('\n', "\r").into(),
+            CLIENT.replace('\n', " \t\n").into(),
+            CLIENT.replace("b:1", "SASL_SSL://b:1").into(),
+            latin1(CLIENT),
+            lower_case.into(),
+        ];
+        for (index, bytes) in variants.iter().enumerate() {
+            let properties = Properties::from_bytes(bytes).unwrap();
+            assert_eq!(properties.bootstrap().unwrap(), ["b:1"], "{index}");
+            assert_eq!(properties.protocol().unwrap(), SecurityProtocol::SaslSsl, "{index}");
+            assert_eq!(properties.get("sasl.mechanism"), Some("SCRAM-SHA-512"), "{index}");
+            assert!(properties.logs_in_as("app", "päss"), "{index}");
+        }
+    }
+
+    #[test]
+    fn a_password_in_utf8_has_a_second_reading() {
+        let second = |bytes: &[u8]| Properties::from_bytes(bytes).unwrap().java_jaas_config;
+        assert!(second(CLIENT.as_bytes()).unwrap().contains("pÃ¤ss"));
+        assert_eq!(second(&latin1(CLIENT)), None);
+        assert_eq!(second(CLIENT.replace('ä', "\\u00e4").as_bytes()), None);
+    }
+
+    #[test]
+    fn a_misspelled_name_does_not_select_another_cluster_or_plaintext() {
+        let cases = [
+            ("Bootstrap.Servers=b:1", "bootstrap.servers"),
+            ("\u{200b}bootstrap.servers=b:1", "bootstrap.servers"),
+            ("bootstrap-server=b:1", "bootstrap.servers"),
+            ("SECURITY_PROTOCOL=SSL", "security.protocol"),
+        ];
+        for (text, expected) in cases {
+            let error = Properties::from_bytes(text.as_bytes()).err().unwrap();
+            assert!(error.ends_with(&format!("write {expected}")), "{error}");
+        }
+        assert!(Properties::from_bytes(b"bootstrap.servers=b:1\nmetadata.broker.list=b:1").is_ok());
+    }
+
+    #[test]
+    fn the_jaas_file_supplies_a_missing_login() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let options = format!("-Xmx1g -Djava.security.auth.login.config={}", file.path().display());
+        let read = |text: &str| Properties::parse(text).unwrap().or_jaas_file(&options);
+        let sasl = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n";
+        let server = "KafkaServer { a.B required username=\"node\" password=\"x\"; };\n";
+        std::fs::write(file.path(), server).unwrap();
+        let error = read(sasl).err().unwrap().to_string();
+        assert!(error.contains("KAFKA_OPTS") && error.contains("KafkaClient"), "{error}");
+        assert!(read("security.protocol=SSL").unwrap().get(JAAS_CONFIG).is_none());
+        let client = "KafkaClient {\r\n a.B required\r\n username=\"a\" password=\"b\";\r\n};";
+        std::fs::write(file.path(), format!("{server}{client}")).unwrap();
+        assert!(read(sasl).unwrap().logs_in_as("a", "b"));
+        assert!(read(CLIENT).unwrap().logs_in_as("app", "päss"));
+    }
+}

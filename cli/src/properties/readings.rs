@@ -1,0 +1,86 @@
+//! Logs in with credentials that have two readings.
+//!
+//! Java reads a properties file as ISO 8859-1 even if it is UTF-8. A non-ASCII password that works
+//! for Java clients is therefore not the one that an editor shows.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use barnabas_client::LoginFailure;
+use barnabas_runtime::network::{Dialer, PeerStream};
+use futures::future::BoxFuture;
+
+/// Tries the UTF-8 reading, and Java's if the broker rejects that.
+#[derive(Debug)]
+pub(super) struct Readings {
+    utf8: Arc<dyn Dialer>,
+    java: Arc<dyn Dialer>,
+    /// Set once Java's reading has worked, so that later connections do not fail a login first.
+    is_java: AtomicBool,
+}
+
+impl Readings {
+    pub(super) fn new(utf8: Arc<dyn Dialer>, java: Arc<dyn Dialer>) -> Self {
+        Self { utf8, java, is_java: AtomicBool::new(false) }
+    }
+}
+
+impl Dialer for Readings {
+    fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        let host = host.to_owned();
+        Box::pin(async move {
+            if !self.is_java.load(Ordering::Relaxed) {
+                match self.utf8.dial(&host, port).await {
+                    Err(error) if LoginFailure::of(&error) == Some(LoginFailure::Rejected) => {}
+                    outcome => return outcome,
+                }
+            }
+            let stream = self.java.dial(&host, port).await?;
+            self.is_java.store(true, Ordering::Relaxed);
+            Ok(stream)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicUsize;
+
+    use super::*;
+
+    /// Fails every login in this way, if any, and counts the attempts.
+    #[derive(Debug)]
+    struct Broker(Option<LoginFailure>, AtomicUsize);
+
+    impl Dialer for Broker {
+        fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+            self.1.fetch_add(1, Ordering::Relaxed);
+            Box::pin(async move {
+                match self.0 {
+                    Some(failure) => Err(failure.with_message(String::new())),
+                    None => Ok(Box::new(tokio::io::duplex(1).0) as Box<dyn PeerStream>),
+                }
+            })
+        }
+    }
+
+    #[tokio::test]
+    async fn only_rejected_credentials_are_retried_and_only_once() {
+        let cases = [
+            (None, [2, 0]),
+            (Some(LoginFailure::Rejected), [1, 2]),
+            (Some(LoginFailure::Mechanism), [2, 0]),
+        ];
+        for (failure, expected) in cases {
+            let brokers = [failure, None].map(|it| Arc::new(Broker(it, AtomicUsize::new(0))));
+            let [utf8, java] = brokers.clone();
+            let readings = Readings::new(utf8, java);
+            for _ in 0..2 {
+                let is_in = readings.dial("b", 1).await.is_ok();
+                assert_eq!(is_in, failure != Some(LoginFailure::Mechanism));
+            }
+            assert_eq!(brokers.map(|broker| broker.1.load(Ordering::Relaxed)), expected);
+        }
+    }
+}
