@@ -3,6 +3,7 @@
 mod aborted;
 mod printer;
 mod reader;
+mod tail;
 mod template;
 
 use std::io::{self, IsTerminal};
@@ -58,7 +59,13 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
     }
     let chosen = if consume.partitions.is_empty() { &all } else { &consume.partitions };
     let partitions: Vec<Partition> = chosen.iter().map(|index| (topic.clone(), *index)).collect();
-    let places = locate(cluster, &metadata, &partitions, consume.offset, isolation).await?;
+    let places = match consume.offset {
+        Position::BeforeEnd(count @ ..=tail::COUNTED_MAX) => {
+            let chosen = (topic.as_str(), partitions.as_slice());
+            Box::pin(tail::locate_last(cluster, &metadata, chosen, count, isolation)).await?
+        }
+        position => locate(cluster, &metadata, &partitions, position, isolation).await?,
+    };
     let form = match (&consume.format, output) {
         (Some(template), _) => Form::Template(template.clone()),
         (None, Format::Json) => Form::Json,
