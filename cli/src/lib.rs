@@ -48,6 +48,7 @@ mod settings;
 mod status;
 mod strimzi;
 mod text;
+mod tips;
 mod top;
 mod topic;
 mod user;
@@ -75,13 +76,34 @@ const COMPLETION_MAX: Duration = Duration::from_secs(1);
 /// Does what the command line says.
 #[must_use]
 pub fn main() -> ExitCode {
-    let arguments = Arguments::parse_from(command_line(std::env::args_os().collect()));
+    let words = command_line(std::env::args_os().collect());
+    let code = match Arguments::try_parse_from(&words) {
+        Ok(arguments) => run(&arguments),
+        Err(error) => {
+            match tips::for_unknown_option(&error) {
+                Some(message) => text::complain(&message),
+                // The help and the version are errors of clap, too. The stream may be closed.
+                None => drop(error.print()),
+            }
+            u8::try_from(error.exit_code()).unwrap_or(u8::MAX)
+        }
+    };
+    if code != 0
+        && let Some(tip) = tips::for_count(&words)
+    {
+        text::remark(&tip);
+    }
+    code.into()
+}
+
+/// Executes a command, prints its outcome and returns the exit code.
+fn run(arguments: &Arguments) -> u8 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let outcome = match runtime {
         Ok(runtime) => {
             // As a trait object: each place in tokio that polls it would get its own copy of the
             // code of all commands.
-            let outcome = runtime.block_on(execute(&arguments).boxed_local());
+            let outcome = runtime.block_on(execute(arguments).boxed_local());
             // The look-up of a host may still run, and nobody needs it any more.
             runtime.shutdown_background();
             outcome
@@ -98,7 +120,7 @@ pub fn main() -> ExitCode {
     for message in messages {
         text::complain(&message);
     }
-    code.into()
+    code
 }
 
 /// The messages of the failures, and the exit code. The first failure decides the code.
