@@ -29,7 +29,9 @@ use tokio::sync::OnceCell;
 
 use self::namespace::SECRET;
 use self::pods::PodDialer;
-use self::resource::{broker_pods, has_credentials, open_port, port_for};
+use self::resource::{
+    broker_pods, has_credentials, is_service, open_port, port_for, shared_cluster,
+};
 use self::server::Server;
 use crate::error::{Error, Result};
 use crate::manifest::Home;
@@ -99,6 +101,11 @@ impl KubernetesArguments {
     /// Looks a cluster up.
     pub(crate) async fn find(&self) -> Result<Found> {
         let namespace = self.namespace().await?;
+        if let Some(user) = &self.kafka_user
+            && let Some(found) = Box::pin(self.find_as_tenant(&namespace, user)).await?
+        {
+            return Ok(found);
+        }
         let cluster = self.cluster_in(&namespace).await?;
         let name = cluster.name_any();
         let (properties, port) = match (&self.kafka_user, open_port(&cluster.data)) {
@@ -113,6 +120,57 @@ impl KubernetesArguments {
                 login(&namespace, &user, &cluster).await?
             }
         };
+        self.brokers(namespace, &cluster, properties, port).await
+    }
+
+    /// Looks up the cluster of a KafkaUser in a tenant's namespace; `None` for other users. Only
+    /// a port-forward needs permissions in the cluster's namespace.
+    async fn find_as_tenant(&self, namespace: &Namespace, user: &str) -> Result<Option<Found>> {
+        // Other users need no permission to read their KafkaUser.
+        let Ok(resource) = namespace.get(KAFKA_USER, user).await else { return Ok(None) };
+        let Some((name, home)) = shared_cluster(&resource.data, &namespace.name) else {
+            return Ok(None);
+        };
+        if !self.may_mean(name) {
+            let text = format!("the KafkaUser {user} is for the KafkaCluster {name}: leave out -c");
+            return Err(Error::Usage(text));
+        }
+        let properties = of_user(namespace, user).await?;
+        let bootstrap = properties.bootstrap().unwrap_or_default();
+        let service = bootstrap.iter().find(|address| is_service(address)).cloned();
+        let is_outside = !Box::pin(self.server()).await?.is_own;
+        if let Some(service) = service.filter(|_| is_outside) {
+            let home = Namespace { client: namespace.client.clone(), name: home.to_owned() };
+            match home.get(KAFKA_CLUSTER, name).await {
+                Ok(cluster) => {
+                    let (properties, port) = login(namespace, user, &cluster).await?;
+                    return self.brokers(home, &cluster, properties, port).await.map(Some);
+                }
+                // A VPN may make Services reachable.
+                Err(_) if resolves(&service).await => {}
+                Err(error) => {
+                    return Err(Error::Failed(format!(
+                        "{error}\nThe address in the Secret of {user}, {service}, works only \
+                         inside Kubernetes. Run this command in a pod, or ask the cluster's \
+                         administrator for an external listener, or for `get` of kafkaclusters \
+                         and `get` and `create` of pods/portforward in the namespace {}.",
+                        home.name
+                    )));
+                }
+            }
+        }
+        Ok(Some(Found { dialer: Arc::new(TcpDialer), properties, bootstrap }))
+    }
+
+    /// The route to a listener's port on the brokers of a cluster in `namespace`.
+    async fn brokers(
+        &self,
+        namespace: Namespace,
+        cluster: &DynamicObject,
+        properties: Properties,
+        port: u16,
+    ) -> Result<Found> {
+        let name = cluster.name_any();
         let Namespace { client, name: namespace } = namespace;
         if Box::pin(self.server()).await?.is_own {
             let bootstrap = vec![format!("{name}-bootstrap.{namespace}.svc:{port}")];
@@ -164,7 +222,10 @@ impl KubernetesArguments {
         }
         let found = namespace.list(KAFKA_CLUSTER, None).await?;
         let name = &namespace.name;
-        let none = format!("there is no KafkaCluster in the namespace {name}: choose another -n");
+        let none = format!(
+            "there is no KafkaCluster in the namespace {name}: choose another -n. A tenant \
+             connects to a shared cluster with --user, which needs `get` of that KafkaUser"
+        );
         only(found, "choose a KafkaCluster with -c", none)
     }
 
@@ -177,6 +238,10 @@ impl KubernetesArguments {
         let find = || Server::find(self.kubeconfig.as_deref(), self.context.clone());
         SERVER.get_or_try_init(find).await
     }
+}
+
+async fn resolves(address: &str) -> bool {
+    tokio::net::lookup_host(address).await.is_ok()
 }
 
 /// The name of the only KafkaUser that can connect to a cluster from here.

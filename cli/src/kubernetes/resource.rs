@@ -36,6 +36,19 @@ pub(super) fn belongs_to(object: &Value, cluster: &str, namespace: &str) -> bool
     of["name"] == cluster && of["namespace"].as_str().is_none_or(|named| named == namespace)
 }
 
+/// Name and namespace of a tenant's KafkaCluster; `None` if the cluster is in the resource's own
+/// `namespace`.
+pub(super) fn shared_cluster<'a>(object: &'a Value, namespace: &str) -> Option<(&'a str, &'a str)> {
+    let of = &object["spec"]["clusterRef"];
+    let home = of["namespace"].as_str().filter(|named| *named != namespace)?;
+    Some((of["name"].as_str()?, home))
+}
+
+/// Whether an address is that of a Service, which only pods can resolve.
+pub(super) fn is_service(address: &str) -> bool {
+    address.split(['.', ':']).nth(2) == Some("svc")
+}
+
 /// Whether the Secret of a KafkaUser has all that it takes to connect. Other users have a
 /// certificate that the operator does not know, or a token in a pod.
 pub(super) fn has_credentials(user: &Value) -> bool {
@@ -140,6 +153,17 @@ mod tests {
             |kind: &str| has_credentials(&json!({"spec": {"authentication": {"type": kind}}}));
         assert!(connects("scram-sha-512") && connects("tls"));
         assert!(!connects("tls-external") && !connects("service-account"));
+    }
+
+    #[test]
+    fn a_tenant_s_user_names_the_cluster_and_its_secret_the_address() {
+        let user = json!({"spec": {"clusterRef": {"name": "events", "namespace": "kafka"}}});
+        assert_eq!(shared_cluster(&user, "shop"), Some(("events", "kafka")));
+        assert_eq!(shared_cluster(&user, "kafka"), None);
+        let local = json!({"spec": {"clusterRef": {"name": "events"}}});
+        assert_eq!(shared_cluster(&local, "shop"), None);
+        assert!(is_service("events-bootstrap.kafka.svc:9093"));
+        assert!(!is_service("kafka.example.com:443") && !is_service("10.0.0.1:9094"));
     }
 
     #[test]
