@@ -1,0 +1,53 @@
+//! Client settings against a broker with TLS and SASL: errors name the config to change, and the
+//! settings of a new user connect.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use super::SHOWN_MAX;
+use crate::broker::Broker;
+use crate::cluster::until;
+use crate::failure::{Context, Result};
+use crate::secured::{ADMIN, Secured};
+use crate::{ensure, program};
+
+const PROTOCOL: &str = "SASL_SSL";
+const PASSWORD: &str = "secret";
+const LOGIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+
+pub(super) fn work(program: &Path, broker: &Path) -> Result<()> {
+    let folder = TempDir::with_prefix("barnabas-logins-")?;
+    let secured = Secured::create(folder.path(), PASSWORD)?.lines(PROTOCOL);
+    let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
+    let broker = Broker::start(broker, folder.path(), &secured)?;
+    let (file, jaas) = (folder.path().join("client.properties"), folder.path().join("jaas.conf"));
+    let login =
+        |password: &str| format!("{LOGIN_MODULE} username=\"{ADMIN}\" password=\"{password}\";");
+    fs::write(&jaas, format!("KafkaClient {{\n  {}\n}};\n", login(PASSWORD)))?;
+    let types = |settings: &str, line: &str| -> Result<String> {
+        fs::write(&file, settings)?;
+        let mut command = Command::new(program);
+        command.env("KAFKA_OPTS", format!("-Djava.security.auth.login.config={}", jaas.display()));
+        program::output(command.arg("--properties").arg(&file).args(line.split(' ')))
+    };
+    let untrusting = format!(
+        "bootstrap.servers={}\nsecurity.protocol={PROTOCOL}\nsasl.mechanism=PLAIN\n",
+        broker.bootstrap()
+    );
+    let ca = folder.path().join("ca.crt");
+    let admin = format!("{untrusting}ssl.truststore.location={}\n", ca.display());
+    let wrong_password = format!("{admin}sasl.jaas.config={}\n", login("wrong"));
+    let cases = [(untrusting, "ssl.truststore.location"), (wrong_password, "sasl.jaas.config")];
+    for (settings, config) in cases {
+        let error = types(&settings, "topic list").err().context("it connects")?.to_string();
+        ensure!(error.contains(config) && !error.contains("security.protocol"), "{error}");
+    }
+    let app = types(&admin, "user create app")?;
+    until("the new user connects", SHOWN_MAX, || {
+        Ok(types(&app, "topic list").err().map(|error| error.to_string()))
+    })?;
+    Ok(())
+}
