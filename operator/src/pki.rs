@@ -5,9 +5,11 @@
 //! that it does not trust yet. A [`Replacement`] does the same within three weeks, and then nobody
 //! trusts the old authority any more.
 
+mod chain;
 mod parent;
 mod replacement;
 
+pub(crate) use chain::{ChainError, verify_server};
 pub(crate) use parent::{Parent, Unfit};
 pub(crate) use replacement::Replacement;
 

@@ -38,7 +38,7 @@ const ADVICE: &[(&str, &str)] = &[
     ("listeners.authentication", "left out: clients log in as KafkaUsers"),
     (
         "configuration.brokerCertChainAndKey",
-        "left out: set `certificate` to a Secret with tls.crt, tls.key and ca.crt",
+        "left out: set `certificate` to a Secret with tls.crt and tls.key",
     ),
     ("configuration.parentRefs", "left out: set `gateway` to NAMESPACE/NAME"),
     (

@@ -168,7 +168,7 @@ fn certificate(kafka: &mut Object, at: &str, listener: &mut Value) {
     if has_certificate && kafka.says(&format!("{path}/key"), "tls.key") {
         let secret = kafka.take(&format!("{path}/secretName"));
         let text = "copy this Secret to the new namespace. Its certificate has to name the new \
-                    addresses, and `ca.crt` its authority";
+                    addresses. Unless its CA is public, add that as `ca.crt`";
         kafka.note(&path, &secret, text);
         put(listener, "certificate", secret);
     }

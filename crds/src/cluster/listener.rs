@@ -74,8 +74,8 @@ pub struct Listener {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<bool>,
 
-    /// Secret with the certificate that brokers show, as cert-manager writes it. By default the
-    /// operator makes one.
+    /// Secret with the certificate that brokers serve: `tls.crt` with its intermediates, `tls.key`
+    /// and, unless the CA is public, `ca.crt`. By default the operator issues one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub certificate: Option<String>,

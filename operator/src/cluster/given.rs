@@ -14,7 +14,7 @@ use rustls::sign::CertifiedKey;
 
 use super::build::{CLIENTS_CA, GIVEN, given_file, listeners, trusted_file};
 use super::validate::{Cluster, Pool};
-use crate::pki::{self, Outline, Parent, Unfit};
+use crate::pki::{self, ChainError, Outline, Parent, Unfit};
 
 /// The keys of a Secret with a certificate, as Kubernetes and cert-manager name them.
 const CERTIFICATE: &str = "tls.crt";
@@ -24,6 +24,8 @@ const AUTHORITIES: &str = "ca.crt";
 /// know it.
 const SHOWN: &str = ".pem";
 const KNOWN_BY: &str = ".crt";
+/// How many seconds an issuer's clock may be ahead of the operator's.
+const CLOCK_SKEW: i64 = 60;
 
 type Texts = BTreeMap<String, String>;
 
@@ -46,6 +48,12 @@ pub(crate) enum Unusable {
     /// Clients would refuse it.
     #[error("has a certificate that has ended: replace it")]
     Ended,
+    /// Its validity period starts in the future.
+    #[error("has a certificate that is not yet valid: wait until it is, or replace it")]
+    NotYetValid,
+    /// Clients would reject its chain.
+    #[error(transparent)]
+    Chain(#[from] ChainError),
     /// Clients would refuse it.
     #[error("has a certificate without {0}, where clients connect: add this name")]
     Host(String),
@@ -59,7 +67,7 @@ pub(crate) enum Unusable {
 pub(super) struct Given {
     /// The key, and the certificates for it.
     shown: sasl::Secret,
-    /// The authorities that clients know them by.
+    /// The authorities that clients know them by. Blank if the Secret has no `ca.crt`.
     known_by: String,
 }
 
@@ -81,18 +89,25 @@ pub(super) struct Own<'a> {
     pub trusted: &'a str,
 }
 
-/// Takes over what a Secret has, if clients that connect to these `hosts` can use it.
+/// Takes over what a Secret has, if clients that connect to these `hosts` can use it. `ca.crt` is
+/// optional: ACME issuers and `kubectl create secret tls` write none.
 ///
 /// # Errors
 /// Why they cannot.
 pub(super) fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given, Unusable> {
-    let known_by = trust(found)?;
+    let known_by = match trust(found) {
+        Err(Unusable::Lacks(_)) => "\n".to_owned(),
+        other => other?,
+    };
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     let outline = checked(certificate, key, now)?;
     let is_named = |host: &String| outline.hosts.iter().any(|name| covers(name, host));
     if let Some(host) = hosts.iter().find(|host| !is_named(host)) {
         return Err(Unusable::Host(host.clone()));
     }
+    let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
+    let trusted = certificates(&known_by).unwrap_or_default();
+    pki::verify_server(&chain, &trusted, now.max(outline.begins))?;
     let shown = sasl::Secret::new(format!("{key}\n{certificate}\n"));
     Ok(Given { shown, known_by })
 }
@@ -107,13 +122,16 @@ pub(super) fn parent(found: Option<&Texts>, now: i64) -> Result<Parent, Unusable
     Ok(Parent::new(certificate, key)?)
 }
 
-/// What a certificate says that fits its key and has not ended.
+/// What a certificate says that fits its key and is valid now.
 fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> {
     let outline = pki::outline(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
     let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
     let fits = |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
     if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(fits) {
         return Err(Unusable::OtherKey);
+    }
+    if outline.begins > now + CLOCK_SKEW {
+        return Err(Unusable::NotYetValid);
     }
     if outline.ends <= now { Err(Unusable::Ended) } else { Ok(outline) }
 }
@@ -205,6 +223,7 @@ pub(super) fn texts(found: &Texts, own: Own<'_>, all: &AllGiven) -> Texts {
 }
 
 /// The authorities that clients know the brokers by at a listener, beside those of the nodes.
+/// Blank for a certificate that came without `ca.crt`.
 #[must_use]
 pub(super) fn known_by(texts: &Texts) -> Texts {
     let listener = |key: &str| Some(key.strip_prefix(GIVEN)?.strip_suffix(KNOWN_BY)?.to_owned());

@@ -38,10 +38,44 @@ fn only_what_clients_accept_is_shown_to_them() {
     for host in ["example.com", "a.b.example.com", "broker-0.example.org"] {
         assert_eq!(refused(Some(&good), host, NOW), Some(Unusable::Host(host.to_owned())));
     }
-    assert_eq!(with(AUTHORITIES, " \n"), Some(Unusable::Lacks(AUTHORITIES)));
+    let early = refused(Some(&good), "broker-0.example.com", NOW - YEAR);
+    assert_eq!(early, Some(Unusable::NotYetValid));
+    assert_eq!(with(AUTHORITIES, "none"), Some(Unusable::Malformed(AUTHORITIES)));
+    let unrelated = with(AUTHORITIES, &self::authority().certificates());
+    assert!(matches!(unrelated, Some(Unusable::Chain(ChainError::MissingIssuer(_)))));
     assert_eq!(with(CERTIFICATE, "none"), Some(Unusable::Malformed(CERTIFICATE)));
     let other = secret(&authority, "*.example.com");
     assert_eq!(with(KEY, &other[KEY]), Some(Unusable::OtherKey));
+}
+
+#[test]
+fn a_certificate_is_served_without_ca_crt() {
+    let own = Own { shown: "made by the operator", trusted: "its authority\n" };
+    let mut absent = secret(&authority(), "a.example");
+    absent.remove(AUTHORITIES);
+    let mut blank = absent.clone();
+    blank.insert(AUTHORITIES.to_owned(), " \n".to_owned());
+    for found in [absent, blank] {
+        let given = accept(Some(&found), &["a.example".to_owned()], NOW).unwrap();
+        let all =
+            |given| AllGiven { shown: [("web".to_owned(), given)].into(), ..AllGiven::default() };
+        let written = texts(&Texts::new(), own, &all(Some(given)));
+        assert!(written["listener-web.pem"].contains(found[CERTIFICATE].trim()));
+        assert_eq!(known_by(&written)["web"].trim(), "");
+        assert!(shown(&written).contains_key("web"), "its expiry is reported");
+        assert_eq!(texts(&written, own, &all(None)), written, "it outlasts a broken renewal");
+        let for_clients = trust(Some(&found));
+        assert_eq!(for_clients, Err(Unusable::Lacks(AUTHORITIES)));
+    }
+}
+
+#[test]
+fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
+    let found = secret(&authority(), "a.example");
+    let begins = pki::outline(&found[CERTIFICATE]).unwrap().begins;
+    let error = |now: i64| accept(Some(&found), &[], now).err();
+    assert_eq!(error(begins - CLOCK_SKEW), None);
+    assert_eq!(error(begins - CLOCK_SKEW - 1), Some(Unusable::NotYetValid));
 }
 
 #[test]
