@@ -63,6 +63,10 @@ pub struct Run {
     /// Namespace of the lease, by default the one that the operator runs in.
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
+    /// Namespace of the operator's pods, which the NetworkPolicies of clusters admit to the
+    /// replication port. By default the namespace of the ServiceAccount or the kubeconfig context.
+    #[arg(long, env = "POD_NAMESPACE")]
+    pub pod_namespace: Option<String>,
     /// Name of the lease. Operators with the same one take turns.
     #[arg(long, env = "BARNABAS_LEASE_NAME", default_value = "barnabas-operator")]
     pub lease_name: String,

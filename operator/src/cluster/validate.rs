@@ -49,6 +49,8 @@ pub(crate) struct Defaults {
     pub broker_image: String,
     /// Whether Kubernetes chooses the users of pods.
     pub assigned_users: bool,
+    /// Namespace of the operator's pods.
+    pub operator_namespace: String,
 }
 
 /// A valid spec. It is not built as it is: what a cluster is to be now is a
@@ -139,6 +141,8 @@ pub(crate) struct Cluster {
     pub rack_asked: bool,
     /// Whether the operator decides who may connect to the brokers.
     pub network_policy: bool,
+    /// Namespace of the operator's pods, which may connect to the replication port.
+    pub operator_namespace: String,
     /// Whether the quorum of controllers was made before.
     pub quorum_formed: bool,
     /// Ids of the controllers that are to be voters.
@@ -359,6 +363,7 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_asked: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),
+        operator_namespace: defaults.operator_namespace.clone(),
         quorum_formed: raw.status.as_ref().is_some_and(|status| status.quorum_formed),
         voters: BTreeSet::new(),
         leaving: BTreeSet::new(),

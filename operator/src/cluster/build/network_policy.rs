@@ -28,7 +28,7 @@ pub(super) fn build(cluster: &Cluster) -> NetworkPolicy {
     rules.extend(limited.into_iter().map(|it| rule(&[it.port], Some(clients(it)))));
     rules.extend([
         rule(&[HTTP_PORT], Some(vec![any_pod()])),
-        rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator()])),
+        rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(cluster)])),
         rule(&[CONTROLLER_PORT], Some(vec![brokers])),
     ]);
     NetworkPolicy {
@@ -53,16 +53,18 @@ fn clients(listener: &Listener) -> Vec<NetworkPolicyPeer> {
         ip_block: Some(IPBlock { cidr: cidr.clone(), except: None }),
         ..NetworkPolicyPeer::default()
     };
-    let namespace = |name: &String| {
-        let label = ("kubernetes.io/metadata.name".to_owned(), name.clone());
-        let match_labels = Some(BTreeMap::from([label]));
-        NetworkPolicyPeer {
-            namespace_selector: Some(LabelSelector { match_labels, match_expressions: None }),
-            ..NetworkPolicyPeer::default()
-        }
-    };
     let namespaces = listener.network_policy.iter().filter(|peer| !peer.contains('/'));
-    ranges(listener).map(range).chain(namespaces.map(namespace)).collect()
+    ranges(listener).map(range).chain(namespaces.map(|name| namespace(name))).collect()
+}
+
+/// All pods of a namespace.
+fn namespace(name: &str) -> NetworkPolicyPeer {
+    let label = ("kubernetes.io/metadata.name".to_owned(), name.to_owned());
+    let match_labels = Some(BTreeMap::from([label]));
+    NetworkPolicyPeer {
+        namespace_selector: Some(LabelSelector { match_labels, match_expressions: None }),
+        ..NetworkPolicyPeer::default()
+    }
 }
 
 fn rule(ports: &[i32], from: Option<Vec<NetworkPolicyPeer>>) -> NetworkPolicyIngressRule {
@@ -81,14 +83,14 @@ fn any_pod() -> NetworkPolicyPeer {
     }
 }
 
-/// The operator's pods, in whatever namespace they run.
-fn operator() -> NetworkPolicyPeer {
+/// The operator's pods. The label alone is not enough: any pod can have it.
+fn operator(cluster: &Cluster) -> NetworkPolicyPeer {
     let name = ("app.kubernetes.io/name".to_owned(), "barnabas-operator".to_owned());
     NetworkPolicyPeer {
         pod_selector: Some(LabelSelector {
             match_labels: Some(BTreeMap::from([name])),
             ..LabelSelector::default()
         }),
-        ..any_pod()
+        ..namespace(&cluster.operator_namespace)
     }
 }

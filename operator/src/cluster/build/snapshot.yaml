@@ -52,7 +52,9 @@ spec:
     - podSelector:
         matchLabels:
           kafka.barnabas.dev/cluster: events
-    - namespaceSelector: {}
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: barnabas-system
       podSelector:
         matchLabels:
           app.kubernetes.io/name: barnabas-operator

@@ -303,6 +303,18 @@ fn a_listener_is_closed_to_all_whom_its_network_policy_does_not_name() {
 }
 
 #[test]
+fn no_label_admits_pods_of_other_namespaces_to_the_ports_of_the_nodes() {
+    let rendered = build(&three());
+    let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+    let rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
+    let internal = rules.filter(|it| matches!(it["ports"][0]["port"].as_i64(), Some(9090 | 9091)));
+    let peers = internal.flat_map(|rule| rule["from"].as_array().unwrap());
+    let selectors: Vec<&Value> = peers.filter_map(|peer| peer.get("namespaceSelector")).collect();
+    let operator = json!({"matchLabels": {"kubernetes.io/metadata.name": "barnabas-system"}});
+    assert_eq!(selectors, [&operator]);
+}
+
+#[test]
 fn who_may_connect_and_through_what_is_no_reason_for_a_restart() {
     let with = |edit: fn(&mut Listener)| {
         let rendered = build(&cluster(|raw| {
