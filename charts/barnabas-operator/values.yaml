@@ -27,7 +27,15 @@ replicas: 1
 # Namespaces to look after; all, if empty. With namespaces, the operator gets no ClusterRole. One
 # that is taken out keeps finalizers on its KafkaTopics and KafkaUsers: docs/operator.md says how to
 # take them off.
+#
+# The ClusterRole amounts to cluster-admin: it may create workloads and Secrets in every namespace,
+# which gives the permissions of the ServiceAccounts there.
 watchNamespaces: []
+
+# Further namespaces that hold only KafkaTopics and KafkaUsers; needs watchNamespaces. The operator
+# gets a small Role there: its own resources, Secrets and Events, but no workloads, volumes or
+# network objects. A KafkaCluster in such a namespace is not reconciled.
+tenantNamespaces: []
 
 # Whether the roles `view`, `edit` and `admin` of Kubernetes get rights, so that teams can manage
 # KafkaTopics and KafkaUsers in their namespaces. With watchNamespaces they get none.

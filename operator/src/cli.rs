@@ -1,5 +1,6 @@
 //! The command line.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use clap::{Args, Parser, Subcommand};
@@ -47,6 +48,15 @@ pub struct Run {
     /// Namespaces to look after, separated by commas; all, if none is given.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
+    /// Further namespaces that hold only KafkaTopics and KafkaUsers, separated by commas. The
+    /// operator runs no KafkaClusters there, and needs no permissions for workloads.
+    #[arg(
+        long,
+        env = "BARNABAS_TENANT_NAMESPACES",
+        value_delimiter = ',',
+        requires = "namespaces"
+    )]
+    pub tenant_namespaces: Vec<String>,
     /// Image of brokers whose KafkaCluster names none.
     #[arg(long, env = "BARNABAS_BROKER_IMAGE", default_value = crate::BROKER_IMAGE)]
     pub broker_image: String,
@@ -84,4 +94,39 @@ pub struct Run {
         hide = true
     )]
     pub broker_address: String,
+}
+
+impl Run {
+    /// The namespaces whose KafkaTopics and KafkaUsers are reconciled, each once; empty for all.
+    #[must_use]
+    pub fn watched_namespaces(&self) -> Vec<String> {
+        if self.namespaces.is_empty() {
+            return Vec::new();
+        }
+        let all: BTreeSet<&String> =
+            self.namespaces.iter().chain(&self.tenant_namespaces).collect();
+        all.into_iter().cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(arguments: &[&str]) -> Option<Run> {
+        let all = ["barnabas-operator", "run"].iter().chain(arguments);
+        match Cli::try_parse_from(all).ok()?.command {
+            Command::Run(options) => Some(options),
+            Command::ReleaseTopics(_) => None,
+        }
+    }
+
+    #[test]
+    fn tenant_namespaces_are_watched_beside_those_with_clusters() {
+        let both = options(&["--namespaces=kafka", "--tenant-namespaces=shop,kafka"]).unwrap();
+        assert_eq!(both.namespaces, ["kafka"]);
+        assert_eq!(both.watched_namespaces(), ["kafka", "shop"]);
+        assert!(options(&[]).unwrap().watched_namespaces().is_empty());
+        assert!(options(&["--tenant-namespaces=shop"]).is_none());
+    }
 }

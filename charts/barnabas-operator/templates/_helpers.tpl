@@ -30,7 +30,8 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 - apiGroups: [""]
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]
-# Certificates, and passwords of KafkaUsers. Without list and watch, the operator sees only Secrets whose names it knows.
+# Certificates, and passwords of KafkaUsers. Creating Secrets or workloads gives the permissions of
+# every ServiceAccount in a namespace: as a ClusterRole, these rules amount to cluster-admin.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get, create, patch]
@@ -58,6 +59,39 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 - apiGroups: [""]
   resources: [events]
   verbs: [list]
+{{- end }}
+
+{{- /* The permissions in a namespace that holds only KafkaTopics and KafkaUsers. */ -}}
+{{- define "operator.tenantRules" -}}
+# The operator lists these kinds in every watched namespace before it reconciles topics and users.
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkaclusters, kafkatenants]
+  verbs: [get, list, watch]
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkatopics, kafkausers]
+  verbs: [get, list, watch, patch]
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkatenants/status, kafkatopics/status, kafkausers/status]
+  verbs: [patch]
+# The labels of this namespace, which KafkaTenants select.
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [get]
+# The credentials of KafkaUsers.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, create, patch]
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
+{{- end }}
+
+{{- /* The namespaces with a Role, separated by commas; empty with a ClusterRole. */ -}}
+{{- define "operator.namespaces" -}}
+{{- if and .Values.tenantNamespaces (not .Values.watchNamespaces) }}
+{{- fail "tenantNamespaces needs watchNamespaces: list the namespaces of the KafkaClusters there" }}
+{{- end }}
+{{- concat (.Values.watchNamespaces | default list) (.Values.tenantNamespaces | default list) | uniq | join "," }}
 {{- end }}
 
 {{- /* An image that no value names: as published, or in the registry for all charts. */ -}}
@@ -142,8 +176,8 @@ spec:
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     args:
     - release-topics
-    {{- with .Values.watchNamespaces }}
-    - --namespaces={{ join "," . }}
+    {{- with include "operator.namespaces" . }}
+    - --namespaces={{ . }}
     {{- end }}
     {{- if .Values.leaderElection }}
     - --lease-namespace={{ .Release.Namespace }}

@@ -52,6 +52,9 @@ spec:
         {{- with .Values.watchNamespaces }}
         - --namespaces={{ join "," . }}
         {{- end }}
+        {{- with .Values.tenantNamespaces }}
+        - --tenant-namespaces={{ join "," . }}
+        {{- end }}
         {{- if .Values.assignedUsers }}
         - --assigned-users
         {{- end }}

@@ -1,6 +1,6 @@
 {{- $name := .Release.Name }}
 {{- if .Values.watchNamespaces }}
-{{- range .Values.watchNamespaces }}
+{{- range include "operator.namespaces" . | splitList "," }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -9,7 +9,7 @@ metadata:
   labels:
     {{- include "operator.labels" $ | nindent 4 }}
 rules:
-{{ include "operator.rules" $ }}
+{{ include (has . $.Values.watchNamespaces | ternary "operator.rules" "operator.tenantRules") $ }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

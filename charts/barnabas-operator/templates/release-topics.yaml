@@ -18,7 +18,7 @@ metadata:
     {{- include "operator.afterwards" "-1" | nindent 4 }}
 automountServiceAccountToken: false
 ---
-{{- range .Values.watchNamespaces | default (list "") }}
+{{- range include "operator.namespaces" . | splitList "," }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ empty . | ternary "ClusterRole" "Role" }}
 metadata:

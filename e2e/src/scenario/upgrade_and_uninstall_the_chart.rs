@@ -7,7 +7,7 @@ use crate::deployment;
 use crate::failure::{Context, Result};
 use crate::prometheus::Prometheus;
 use crate::scenario::operator;
-use crate::scenario::stage::{READY_MAX, Stage, topic_of};
+use crate::scenario::stage::{READY_MAX, Stage, cluster_with, topic_of};
 use crate::{ensure, repository};
 
 /// The operator under the name of a later version.
@@ -62,6 +62,9 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     ensure!(link.connection.partitions("abandoned")? == Some(1), "its topic went with it");
     link.connection.create_topic("meanwhile", 1, &[])?;
     a_namespace_goes_with_its_operator(stage).context("an operator beside its topics")?;
+    stage
+        .in_another("own", |own| stage.in_another("shop", |shop| with_a_small_role(own, shop)))
+        .context("an operator with tenantNamespaces")?;
     prometheus.until_raised(DOWN)?;
 
     deployment::install(&stage.kubernetes, &[])?;
@@ -122,6 +125,55 @@ fn an_operator_of_its_own(inner: &Stage<'_>) -> Result<()> {
     let topic = inner.get("kafkatopic/guarded")?;
     ensure!(topic["metadata"]["finalizers"][0].is_string(), "the topic was released: {topic}");
     Ok(())
+}
+
+/// An operator in `own` manages a topic and a user in `shop`, where it may not touch workloads.
+fn with_a_small_role(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+    let (home, tenant) = (own.namespace.as_str(), shop.namespace.as_str());
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let values =
+        format!("crds.enabled=false,watchNamespaces={{{home}}},tenantNamespaces={{{tenant}}}");
+    own.kubernetes.helm(&["install", "small", &chart, "--namespace", home, "--set", &values])?;
+    let rules = shop.get("role/small")?["rules"].to_string();
+    for resource in ["statefulsets", "pods", "persistentvolumeclaims", "networkpolicies"] {
+        ensure!(!rules.contains(resource), "the Role in {tenant} covers {resource}");
+    }
+    let listener =
+        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+    own.apply(&cluster_with("small", listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;
+    own.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {{name: shop}}
+spec:
+  clusterRef: {{name: small}}
+  namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {tenant}}}}}
+  topicPrefixes: [shop.]
+"
+    ))?;
+    shop.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTopic
+metadata: {{name: shop.orders}}
+spec:
+  clusterRef: {{name: small, namespace: {home}}}
+  deletionPolicy: Delete
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {{name: app}}
+spec:
+  clusterRef: {{name: small, namespace: {home}}}
+  authentication: {{type: scram-sha-512}}
+  acls: [{{topics: [shop.orders], operations: [Read]}}]
+"
+    ))?;
+    own.ready("kafkacluster/small")?;
+    shop.ready("kafkatopic/shop.orders")?;
+    shop.ready("kafkauser/app")?;
+    shop.get("secret/app")?;
+    // The finalizers have to go before the namespace takes the Role with it.
+    shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
 }
 
 /// A change that restarts nobody reaches the cluster: the operator has seen all of it.
