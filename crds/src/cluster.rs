@@ -13,6 +13,7 @@ use crate::config::{self, Configs};
 
 mod listener;
 mod pool;
+mod quotas;
 mod rack;
 mod rules;
 mod status;
@@ -20,6 +21,7 @@ mod template;
 
 pub use listener::{Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerType};
 pub use pool::{NodePool, Resources, Role, Storage};
+pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
 pub use rack::{Rack, ZONE};
 pub use status::{
     ListenerStatus, NodePoolStatus, NodeState, NodeStatus, PartitionsStatus, QuorumStatus,
@@ -215,6 +217,11 @@ pub struct KafkaClusterSpec {
     #[schemars(schema_with = "config::broker_configs")]
     pub config: Configs,
 
+    /// Client quotas per user and broker for users that have none of their own, including
+    /// ServiceAccounts without a KafkaUser. By default such users are unlimited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_user_quotas: Option<DefaultUserQuotas>,
+
     /// Who decides which connections reach the brokers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network_policy: Option<NetworkPolicyMode>,
@@ -302,6 +309,10 @@ pub struct KafkaClusterStatus {
     /// Where clients connect, one entry for each listener.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub listeners: Vec<ListenerStatus>,
+
+    /// The quotas that apply to users without their own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_user_quotas: Option<DefaultUserQuotasStatus>,
 
     /// How each node pool stands.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

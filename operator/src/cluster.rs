@@ -50,6 +50,7 @@ mod pods;
 mod pools;
 mod quantity;
 mod quorum;
+mod quotas;
 mod racks;
 mod refusal;
 mod report;

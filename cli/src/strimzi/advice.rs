@@ -14,7 +14,7 @@ const ADVICE: &[(&str, &str)] = &[
     ("kafka.brokerRackInitImage", "left out: the operator reads the zones of nodes"),
     ("kafka.rack", "left out: set `rack` of each node pool"),
     ("kafka.authorization", "left out: only the `acls` of KafkaUsers count"),
-    ("kafka.quotas", "left out: set `quotas` of each KafkaUser"),
+    ("kafka.quotas", "left out: set `defaultUserQuotas`, or `quotas` of each KafkaUser"),
     ("kafka.tieredStorage", "left out: all records stay on the disks of the brokers"),
     ("kafka.metricsConfig", "left out: metrics are always there, at port 8080 of the pods"),
     ("jmxOptions", "left out: there is no JMX. Metrics are at port 8080 of the pods"),

@@ -46,6 +46,23 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     hand_over(stage)?;
     let seen = [topics(stage, &user, &second)?, topics(stage, &user, &token)?];
     ensure!(seen.each_ref().map(|seen| seen.trim()) == [TOPIC, ""], "after a change: {seen:?}");
+    limit_other_accounts(stage)
+}
+
+/// The default quota for ServiceAccounts without a KafkaUser reaches the brokers, and is removed
+/// with its field.
+fn limit_other_accounts(stage: &Stage<'_>) -> Result<()> {
+    let limited = json!({"requestPercentage": 50});
+    for (quotas, expected) in [(limited, "50"), (json!(null), "unlimited")] {
+        stage.change(CLUSTER, &json!({"defaultUserQuotas": quotas}))?;
+        let is_applied = || {
+            let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+            let effective = cluster["status"]["defaultUserQuotas"]["effective"].to_string();
+            ensure!(effective.contains(&format!("requestPercentage {expected}")), "{effective}");
+            Ok(true)
+        };
+        stage.kubernetes.until("the brokers have the default quota", READY_MAX, is_applied)?;
+    }
     Ok(())
 }
 

@@ -89,6 +89,7 @@ async fn ask(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Result<L
     let short: Vec<String> = short.into_iter().map(str::to_owned).collect();
     let min_isr = admin.min_isr(&short).await?;
     let defaults = admin.defaults(defaults::MANAGED).await?;
+    let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.knows_tls().await?;
-    Ok(Live { brokers, partitions, min_isr, cordoned, defaults, quorum, lacks_tls })
+    Ok(Live { brokers, partitions, min_isr, cordoned, defaults, default_quotas, quorum, lacks_tls })
 }

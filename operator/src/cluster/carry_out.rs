@@ -146,6 +146,9 @@ async fn in_kafka(
         },
         Request::Unregister(id) => (Some("UnregisteringBroker"), admin.unregister(*id).await),
         Request::SetDefaults(change) => (Some("SettingDefaults"), admin.set_defaults(change).await),
+        Request::SetDefaultQuotas { change, exempt } => {
+            (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)
+        }
         Request::Cordon { brokers, leaving } => {
             let reason = if *leaving { "RemovingBrokers" } else { "KeepingBrokers" };
             (Some(reason), admin.cordon(brokers, *leaving).await)

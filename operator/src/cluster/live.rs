@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
 
-use crate::kafka::{Broker, Partition, Quorum};
+use crate::kafka::{Broker, DefaultQuotas, Partition, Quorum};
 
 /// The state of a cluster by Kafka's protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +20,8 @@ pub(super) struct Live {
     pub cordoned: bool,
     /// Configs that are set for all brokers, of those that the operator keeps in step.
     pub defaults: BTreeMap<String, String>,
+    /// The quotas of the default user, if the brokers report quotas.
+    pub default_quotas: Option<DefaultQuotas>,
     pub quorum: Quorum,
     /// Whether the brokers are of a release without TLS.
     pub lacks_tls: bool,

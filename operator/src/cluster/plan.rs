@@ -14,7 +14,7 @@ use super::step::{Action, Request, Step};
 use super::target::Target;
 use super::validate::{Cluster, Pool};
 use super::voters::{self, Change};
-use super::{addresses, cordon, defaults, internal_topics, quorum, racks, scale};
+use super::{addresses, cordon, defaults, internal_topics, quorum, quotas, racks, scale};
 
 /// What a pass does.
 #[derive(Clone, Debug)]
@@ -74,6 +74,7 @@ pub(super) fn decide(
     if !defaults.is_empty() {
         steps.push(Step::Kafka(Request::SetDefaults(defaults)));
     }
+    steps.extend(quotas::request(cluster, live).map(Step::Kafka));
     steps.extend(cordon::steps(cluster, observed, live));
     let taken_up = |pool: &Pool| {
         let set = observed.stateful_sets.get(&pool.full_name);

@@ -27,7 +27,8 @@ pub(super) fn is_aside(refused: &Step) -> bool {
             | Action::DropWay { .. }
             | Action::SetRack { .. }
             | Action::SetAddresses { .. },
-        ) => true,
+        )
+        | Step::Kafka(Request::SetDefaultQuotas { .. }) => true,
         _ => false,
     }
 }

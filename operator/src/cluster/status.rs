@@ -13,9 +13,9 @@ use super::objects::{current_revision, in_the_way, runs};
 use super::observed::Observed;
 use super::resize::{self, Growth};
 use super::roll::{self, Next, Node, Phase};
-use super::step::{Action, Step};
+use super::step::{Action, Request, Step};
 use super::validate::{Cluster, Pool};
-use super::{addresses, claims, nodes, pods, voters};
+use super::{addresses, claims, nodes, pods, quotas, voters};
 use crate::condition::Health;
 
 /// The reason of `Reconciling` while a roll goes on.
@@ -69,6 +69,7 @@ pub(super) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
         brokers: Some(format!("{serving}/{}", cluster.brokers())),
         image: Some(cluster.image.clone()),
         listeners: listeners.collect(),
+        default_user_quotas: Some(quotas::status(cluster, seen.live)),
         node_pools: pools,
         nodes,
         partitions: seen.live.map(Live::partitions_status),
@@ -343,6 +344,9 @@ fn work(
         Step::Kubernetes(Action::Apply(rendered)) => Some(format!("applying {}", rendered.title())),
         Step::Kubernetes(Action::Replace { name, .. }) => {
             Some(format!("replacing StatefulSet {name}"))
+        }
+        Step::Kafka(Request::SetDefaultQuotas { .. }) => {
+            Some("applying defaultUserQuotas".to_owned())
         }
         _ => None,
     });

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ApiResource;
 
 use super::build::Rendered;
-use crate::kafka::{Assignment, ConfigChange};
+use crate::kafka::{Assignment, ConfigChange, DefaultQuotaChange};
 
 /// Annotation that `kubectl rollout restart` sets on the pods of a StatefulSet.
 pub(super) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -177,6 +177,12 @@ pub(super) enum Request {
     Elect(Vec<(String, i32)>),
     /// Sets configs for all brokers, without a restart.
     SetDefaults(ConfigChange),
+    /// Changes the quotas of users without their own.
+    SetDefaultQuotas {
+        change: DefaultQuotaChange,
+        /// The users of the nodes and of the operator, which must not be throttled.
+        exempt: Vec<String>,
+    },
     /// Keeps new replicas away from brokers that are to go, or lets those that stay have some.
     Cordon {
         brokers: Vec<i32>,
@@ -209,6 +215,13 @@ impl Request {
                 let one = |(name, value): (&String, &Option<String>)| match value {
                     Some(value) => format!("set {name}={value} for all brokers"),
                     None => format!("left {name} to its default for all brokers"),
+                };
+                change.iter().map(one).collect::<Vec<_>>().join(", ")
+            }
+            Self::SetDefaultQuotas { change, .. } => {
+                let one = |(name, value): (&String, &Option<i64>)| match value {
+                    Some(value) => format!("set the default user quota {name}={value}"),
+                    None => format!("removed the default user quota {name}"),
                 };
                 change.iter().map(one).collect::<Vec<_>>().join(", ")
             }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    ImagePullPolicy, Listener, ListenerType, NetworkPolicyMode, PLAINTEXT_NODES, PodTemplate,
-    Resources, Role, ZONE,
+    DefaultUserQuotas, DefaultUserQuotasStatus, ImagePullPolicy, Listener, ListenerType,
+    NetworkPolicyMode, PLAINTEXT_NODES, PodTemplate, Resources, Role, ZONE,
 };
 use k8s_openapi::api::core::v1::LocalObjectReference;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -133,6 +133,10 @@ pub(crate) struct Cluster {
     pub plaintext_nodes: bool,
     /// Broker configs that the user set.
     pub config: BTreeMap<String, String>,
+    /// Quotas for users without their own.
+    pub default_quotas: Option<DefaultUserQuotas>,
+    /// The default user quotas, as last written to the status.
+    pub known_default_quotas: DefaultUserQuotasStatus,
     /// Bytes per second of replicas that the operator moves.
     pub replication_throttle: Option<i64>,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
@@ -324,23 +328,6 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
     let owner = raw.controller_owner_ref(&()).ok_or(Invalid::Incomplete("uid"))?;
     let spec = &raw.spec;
     let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
-    let pools = spec.node_pools.iter().map(|pool| Pool {
-        name: pool.name.clone(),
-        full_name: format!("{name}-{}", pool.name),
-        broker: pool.roles.contains(&Role::Broker),
-        controller: pool.roles.contains(&Role::Controller),
-        replicas: pool.replicas,
-        first_node_id: pool.first_node_id,
-        disk: pool.storage.size.clone(),
-        asked_disk: asked_disk(raw, &pool.name),
-        class: pool.storage.class.clone(),
-        delete_claim: pool.storage.delete_claim,
-        own_architecture: *image == defaults.broker_image,
-        default_images: if spec.image.is_none() { vec![image.clone()] } else { Vec::new() },
-        resources: pool.resources.clone().unwrap_or_else(default_resources),
-        rack: pool.rack.clone(),
-        template: pool.template.clone().unwrap_or_default(),
-    });
     let mut cluster = Cluster {
         namespace,
         owner,
@@ -359,6 +346,8 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         stage: Stage::Open,
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
         config: spec.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect(),
+        default_quotas: spec.default_user_quotas.clone(),
+        known_default_quotas: known_default_quotas(raw),
         replication_throttle: spec.replication_throttle,
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_asked: spec.rack.is_some(),
@@ -371,7 +360,7 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         known_voters: known_voters(raw),
         known_addresses: known_addresses(raw),
         disruptions: 1,
-        pools: pools.collect(),
+        pools: pools(raw, &name, image, defaults),
         name,
     };
     cluster.voters = cluster.controller_ids();
@@ -385,6 +374,28 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         (1 | 3 | 5, _) => Err(Invalid::NoBrokers),
         (controllers, _) => Err(Invalid::Controllers(controllers)),
     }
+}
+
+fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Vec<Pool> {
+    let spec = &raw.spec;
+    let pools = spec.node_pools.iter().map(|pool| Pool {
+        name: pool.name.clone(),
+        full_name: format!("{name}-{}", pool.name),
+        broker: pool.roles.contains(&Role::Broker),
+        controller: pool.roles.contains(&Role::Controller),
+        replicas: pool.replicas,
+        first_node_id: pool.first_node_id,
+        disk: pool.storage.size.clone(),
+        asked_disk: asked_disk(raw, &pool.name),
+        class: pool.storage.class.clone(),
+        delete_claim: pool.storage.delete_claim,
+        own_architecture: image == defaults.broker_image,
+        default_images: if spec.image.is_none() { vec![image.to_owned()] } else { Vec::new() },
+        resources: pool.resources.clone().unwrap_or_else(default_resources),
+        rack: pool.rack.clone(),
+        template: pool.template.clone().unwrap_or_default(),
+    });
+    pools.collect()
 }
 
 /// A listener without what it would have anyway: to write `tls: false` is no change.
@@ -404,6 +415,10 @@ fn asked_disk(raw: &KafkaCluster, pool: &str) -> Option<Quantity> {
 fn known_voters(raw: &KafkaCluster) -> BTreeSet<i32> {
     let quorum = raw.status.as_ref().and_then(|status| status.quorum.as_ref());
     quorum.into_iter().flat_map(|quorum| quorum.voters.iter().copied()).collect()
+}
+
+fn known_default_quotas(raw: &KafkaCluster) -> DefaultUserQuotasStatus {
+    raw.status.as_ref().and_then(|status| status.default_user_quotas.clone()).unwrap_or_default()
 }
 
 fn known_addresses(raw: &KafkaCluster) -> BTreeMap<String, String> {

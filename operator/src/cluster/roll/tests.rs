@@ -23,6 +23,7 @@ pub(crate) fn well() -> Live {
         min_isr: BTreeMap::from([("t".to_owned(), 2)]),
         cordoned: false,
         defaults: BTreeMap::new(),
+        default_quotas: None,
         quorum: Quorum {
             leader: Some(1),
             voters: (0..3).map(|id| (id, true)).collect(),

@@ -154,6 +154,7 @@ impl World {
             min_isr: self.min_isr.clone(),
             cordoned: false,
             defaults: BTreeMap::new(),
+            default_quotas: None,
             quorum: Quorum {
                 leader: self.active,
                 voters: voters.collect(),

@@ -1,0 +1,72 @@
+//! The client quotas of the default user, which apply to users without their own.
+
+use std::collections::BTreeMap;
+
+use barnabas_wire::api::alter_client_quotas::{
+    AlterClientQuotasRequest, EntityData, EntryData, OpData,
+};
+use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
+
+use super::{Admin, Error, Refusal};
+
+/// The type of quota entities.
+const USER: &str = "user";
+/// `MATCH_TYPE_DEFAULT` of DescribeClientQuotas.
+const DEFAULT: i8 = 1;
+/// Kafka has no value for an unlimited quota. No client reaches this one.
+const UNREACHABLE: f64 = 1e12;
+
+/// Quotas by Kafka's names, rounded up to integers.
+pub(crate) type DefaultQuotas = BTreeMap<String, i64>;
+/// Quotas to set (`Some`) or to remove (`None`).
+pub(crate) type DefaultQuotaChange = BTreeMap<String, Option<i64>>;
+
+impl Admin {
+    /// The quotas of the default user; `None` if the brokers do not report quotas.
+    ///
+    /// # Errors
+    /// When the cluster does not respond.
+    pub(crate) async fn default_quotas(&self) -> Result<Option<DefaultQuotas>, Error> {
+        let component =
+            ComponentData { entity_type: USER.to_owned(), match_type: DEFAULT, r#match: None };
+        let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
+        let response = match self.send(&request).await {
+            Err(Error::Unsupported(_)) => return Ok(None),
+            other => other?,
+        };
+        let values = response.entries.into_iter().flatten().flat_map(|entry| entry.values);
+        let quotas: DefaultQuotas = values.map(|it| (it.key, it.value.ceil() as i64)).collect();
+        Ok(response.error_code.is_none().then_some(quotas))
+    }
+
+    /// Changes the quotas of the default user. For each default, the `exempt` users get a quota of
+    /// their own that never throttles them. Returns the first rejection.
+    ///
+    /// # Errors
+    /// When the cluster does not respond.
+    pub(crate) async fn set_default_quotas(
+        &self,
+        change: &DefaultQuotaChange,
+        exempt: &[String],
+    ) -> Result<Result<(), Refusal>, Error> {
+        let mut entries: Vec<EntryData> =
+            exempt.iter().map(|user| entry(Some(user.clone()), change, |_| UNREACHABLE)).collect();
+        entries.push(entry(None, change, |value| value as f64));
+        let request = AlterClientQuotasRequest { entries, validate_only: false };
+        let results = self.send(&request).await?.entries.into_iter();
+        Ok(results.map(|it| Refusal::unless_none(it.error_code, it.error_message)).collect())
+    }
+}
+
+/// The change for one user, or for the default user if there is no name.
+fn entry(name: Option<String>, change: &DefaultQuotaChange, rate: fn(i64) -> f64) -> EntryData {
+    let op = |(key, value): (&String, &Option<i64>)| OpData {
+        key: key.clone(),
+        value: value.map(rate).unwrap_or_default(),
+        remove: value.is_none(),
+    };
+    EntryData {
+        entity: vec![EntityData { entity_type: USER.to_owned(), entity_name: name }],
+        ops: change.iter().map(op).collect(),
+    }
+}
