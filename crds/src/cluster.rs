@@ -15,6 +15,7 @@ mod listener;
 mod pool;
 mod quotas;
 mod rack;
+mod rejected;
 mod rules;
 mod status;
 mod template;
@@ -23,6 +24,7 @@ pub use listener::{Listener, ListenerAuthentication, ListenerAuthenticationType,
 pub use pool::{NodePool, Resources, Role, Storage};
 pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
 pub use rack::{Rack, ZONE};
+pub(crate) use rejected::declare_rejected_fields;
 pub use status::{
     ListenerStatus, NodePoolStatus, NodeState, NodeStatus, PartitionsStatus, QuorumStatus,
 };

@@ -31,6 +31,7 @@ mod dereference;
 mod disks;
 mod drain;
 mod events;
+mod exposure;
 mod facts;
 mod failures;
 #[cfg(test)]

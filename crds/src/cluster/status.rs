@@ -12,9 +12,15 @@ pub struct ListenerStatus {
     /// What clients set as `bootstrap.servers`.
     pub bootstrap_servers: String,
     /// Who may connect: `everybody`, who may then do everything, or KafkaUsers with this kind of
-    /// authentication.
+    /// authentication, and who else can log in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open_to: Option<String>,
+    /// Whether connections are encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<bool>,
+    /// The namespaces and IP ranges that the operator's NetworkPolicy admits, or `anywhere`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reachable_from: Option<String>,
     /// When the certificate ends that somebody else made and the brokers show here: that of the
     /// listener, or of the `authority`. Absent while all are the operator's. Whoever made it
     /// replaces it.

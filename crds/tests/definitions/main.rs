@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test stops where it fails")]
 
 mod argo_cd;
+mod cluster_pruning;
 mod configs;
 mod flux;
 mod generated;

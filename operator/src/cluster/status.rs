@@ -15,7 +15,7 @@ use super::resize::{self, Growth};
 use super::roll::{self, Next, Node, Phase};
 use super::step::{Action, Request, Step};
 use super::validate::{Cluster, Pool};
-use super::{addresses, claims, nodes, pods, quotas, voters};
+use super::{addresses, claims, exposure, nodes, pods, quotas, voters};
 use crate::condition::Health;
 
 /// The reason of `Reconciling` while a roll goes on.
@@ -58,10 +58,9 @@ pub(super) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
                 format!("{service}.{namespace}.svc:{}", listener.port)
             },
         ),
-        open_to: Some(match listener.authentication_type() {
-            None => "everybody".to_owned(),
-            Some(type_) => format!("KafkaUsers with {}", type_.name()),
-        }),
+        open_to: Some(exposure::open_to(listener)),
+        tls: Some(listener.has_tls()),
+        reachable_from: Some(exposure::reachable_from(cluster, listener)),
         certificate_expires: None,
     });
     KafkaClusterStatus {

@@ -1,0 +1,8 @@
+# refused: the acls of KafkaUsers apply
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9092}]
+  authorization: {}

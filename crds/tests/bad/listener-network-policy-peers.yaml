@@ -1,0 +1,7 @@
+# refused: list namespaces and IP ranges in networkPolicy
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9092, networkPolicyPeers: [{}]}]
