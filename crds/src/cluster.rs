@@ -214,7 +214,8 @@ pub struct KafkaClusterSpec {
 
     /// Broker configs by Kafka's names, for example `log.retention.hours: 24`. Whole numbers may
     /// be written as numbers, everything else is quoted. What other fields decide (listeners,
-    /// ids, directories) cannot be set here.
+    /// ids, directories) cannot be set here. `ssl.enabled.protocols` and `ssl.cipher.suites` apply
+    /// to the listeners of this spec, not between nodes.
     #[serde(default, skip_serializing_if = "Configs::is_empty")]
     #[schemars(schema_with = "config::broker_configs")]
     pub config: Configs,

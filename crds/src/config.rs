@@ -44,12 +44,15 @@ impl fmt::Display for ConfigValue {
 
 /// Schema of `KafkaCluster.spec.config`.
 pub(crate) fn broker_configs(_: &mut SchemaGenerator) -> Schema {
-    configs(CONFIGS_MAX, &rules::rules("broker", broker::CONFIGS, broker::MANAGED))
+    configs(
+        CONFIGS_MAX,
+        &rules::rules("broker", broker::CONFIGS, broker::MANAGED, broker::REJECTED),
+    )
 }
 
 /// Schema of `KafkaTopic.spec.config`.
 pub(crate) fn topic_configs(_: &mut SchemaGenerator) -> Schema {
-    configs(CONFIGS_MAX, &rules::rules("topic", topic::CONFIGS, &[]))
+    configs(CONFIGS_MAX, &rules::rules("topic", topic::CONFIGS, &[], &[]))
 }
 
 /// Schema of `KafkaUser.spec.groupConfigs`: the configs of each group, by its id.
@@ -57,7 +60,7 @@ pub(crate) fn group_configs(_: &mut SchemaGenerator) -> Schema {
     schemars::json_schema!({
         "type": "object",
         "additionalProperties":
-            configs(GROUP_CONFIGS_MAX, &rules::rules("group", group::CONFIGS, &[])),
+            configs(GROUP_CONFIGS_MAX, &rules::rules("group", group::CONFIGS, &[], &[])),
         "maxProperties": GROUPS_MAX,
         "x-kubernetes-validations": [{
             "rule": "self.all(g, size(g) > 0 && size(g) < 256 && !g.endsWith('*'))",

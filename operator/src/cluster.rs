@@ -63,6 +63,7 @@ mod status;
 mod step;
 mod stored_status;
 mod target;
+mod tls_configs;
 mod validate;
 mod views;
 mod voters;

@@ -84,7 +84,7 @@ pub(super) const BROKER: &str = "
     share.coordinator.write.timeout.ms share.fetch.purgatory.purge.interval.requests
     socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms
     socket.listen.backlog.size socket.receive.buffer.bytes socket.request.max.bytes
-    socket.send.buffer.bytes telemetry.max.bytes
+    socket.send.buffer.bytes ssl.cipher.suites ssl.enabled.protocols telemetry.max.bytes
     transaction.abort.timed.out.transaction.cleanup.interval.ms transaction.max.timeout.ms
     transaction.partition.verification.enable
     transaction.remove.expired.transaction.cleanup.interval.ms
@@ -105,7 +105,7 @@ pub(super) const TOPIC: &str = "
     segment.bytes segment.index.bytes segment.jitter.ms segment.ms unclean.leader.election.enable
 ";
 /// Those of them that take fewer values than in Apache Kafka, with these values.
-const LIMITED: [(&str, &[&str]); 12] = [
+const LIMITED: [(&str, &[&str]); 13] = [
     ("group.consumer.assignors", &["uniform,range", "range,uniform", "uniform", "range"]),
     ("group.coordinator.rebalance.protocols", &["classic,consumer,streams"]),
     ("group.share.assignors", &["simple"]),
@@ -123,8 +123,21 @@ const LIMITED: [(&str, &[&str]); 12] = [
             "org.apache.kafka.common.replica.RackAwareReplicaSelector",
         ],
     ),
+    (
+        PROTOCOLS,
+        &[
+            "TLSv1.3",
+            "TLSv1.2",
+            "TLSv1.2,TLSv1.3",
+            "TLSv1.3,TLSv1.2",
+            "TLSv1.2, TLSv1.3",
+            "TLSv1.3, TLSv1.2",
+        ],
+    ),
     ("transaction.two.phase.commit.enable", &["false"]),
 ];
+const PROTOCOLS: &str = "ssl.enabled.protocols";
+const CIPHER_SUITES: &str = "ssl.cipher.suites";
 /// Before version 4.0, Kafka had smaller segments, too.
 const SEGMENT_MIN: i64 = 1 << 20;
 
@@ -149,7 +162,30 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
             taken.insert(name, value);
         }
     }
+    if !has_usable_suite(&taken) {
+        let value = taken.remove(CIPHER_SUITES).unwrap_or_default();
+        let text = "left out: the operator's certificates need a TLS 1.3 suite, or ECDHE_ECDSA \
+                    with GCM or CHACHA20 for TLS 1.2";
+        object.note(&format!("{path}/{CIPHER_SUITES}"), &value, text);
+    }
     if taken.is_empty() { Value::Null } else { Value::Object(taken) }
+}
+
+/// Whether clients could connect with these cipher suites. Strimzi's certificates have RSA keys,
+/// and the operator's have ECDSA keys.
+fn has_usable_suite(configs: &Map<String, Value>) -> bool {
+    let Some(suites) = configs.get(CIPHER_SUITES) else { return true };
+    let offers = |version: &str| configs.get(PROTOCOLS).is_none_or(|it| text(it).contains(version));
+    let is_usable = |suite: &str| {
+        let is_aead = suite.contains("_GCM_") || suite.contains("_CHACHA20_");
+        let fits = if suite.contains("_WITH_") {
+            suite.starts_with("TLS_ECDHE_ECDSA_WITH_") && offers("TLSv1.2")
+        } else {
+            suite.starts_with("TLS_") && offers("TLSv1.3")
+        };
+        is_aead && fits
+    };
+    text(suites).split(',').map(str::trim).any(is_usable)
 }
 
 /// A value as Kafka reads it.
@@ -202,6 +238,22 @@ mod tests {
             for line in lines.iter().filter(|line| line.contains("Only(")) {
                 assert!(LIMITED.iter().any(|(limited, _)| *limited == name(line)), "{line}");
             }
+        }
+    }
+
+    #[test]
+    fn cipher_suites_are_imported_only_if_clients_could_connect() {
+        let cases = [
+            ("TLSv1.2", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", false),
+            ("TLSv1.2", "TLS_AES_256_GCM_SHA384", false),
+            ("TLSv1.2", "TLS_AES_256_GCM_SHA384, TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", true),
+            ("TLSv1.3", "TLS_AES_256_GCM_SHA384", true),
+        ];
+        for (protocols, suites, is_kept) in cases {
+            let given = json!({PROTOCOLS: protocols, CIPHER_SUITES: suites});
+            let found = configs(&mut Object::read(json!({"config": given})), "/config", BROKER);
+            assert_eq!(found[PROTOCOLS], protocols);
+            assert_eq!(found[CIPHER_SUITES] == suites, is_kept, "{protocols} {suites}");
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::definition::{
     ASSIGNORS, CLEANUP_POLICIES, COMPRESSION_TYPES, I32_MAX, I32_MIN, Kind, MIGRATION_POLICIES,
-    REPLICA_SELECTORS, TIMESTAMP_TYPES,
+    REPLICA_SELECTORS, TIMESTAMP_TYPES, TLS_PROTOCOLS,
 };
 use Kind::{Boolean, Decimal, Fraction, OneOf, Only, Text, Whole, WholeOrDefault};
 
@@ -26,6 +26,54 @@ pub const MANAGED: &[&str] = &[
     "process.roles",
     "security.inter.broker.protocol",
     "zookeeper.",
+];
+
+/// Prefixes of configs that the broker knows but a `KafkaCluster` cannot set, with the reason. Each
+/// reason continues a sentence that starts with the config's name.
+pub const REJECTED: &[(&[&str], &str)] = &[
+    (
+        &["allow.everyone.if.no.acl.found", "authorizer.", "super.users"],
+        "is decided by the operator: grant access with the acls of a KafkaUser",
+    ),
+    (
+        &["principal.", "ssl.principal."],
+        "would change which KafkaUser a certificate belongs to: set userName of a KafkaUser with \
+         type tls-external to the subject",
+    ),
+    (
+        &["sasl.", "ssl.client.auth"],
+        "is set by the operator for each listener: use authentication of the listener",
+    ),
+    (
+        &["ssl.allow.", "ssl.endpoint.", "ssl.key", "ssl.trust"],
+        "is decided by the operator, which manages certificates: use certificate or \
+         authentication.authority of the listener",
+    ),
+    (&["ssl.protocol"], "has no effect: use ssl.enabled.protocols"),
+    (
+        &["follower.replication.throttled.rate", "leader.replication.throttled.rate"],
+        "is set by the operator: use replicationThrottle",
+    ),
+    (
+        &[
+            "alter.config.policy.",
+            "client.quota.callback.",
+            "config.providers",
+            "create.topic.policy.",
+            "delegation.token.",
+            "follower.fetch.last.tiered.",
+            "kafka.metrics.reporters",
+            "metric.reporters",
+            "password.",
+            "remote.",
+            "replica.alter.log.dirs.",
+            "security.providers",
+            "ssl.engine.",
+            "ssl.provider",
+            "ssl.secure.",
+        ],
+        "belongs to a feature that a KafkaCluster does not offer: remove it",
+    ),
 ];
 
 /// Every other broker config that this version knows, in alphabetical order.
@@ -228,6 +276,8 @@ pub const CONFIGS: &[(&str, Kind)] = &[
     ("socket.receive.buffer.bytes", Whole(-1, I32_MAX)),
     ("socket.request.max.bytes", Whole(1, I32_MAX)),
     ("socket.send.buffer.bytes", Whole(-1, I32_MAX)),
+    ("ssl.cipher.suites", Text),
+    ("ssl.enabled.protocols", OneOf(TLS_PROTOCOLS)),
     ("telemetry.max.bytes", Whole(1, I32_MAX)),
     ("transaction.abort.timed.out.transaction.cleanup.interval.ms", Whole(1, I32_MAX)),
     ("transaction.max.timeout.ms", Whole(1, I32_MAX)),

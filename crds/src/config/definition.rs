@@ -27,6 +27,16 @@ pub const ISOLATION_LEVELS: &[&str] = &["read_committed", "read_uncommitted"];
 /// Values of `message.timestamp.type`.
 pub const TIMESTAMP_TYPES: &[&str] = &["CreateTime", "LogAppendTime"];
 
+/// Values of `ssl.enabled.protocols`.
+pub const TLS_PROTOCOLS: &[&str] = &[
+    "TLSv1.3",
+    "TLSv1.2",
+    "TLSv1.2,TLSv1.3",
+    "TLSv1.3,TLSv1.2",
+    "TLSv1.2, TLSv1.3",
+    "TLSv1.3, TLSv1.2",
+];
+
 /// Values of `replica.selector.class`.
 pub const REPLICA_SELECTORS: &[&str] = &[
     "org.apache.kafka.common.replica.LeaderSelector",

@@ -12,13 +12,24 @@ const FEW: usize = 5;
 
 /// Rules that refuse names and values that a broker would refuse.
 ///
-/// `managed` holds names and prefixes that the operator sets itself.
-pub(super) fn rules(what: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Vec<Value> {
+/// `managed` holds names and prefixes that the operator sets itself, and `rejected` further
+/// prefixes with a reason of their own.
+pub(super) fn rules(
+    what: &str,
+    configs: &[(&str, Kind)],
+    managed: &[&str],
+    rejected: &[(&[&str], &str)],
+) -> Vec<Value> {
     let mut rules = Vec::new();
     if !managed.is_empty() {
         rules.push(managed_rule(managed));
     }
-    rules.push(known_rule(what, configs, managed));
+    let mut explained = managed.to_vec();
+    for (prefixes, reason) in rejected {
+        rules.push(rule(&format!("!({})", is_managed(prefixes)), reason));
+        explained.extend_from_slice(prefixes);
+    }
+    rules.push(known_rule(what, configs, &explained));
     rules.extend(default_rules(configs));
     let mut groups: BTreeMap<Kind, Vec<&str>> = BTreeMap::new();
     for (name, kind) in configs {

@@ -9,30 +9,6 @@ use barnabas_metadata::config::{
 };
 use serde_json::json;
 
-/// Prefixes of broker configs that belong to features which the operator does not offer (security,
-/// tiered storage), name Java classes, or can only be set while brokers run.
-const NOT_OFFERED: &[&str] = &[
-    "alter.config.policy.class.name",
-    "authorizer.",
-    "client.quota.callback.class",
-    "config.providers",
-    "create.topic.policy.class.name",
-    "delegation.token.",
-    "follower.fetch.last.tiered.offset.enable",
-    "follower.replication.throttled.rate",
-    "kafka.metrics.reporters",
-    "leader.replication.throttled.rate",
-    "metric.reporters",
-    "password.",
-    "principal.",
-    "remote.",
-    "replica.alter.log.dirs.io.max.bytes.per.second",
-    "sasl.",
-    "security.",
-    "ssl.",
-    "super.",
-];
-
 #[test]
 fn topic_configs_are_those_of_the_broker() {
     assert_eq!(disagreements(Scope::Topic, topic::CONFIGS), Vec::<String>::new());
@@ -144,7 +120,10 @@ fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
 fn every_other_broker_config_is_left_out_for_a_reason() {
     let ours: BTreeSet<&str> = broker::CONFIGS.iter().map(|(name, _)| *name).collect();
     let managed = |name: &str| broker::MANAGED.iter().any(|prefix| name.starts_with(prefix));
-    let elsewhere = |name: &str| NOT_OFFERED.iter().any(|prefix| name.starts_with(prefix));
+    let rejected = broker::REJECTED.iter().flat_map(|(prefixes, _)| prefixes.iter().copied());
+    let rejected: Vec<&str> = rejected.collect();
+    let elsewhere = |name: &str| rejected.iter().any(|prefix| name.starts_with(prefix));
+    assert_eq!(ours.iter().copied().find(|&name| elsewhere(name)), None);
     let missing: Vec<&str> = names(Scope::Broker)
         .filter(|name| !ours.contains(name) && !managed(name) && !elsewhere(name))
         .collect();

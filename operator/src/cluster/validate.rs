@@ -12,6 +12,8 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 
+use super::tls_configs;
+
 /// What cannot be run, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -28,6 +30,17 @@ pub(super) enum Invalid {
     /// Nobody would serve clients.
     #[error("a cluster needs brokers: give a node pool the role broker")]
     NoBrokers,
+    /// No client could complete a handshake.
+    #[error(
+        "ssl.cipher.suites has no suite that listener {listener} can use with its certificate and \
+         ssl.enabled.protocols: add one of {usable}"
+    )]
+    CipherSuites {
+        /// Name of the listener.
+        listener: String,
+        /// The suites that it could use.
+        usable: String,
+    },
 }
 
 impl Invalid {
@@ -38,6 +51,7 @@ impl Invalid {
             Self::Incomplete(_) => "InvalidResource",
             Self::Controllers(_) => "UnsupportedControllers",
             Self::NoBrokers => "NoBrokers",
+            Self::CipherSuites { .. } => "NoCipherSuite",
         }
     }
 }
@@ -368,6 +382,10 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
     let others = cluster.nodes().filter(|(_, pool)| !pool.broker);
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
+    tls_configs::check(&cluster).map_err(|(listener, usable)| Invalid::CipherSuites {
+        listener,
+        usable: usable.join(", "),
+    })?;
     // The CRD's rules say so at apply; an object that is older than they are may not keep to them.
     match (cluster.controllers(), cluster.brokers()) {
         (1 | 3 | 5, 1..) => Ok(Spec(cluster)),

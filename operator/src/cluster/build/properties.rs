@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::super::defaults;
 use super::super::validate::{Cluster, Pool};
+use super::super::{defaults, tls_configs};
 use super::listeners::{self, CONTROLLER, REPLICATION};
 use super::{DATA_DIR, security};
 
@@ -25,6 +25,7 @@ pub(super) fn text(cluster: &Cluster, pool: &Pool) -> String {
 
 fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = defaults::with_users(cluster);
+    properties.retain(|name, _| !tls_configs::PER_LISTENER.contains(&name.as_str()));
     properties.extend(managed(cluster, pool).map(|(name, value)| (name.to_owned(), value)));
     if pool.controller {
         properties.insert("controller.quorum.auto.join.enable".to_owned(), true.to_string());

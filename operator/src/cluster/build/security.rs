@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
 
+use super::super::tls_configs;
 use super::super::validate::{Cluster, Pool, Stage};
 use super::listeners::{CONTROLLER, REPLICATION, name_of};
 use super::service_account;
@@ -114,6 +115,9 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
         let name = name_of(listener);
         for (config, value) in given(listener) {
             set(of_listener(&name, config), value);
+        }
+        for (config, value) in tls_configs::of_spec(cluster).filter(|_| listener.has_tls()) {
+            set(of_listener(&name, config), value.clone());
         }
         match listener.authentication_type() {
             None => {}
@@ -291,6 +295,19 @@ mod tests {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }
         assert!(!text.contains("by_key.ssl.keystore"), "{text}");
+    }
+
+    #[test]
+    fn tls_versions_apply_to_clients_and_not_between_nodes() {
+        let mut cluster = secured(Stage::Closed, true);
+        cluster.config.insert("ssl.enabled.protocols".to_owned(), "TLSv1.3".to_owned());
+        let text = text(&cluster, &cluster.pools[0]);
+        let lines: Vec<&str> = text.lines().filter(|line| line.contains("TLSv1.3")).collect();
+        let expected = [
+            "listener.name.by_key.ssl.enabled.protocols=TLSv1.3",
+            "listener.name.by_password.ssl.enabled.protocols=TLSv1.3",
+        ];
+        assert_eq!(lines, expected);
     }
 
     #[test]

@@ -1,0 +1,8 @@
+# refused: set userName of a KafkaUser
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9093, tls: true}]
+  config: {ssl.principal.mapping.rules: DEFAULT}
