@@ -15,8 +15,10 @@ mod documents;
 mod listeners;
 mod live;
 mod names;
+mod numbers;
 mod object;
 mod pools;
+mod selectors;
 mod topic;
 mod user;
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::numbers::quoted_integer;
 use super::object::Object;
 
 /// Names of the configs that a KafkaCluster can have (`crds/src/config/broker.rs`).
@@ -149,6 +150,7 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
         let value = match value {
             Value::Null => continue,
             Value::Array(items) => json!(items.iter().map(text).collect::<Vec<_>>().join(",")),
+            Value::String(given) => canonical(given.trim()),
             value if value.is_i64() => value,
             value => json!(text(&value)),
         };
@@ -169,6 +171,12 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
         object.note(&format!("{path}/{CIPHER_SUITES}"), &value, text);
     }
     if taken.is_empty() { Value::Null } else { Value::Object(taken) }
+}
+
+/// A quoted value as the definitions accept it. Kafka reads booleans in any letter case.
+fn canonical(given: &str) -> Value {
+    let boolean = ["true", "false"].into_iter().find(|word| word.eq_ignore_ascii_case(given));
+    quoted_integer(given).map_or_else(|| json!(boolean.unwrap_or(given)), Value::from)
 }
 
 /// Whether clients could connect with these cipher suites. Strimzi's certificates have RSA keys,

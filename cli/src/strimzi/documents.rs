@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 
 /// The resources in all documents of a text. A list is what it lists.
 pub(super) fn read(text: &str) -> Result<Vec<Value>, String> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if text.trim_start().starts_with('{')
         && let Ok(document) = serde_json::from_str(text)
     {
@@ -63,6 +64,8 @@ mod tests {
                     --- # next\nkind: B\ntext: |\n  ---\n  b\n---\n---\n";
         let first = json!({"kind": "A", "apiVersion": "v1", "spec": {"a": [1, "2", 0.5, true]}});
         assert_eq!(read(text).unwrap(), [first, json!({"kind": "B", "text": "---\nb\n"})]);
+        let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        assert_eq!(read(&windows).unwrap(), read(text).unwrap());
         assert_eq!(read("").unwrap(), Vec::<Value>::new());
     }
 

@@ -6,6 +6,7 @@ use std::fmt::Write;
 use serde_json::{Value, json};
 
 use super::advice::advice;
+use super::numbers;
 
 /// What the API server and Strimzi's operators write.
 const WRITTEN: [&str; 9] = [
@@ -28,7 +29,10 @@ impl Notes {
     /// Adds a text about a resource, or about all of them if `kind` is empty.
     pub(super) fn add(&mut self, kind: &str, name: &str, text: &str) {
         let names = self.0.entry((kind.to_owned(), text.to_owned())).or_default();
-        names.push(name.to_owned());
+        // A resource can have the same note several times, such as one for each of its disks.
+        if names.last().is_none_or(|last| last != name) {
+            names.push(name.to_owned());
+        }
     }
 
     /// One line for each text.
@@ -55,6 +59,7 @@ pub(super) struct Object {
 
 impl Object {
     pub(super) fn read(mut fields: Value) -> Self {
+        numbers::normalize(&mut fields);
         let mut taken = |path: &str| match fields.pointer_mut(path).map(Value::take) {
             Some(Value::String(text)) => text,
             _ => String::new(),
@@ -237,6 +242,7 @@ mod tests {
     fn resources_with_the_same_note_share_a_line() {
         let mut notes = Notes::default();
         notes.add("KafkaTopic", "a", "text");
+        notes.add("KafkaUser", "a", "text");
         notes.add("KafkaUser", "a", "text");
         notes.add("KafkaTopic", "b", "text");
         notes.add("", "", "all");

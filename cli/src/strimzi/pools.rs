@@ -4,6 +4,7 @@ use serde_json::{Map, Value, json};
 
 use super::names::fitted;
 use super::object::{Object, put};
+use super::selectors;
 
 /// Longest name of a pool, alone and together with that of its cluster.
 const NAME_MAX: usize = 30;
@@ -181,14 +182,18 @@ fn resources(object: &mut Object, at: &str) -> Value {
 /// Labels, annotations and scheduling of pods.
 fn template(object: &mut Object, at: &str) -> Value {
     let mut template = Value::Null;
+    let cluster = if object.kind == "Kafka" { object.name.clone() } else { object.cluster.clone() };
     for name in POD {
         let path = format!("{at}/{name}");
-        let value = object.take(&path);
+        let mut value = object.take(&path);
         if value.to_string().contains("strimzi.io/") {
             let text = "left out: only pods of Strimzi have its labels. Here pods spread over \
                         zones and nodes by themselves";
             object.note(&path, &Value::Null, text);
         } else {
+            for text in selectors::translate(&mut value, &cluster) {
+                object.note(&path, &Value::Null, &text);
+            }
             put(&mut template, name, value);
         }
     }

@@ -59,6 +59,59 @@ fn only_the_users_that_strimzi_means_may_do_everything() {
     assert_eq!(names, ["a", "b", "d"]);
 }
 
+/// As `helm template` prints a cluster and a topic.
+const RENDERED: &str = "\
+apiVersion: kafka.strimzi.io/v1beta2
+kind: Kafka
+metadata: {name: events}
+spec:
+  kafka:
+    listeners: [{name: plain, port: 9092, type: internal, tls: false}]
+    config: {message.max.bytes: 1.048576e+07, auto.create.topics.enable: 'False '}
+    replicas: 3
+    storage: {type: ephemeral}
+    template:
+      pod:
+        affinity:
+          podAntiAffinity:
+            requiredDuringSchedulingIgnoredDuringExecution:
+            - labelSelector: {matchLabels: {app.kubernetes.io/name: kafka}}
+              topologyKey: kubernetes.io/hostname
+  zookeeper: {replicas: 3, storage: {type: ephemeral}}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaTopic
+metadata: {name: orders, labels: {strimzi.io/cluster: events}}
+spec:
+  config:
+    max.compaction.lag.ms: 9.223372036854776e+18
+    retention.ms: 6.048e+08
+    segment.bytes: '1.073741824e+09'
+";
+
+#[test]
+fn numbers_that_helm_prints_as_floats_are_integers() {
+    let found = imported(&[RENDERED]).resources;
+    let broker = json!({"auto.create.topics.enable": "false", "message.max.bytes": 10_485_760});
+    assert_eq!(found[0]["spec"]["config"], broker);
+    let topic = json!({
+        "max.compaction.lag.ms": i64::MAX,
+        "retention.ms": 604_800_000,
+        "segment.bytes": 1_073_741_824,
+    });
+    assert_eq!(found[1]["spec"]["config"], topic);
+}
+
+#[test]
+fn an_anti_affinity_keeps_the_new_brokers_apart() {
+    let found = imported(&[RENDERED]);
+    let affinity = found.resources[0]["spec"]["nodePools"][0]["template"]["affinity"].to_string();
+    assert!(affinity.contains(r#"{"app.kubernetes.io/name":"barnabas"}"#), "{affinity}");
+    let notes = found.notes.lines().join("\n");
+    assert!(notes.contains("pod.affinity: app.kubernetes.io/name=kafka becomes"), "{notes}");
+    assert!(!notes.contains("Kafka events, events"), "{notes}");
+}
+
 #[test]
 fn an_older_cluster_gets_controllers_for_its_zookeeper() {
     let found = imported(&[OLDER]);
