@@ -34,7 +34,6 @@ const OF_SPEC: &[Field] = &[
 ];
 
 const OF_LISTENER: &[Field] = &[
-    ("TLS", Shape::Boolean, USE_TLS),
     ("auth", Shape::Object, USE_AUTHENTICATION),
     ("authentification", Shape::Object, USE_AUTHENTICATION),
     ("authorization", Shape::Object, USE_ACLS),

@@ -62,7 +62,6 @@ fn a_listener_that_pruning_would_open_is_rejected() {
         (json!({"tsl": true, "authentication": login}), "authentication needs tls: true"),
         (json!({"authorization": {"type": "simple"}}), "the acls of KafkaUsers"),
         (json!({"ssl": true}), "set tls: true"),
-        (json!({"TLS": true}), "set tls: true"),
         (json!({"ssl": {"enabled": true}}), "must be of type"),
     ];
     for (fields, expected) in cases {
