@@ -3,33 +3,35 @@
 //! They apply only to the listeners of the spec. On the ports between nodes, a change could leave
 //! restarted nodes without a version or suite in common with the others or with the operator.
 
+use std::collections::BTreeMap;
+
 use barnabas_crds::cluster::Listener;
 use rustls::crypto::aws_lc_rs::DEFAULT_CIPHER_SUITES;
 use rustls::{SignatureAlgorithm, SupportedCipherSuite};
-
-use super::validate::Cluster;
 
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const CIPHER_SUITES: &str = "ssl.cipher.suites";
 /// The configs that are set for each client listener instead of for the whole broker.
 pub(super) const PER_LISTENER: [&str; 2] = [PROTOCOLS, CIPHER_SUITES];
 
+type Configs = BTreeMap<String, String>;
+
 /// Those of [`PER_LISTENER`] that the spec sets, with their values.
-pub(super) fn of_spec(cluster: &Cluster) -> impl Iterator<Item = (&'static str, &String)> {
-    PER_LISTENER.into_iter().filter_map(|name| Some((name, cluster.config.get(name)?)))
+pub(super) fn of_spec(config: &Configs) -> impl Iterator<Item = (&'static str, &String)> {
+    PER_LISTENER.into_iter().filter_map(|name| Some((name, config.get(name)?)))
 }
 
 /// Checks that every TLS listener can complete a handshake.
 ///
 /// # Errors
 /// A listener can use none of the cipher suites: its name, and the suites that it could use.
-pub(super) fn check(cluster: &Cluster) -> Result<(), (String, Vec<String>)> {
-    let wanted = list(cluster, CIPHER_SUITES);
+pub(super) fn check(config: &Configs, listeners: &[Listener]) -> Result<(), (String, Vec<String>)> {
+    let wanted = list(config, CIPHER_SUITES);
     if wanted.is_empty() {
         return Ok(());
     }
-    for listener in cluster.listeners.iter().filter(|listener| listener.has_tls()) {
-        let usable = usable_suites(listener, &list(cluster, PROTOCOLS));
+    for listener in listeners.iter().filter(|listener| listener.has_tls()) {
+        let usable = usable_suites(listener, &list(config, PROTOCOLS));
         if !usable.iter().any(|suite| wanted.contains(&suite.as_str())) {
             return Err((listener.name.clone(), usable));
         }
@@ -37,8 +39,8 @@ pub(super) fn check(cluster: &Cluster) -> Result<(), (String, Vec<String>)> {
     Ok(())
 }
 
-fn list<'a>(cluster: &'a Cluster, name: &str) -> Vec<&'a str> {
-    let text = cluster.config.get(name).map_or("", String::as_str);
+fn list<'a>(config: &'a Configs, name: &str) -> Vec<&'a str> {
+    let text = config.get(name).map_or("", String::as_str);
     text.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
 }
 
@@ -58,7 +60,8 @@ fn usable_suites(listener: &Listener, protocols: &[&str]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::cluster;
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -77,13 +80,13 @@ mod tests {
             ("", "AES256-GCM-SHA384", None, false),
         ];
         for (protocols, suites, certificate, is_usable) in cases {
-            let mut cluster = cluster(|raw| {
-                raw.spec.listeners[0].tls = Some(true);
-                raw.spec.listeners[0].certificate = certificate.map(str::to_owned);
-            });
-            cluster.config.insert(PROTOCOLS.to_owned(), protocols.to_owned());
-            cluster.config.insert(CIPHER_SUITES.to_owned(), suites.to_owned());
-            assert_eq!(check(&cluster).is_ok(), is_usable, "{protocols} {suites}");
+            let listener =
+                json!({"name": "clients", "port": 9093, "tls": true, "certificate": certificate});
+            let listener: Listener = serde_json::from_value(listener).unwrap();
+            let config = [(PROTOCOLS, protocols), (CIPHER_SUITES, suites)];
+            let config =
+                Configs::from(config.map(|(name, value)| (name.to_owned(), value.to_owned())));
+            assert_eq!(check(&config, &[listener]).is_ok(), is_usable, "{protocols} {suites}");
         }
     }
 }

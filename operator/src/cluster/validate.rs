@@ -382,9 +382,8 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
     let others = cluster.nodes().filter(|(_, pool)| !pool.broker);
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
-    tls_configs::check(&cluster).map_err(|(listener, usable)| Invalid::CipherSuites {
-        listener,
-        usable: usable.join(", "),
+    tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
+        Invalid::CipherSuites { listener, usable: usable.join(", ") }
     })?;
     // The CRD's rules say so at apply; an object that is older than they are may not keep to them.
     match (cluster.controllers(), cluster.brokers()) {

@@ -116,7 +116,8 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
         for (config, value) in given(listener) {
             set(of_listener(&name, config), value);
         }
-        for (config, value) in tls_configs::of_spec(cluster).filter(|_| listener.has_tls()) {
+        for (config, value) in tls_configs::of_spec(&cluster.config).filter(|_| listener.has_tls())
+        {
             set(of_listener(&name, config), value.clone());
         }
         match listener.authentication_type() {
