@@ -140,13 +140,13 @@ fn with_a_small_role(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     }
     let listener =
         "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
-    own.apply(&cluster_with("small", listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;
+    own.apply(&cluster_with("shared", listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;
     own.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {{name: shop}}
 spec:
-  clusterRef: {{name: small}}
+  clusterRef: {{name: shared}}
   namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {tenant}}}}}
   topicPrefixes: [shop.]
 "
@@ -156,19 +156,19 @@ spec:
 kind: KafkaTopic
 metadata: {{name: shop.orders}}
 spec:
-  clusterRef: {{name: small, namespace: {home}}}
+  clusterRef: {{name: shared, namespace: {home}}}
   deletionPolicy: Delete
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {{name: app}}
 spec:
-  clusterRef: {{name: small, namespace: {home}}}
+  clusterRef: {{name: shared, namespace: {home}}}
   authentication: {{type: scram-sha-512}}
   acls: [{{topics: [shop.orders], operations: [Read]}}]
 "
     ))?;
-    own.ready("kafkacluster/small")?;
+    own.ready("kafkacluster/shared")?;
     shop.ready("kafkatopic/shop.orders")?;
     shop.ready("kafkauser/app")?;
     shop.get("secret/app")?;
