@@ -17,7 +17,7 @@ fn issue(name: &str, issuer: Option<&Issued>, edit: impl FnOnce(&mut Certificate
     edit(&mut params);
     let key = KeyPair::generate().unwrap();
     match issuer {
-        Some(issuer) => CertifiedIssuer::signed_by(params, key, &**issuer).unwrap(),
+        Some(issuer) => CertifiedIssuer::signed_by(params, key, issuer).unwrap(),
         None => CertifiedIssuer::self_signed(params, key).unwrap(),
     }
 }
