@@ -29,6 +29,9 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
             tenant::reject_unknown_keys(&mut spec["properties"]["namespaceSelector"]);
         }
         schema["properties"]["status"]["default"] = condition::unknown();
+        if crd.spec.names.kind == "KafkaCluster" {
+            crate::cluster::declare_rejected_fields(&mut schema);
+        }
         let schema: JSONSchemaProps = serde_json::from_value(schema).expect("JSON is a schema");
         version.schema.get_or_insert_default().open_api_v3_schema = Some(schema);
     }

@@ -131,7 +131,7 @@ async fn operate(
         metrics.stand_down();
         tracing::warn!("the lease was lost: all work has stopped");
     }
-    leave(client, &namespace, &options.namespaces).await;
+    leave(client, &namespace, &options.watched_namespaces()).await;
     if !options.no_leader_election {
         election.release().await;
     }
@@ -191,16 +191,18 @@ async fn controllers(
     metrics: &Metrics,
     stop: &Stop,
 ) {
-    let namespaces = scopes(&options.namespaces);
+    let namespaces = scopes(&options.watched_namespaces());
     let address = options.broker_address.clone();
     let reach = Arc::new(Reach::new(Box::new(move |key: &Key| {
         address.replace("{namespace}", &key.namespace).replace("{cluster}", &key.cluster)
     })));
+    let own_namespace = || client.default_namespace().to_owned();
     let context = Arc::new(cluster::Context {
         client: client.clone(),
         defaults: Defaults {
             broker_image: options.broker_image.clone(),
             assigned_users: options.assigned_users,
+            operator_namespace: options.pod_namespace.clone().unwrap_or_else(own_namespace),
         },
         admins: cluster::Admins::new(Arc::clone(&reach)),
         certificates: cluster::Certificates::default(),
@@ -209,7 +211,8 @@ async fn controllers(
         events: events.clone(),
         metrics: metrics.clone(),
     });
-    let clusters = join_all(namespaces.iter().map(|namespace| {
+    let with_clusters = scopes(&options.namespaces);
+    let clusters = join_all(with_clusters.iter().map(|namespace| {
         cluster::run(Arc::clone(&context), namespace.as_deref(), stop.clone()).boxed()
     }));
     let (all_tenants, writer) = Tenants::new();
