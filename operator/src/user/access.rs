@@ -16,11 +16,35 @@ pub(super) const NO_LISTENER: &str = "NoListener";
 pub(super) struct Access {
     /// `bootstrap.servers`.
     pub bootstrap: String,
-    /// The certificates of the authorities that vouch for the brokers, as PEM.
+    /// The CA certificates of all listeners that the user can use, as PEM. Empty if all of them
+    /// have a publicly trusted certificate.
     pub authorities: String,
+    /// Whether the listener of `bootstrap` has a publicly trusted certificate. Its clients need the
+    /// system's trust store, which a configured one would replace.
+    pub is_public: bool,
 }
 
-/// The first listener of a cluster that asks for what a user has.
+/// The listeners that accept a user's credentials, the preferred one first. Listeners for passwords
+/// accept both SCRAM mechanisms.
+fn listeners(cluster: &KafkaCluster, type_: AuthenticationType) -> Vec<&Listener> {
+    let of_type = |wanted: &ListenerAuthenticationType| {
+        let wanted = Some(*wanted);
+        cluster.spec.listeners.iter().filter(move |it| it.authentication_type() == wanted)
+    };
+    accepted_by(type_).iter().flat_map(of_type).collect()
+}
+
+fn accepted_by(type_: AuthenticationType) -> &'static [ListenerAuthenticationType] {
+    use ListenerAuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls};
+    match type_ {
+        AuthenticationType::ScramSha512 => &[ScramSha512, ScramSha256],
+        AuthenticationType::ScramSha256 => &[ScramSha256, ScramSha512],
+        AuthenticationType::Tls | AuthenticationType::TlsExternal => &[Tls],
+        AuthenticationType::ServiceAccount => &[ServiceAccount],
+    }
+}
+
+/// The listener that a user's Secret points to.
 ///
 /// # Errors
 /// There is none: what to do about it, for people.
@@ -28,17 +52,8 @@ pub(super) fn listener(
     cluster: &KafkaCluster,
     type_: AuthenticationType,
 ) -> Result<&Listener, String> {
-    let wanted = match type_ {
-        AuthenticationType::ScramSha512 => ListenerAuthenticationType::ScramSha512,
-        AuthenticationType::ScramSha256 => ListenerAuthenticationType::ScramSha256,
-        AuthenticationType::Tls | AuthenticationType::TlsExternal => {
-            ListenerAuthenticationType::Tls
-        }
-        AuthenticationType::ServiceAccount => ListenerAuthenticationType::ServiceAccount,
-    };
-    let mut listeners = cluster.spec.listeners.iter();
-    listeners.find(|listener| listener.authentication_type() == Some(wanted)).ok_or_else(|| {
-        let (cluster, name) = (cluster.name_any(), wanted.name());
+    listeners(cluster, type_).first().copied().ok_or_else(|| {
+        let (cluster, name) = (cluster.name_any(), accepted_by(type_)[0].name());
         format!(
             "no listener of KafkaCluster {cluster} asks for what this user has: add one with tls: \
              true and authentication: {{type: {name}}}, or choose another authentication here"
@@ -46,10 +61,28 @@ pub(super) fn listener(
     })
 }
 
-/// Where clients connect to a listener.
-#[must_use]
-pub(super) fn access(cluster: &KafkaCluster, listener: &Listener, authorities: String) -> Access {
-    Access { bootstrap: bootstrap(cluster, listener), authorities }
+/// Where the clients of a user connect, and which CAs they trust.
+///
+/// # Errors
+/// As [`listener`].
+pub(super) fn access(
+    cluster: &KafkaCluster,
+    trust: &Trust,
+    type_: AuthenticationType,
+) -> Result<Access, String> {
+    let preferred = listener(cluster, type_)?;
+    let is_public =
+        |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
+    let mut private = listeners(cluster, type_);
+    private.retain(|it| !is_public(it));
+    let mut authorities = private.first().map(|it| trust.at(&it.name)).unwrap_or_default();
+    for more in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
+        if !authorities.contains(more.as_str()) {
+            authorities.push_str(more);
+        }
+    }
+    let bootstrap = bootstrap(cluster, preferred);
+    Ok(Access { bootstrap, authorities, is_public: is_public(preferred) })
 }
 
 /// Addresses outside of Kubernetes are only known from the status.
@@ -70,9 +103,8 @@ pub(super) fn marks(cluster: &KafkaCluster, trust: &Trust) -> impl Fn(Authentica
     let clients = trust.clients.certificates() + &trust.clients.chains();
     let types = [ScramSha512, ScramSha256, Tls, TlsExternal, ServiceAccount];
     let marks = types.map(|type_| {
-        let found = listener(cluster, type_);
-        let found = found.map(|it| format!("{} {}", bootstrap(cluster, it), trust.at(&it.name)));
-        (type_, fingerprint::fnv(&format!("{} {clients}", found.unwrap_or_default())))
+        let found = access(cluster, trust, type_);
+        (type_, fingerprint::fnv(&format!("{found:?} {clients}")))
     });
     move |type_| marks.iter().find(|(known, _)| *known == type_).map_or(0, |(_, mark)| *mark)
 }
@@ -83,24 +115,59 @@ mod tests {
 
     use super::*;
 
+    const SHA_512: &str = "scram-sha-512";
+
+    fn cluster(listeners: &[(i32, &str)]) -> KafkaCluster {
+        let listener = |(port, type_): &(i32, &str)| {
+            let authentication = json!({"type": type_});
+            let name = format!("on-{port}");
+            json!({"name": name, "port": port, "tls": true, "authentication": authentication})
+        };
+        let listeners: Vec<_> = listeners.iter().map(listener).collect();
+        let mut cluster = crate::cluster::fixtures::resource();
+        cluster.spec.listeners = serde_json::from_value(json!(listeners)).unwrap();
+        cluster
+    }
+
+    /// The `ca.crt` of the listeners on these ports.
+    fn trust(given: &[(i32, &str)]) -> Trust {
+        let given = given.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
+        Trust { listeners: given.collect(), ..Trust::default() }
+    }
+
     #[test]
     fn secrets_are_another_when_their_listener_is() {
-        let cluster = |listeners: &[(i32, &str)]| {
-            let listener = |(port, type_): &(i32, &str)| {
-                let authentication = json!({"type": type_});
-                let name = format!("on-{port}");
-                json!({"name": name, "port": port, "tls": true, "authentication": authentication})
-            };
-            let listeners: Vec<_> = listeners.iter().map(listener).collect();
-            let mut cluster = crate::cluster::fixtures::resource();
-            cluster.spec.listeners = serde_json::from_value(json!(listeners)).unwrap();
-            cluster
+        let mark = |listeners: &[(i32, &str)], given: &[(i32, &str)]| {
+            marks(&cluster(listeners), &trust(given))(AuthenticationType::ScramSha512)
         };
-        let mark = |listeners: &[(i32, &str)]| {
-            marks(&cluster(listeners), &Trust::default())(AuthenticationType::ScramSha512)
+        let (old, new) = ((9093, SHA_512), (9095, SHA_512));
+        assert_eq!(mark(&[old], &[]), mark(&[(9094, "tls"), old, new], &[(9094, "A\n")]));
+        assert_ne!(mark(&[old], &[]), mark(&[new], &[]));
+        assert_ne!(mark(&[old, new], &[]), mark(&[old, new], &[(9095, "A\n")]));
+    }
+
+    #[test]
+    fn a_password_works_on_a_listener_for_either_mechanism() {
+        let port = |listeners: &[(i32, &str)]| {
+            listener(&cluster(listeners), AuthenticationType::ScramSha256).ok().map(|it| it.port)
         };
-        let (old, new) = ((9093, "scram-sha-512"), (9095, "scram-sha-512"));
-        assert_eq!(mark(&[old]), mark(&[(9094, "tls"), old, new]));
-        assert_ne!(mark(&[old]), mark(&[new]));
+        assert_eq!(port(&[(9093, SHA_512)]), Some(9093));
+        assert_eq!(port(&[(9093, SHA_512), (9094, "scram-sha-256")]), Some(9094));
+        assert_eq!(port(&[(9093, "tls")]), None);
+    }
+
+    #[test]
+    fn a_user_trusts_the_cas_of_all_its_listeners_and_no_others() {
+        let cluster =
+            cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
+        let trusted = |given: &[(i32, &str)]| {
+            let found = access(&cluster, &trust(given), AuthenticationType::ScramSha512).unwrap();
+            (found.authorities, found.is_public)
+        };
+        let given = [(9094, "B\n"), (9095, "A\n"), (9096, "C\n")];
+        assert_eq!(trusted(&given), ("A\nB\n".to_owned(), false));
+        assert_eq!(trusted(&[(9093, "A\n"), (9095, "A\n")]), ("A\n".to_owned(), false));
+        assert_eq!(trusted(&[(9093, "\n"), (9095, "A\n")]), ("A\n".to_owned(), true));
+        assert_eq!(trusted(&[(9093, "\n"), (9094, "\n"), (9095, "\n")]), (String::new(), true));
     }
 }

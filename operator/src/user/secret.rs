@@ -71,18 +71,22 @@ pub(super) fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret
 }
 
 fn entries(user: &str, access: &Access, proof: &Proof) -> Entries {
-    let Access { bootstrap, authorities } = access;
+    let Access { bootstrap, authorities, is_public } = access;
     let protocol = match proof {
         Proof::Password(..) | Proof::Token => "SASL_SSL",
         Proof::Certificate(_) | Proof::Unknown => "SSL",
     };
     let shared = [("bootstrap.servers", bootstrap.clone()), (PROTOCOL, protocol.to_owned())];
     let mut entries = Entries::from(shared.clone());
-    entries.insert(AUTHORITIES, authorities.clone());
-    entries.insert("ssl.ca.pem", authorities.clone());
     let mut java = Entries::from(shared);
-    java.insert("ssl.truststore.type", "PEM".to_owned());
-    java.insert("ssl.truststore.certificates", authorities.clone());
+    if !authorities.is_empty() {
+        entries.insert(AUTHORITIES, authorities.clone());
+    }
+    if !is_public {
+        entries.insert("ssl.ca.pem", authorities.clone());
+        java.insert("ssl.truststore.type", "PEM".to_owned());
+        java.insert("ssl.truststore.certificates", authorities.clone());
+    }
     match proof {
         Proof::Password(mechanism, password) => {
             let (text, mechanism) =
@@ -234,7 +238,8 @@ mod tests {
     fn wanted(proof: &Proof) -> Secret {
         let user = resource(&json!({}), &json!({}));
         let bootstrap = "events-bootstrap.kafka.svc:9093".to_owned();
-        secret(&user, &Access { bootstrap, authorities: "BEGIN\nabc\nEND\n".to_owned() }, proof)
+        let authorities = "BEGIN\nabc\nEND\n".to_owned();
+        secret(&user, &Access { bootstrap, authorities, is_public: false }, proof)
     }
 
     fn password(text: &str) -> Proof {
@@ -264,6 +269,22 @@ mod tests {
         assert!(text.is(r#"a"b\c"#) && nonce.is("n"));
         assert!(holds(&secret, &secret) && !holds(&secret, &wanted(&password("other"))));
         assert!(kept_password(&wanted(&password("with a line break\n"))).is_none());
+    }
+
+    #[test]
+    fn clients_of_a_publicly_trusted_listener_keep_their_own_trust_store() {
+        let public = |authorities: &str| {
+            let (bootstrap, authorities) = ("b:9093".to_owned(), authorities.to_owned());
+            let access = Access { bootstrap, authorities, is_public: true };
+            secret(&resource(&json!({}), &json!({})), &access, &password("p"))
+        };
+        for authorities in ["", "of another listener\n"] {
+            let secret = public(authorities);
+            let keys = secret.data.as_ref().unwrap();
+            assert!(!keys.contains_key("ssl.ca.pem"));
+            assert!(!data(&secret, "client.properties").contains("truststore"));
+            assert_eq!(keys.contains_key("ca.crt"), !authorities.is_empty());
+        }
     }
 
     #[test]

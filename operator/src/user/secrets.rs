@@ -16,7 +16,7 @@ use kube::{Client, Error, ResourceExt};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::access::{NO_LISTENER, access, listener, marks};
+use super::access::{NO_LISTENER, access, marks};
 use super::password::{self, Password};
 use super::plan::{self, Expected, Observed};
 use super::rotation::{Turn, rotate};
@@ -249,8 +249,8 @@ async fn prepare(
     (user, mark, held): (&User, u64, Vec<i32>),
 ) -> kube::Result<Result<Prepared, Step>> {
     let resource = &*user.resource;
-    let listener = match listener(site.cluster, resource.spec.authentication.type_) {
-        Ok(listener) => listener,
+    let access = match access(site.cluster, site.trust, resource.spec.authentication.type_) {
+        Ok(access) => access,
         Err(message) => return Ok(Err(Step::stall(NO_LISTENER, message))),
     };
     let name = resource.name_any();
@@ -269,7 +269,6 @@ async fn prepare(
         Err(step) => return Ok(Err(step)),
     };
     let proof = make_distinct(proof, found.as_ref(), &held);
-    let access = access(site.cluster, listener, site.trust.at(&listener.name));
     let mut wanted = secret(resource, &access, &proof);
     let turn = turn.map(|turn| {
         turn.note(&mut wanted);
@@ -479,7 +478,8 @@ mod tests {
         let user = validate(&resource(&json!({"finalizers": [FINALIZER]}), &spec));
         let rotation = user.resource.spec.authentication.rotation.as_ref();
         let old = Password::new(None, &[[7; 32], [8; 32]]);
-        let access = Access { bootstrap: "b:9093".to_owned(), authorities: "C\n".to_owned() };
+        let (bootstrap, authorities) = ("b:9093".to_owned(), "C\n".to_owned());
+        let access = Access { bootstrap, authorities, is_public: false };
         let last = old.expected().iterations;
         let found = secret(&user.resource, &access, &Proof::Password(ScramMechanism::Sha512, old));
         let mut held = BTreeMap::from([(ScramMechanism::Sha512, last)]);

@@ -28,12 +28,13 @@ pub(super) fn add(
     let password = password.map_or_else(|| random_text(&random()), str::to_owned);
     put(wanted, PASSWORD, password.clone().into_bytes());
     let password = sasl::Secret::new(password);
-    let authorities = text(wanted, AUTHORITIES).unwrap_or_default();
-    let store = match kept(wanted, found, (TRUST_STORE, &[AUTHORITIES])) {
-        Some(store) => store,
-        None => trust_store(authorities, &password)?,
-    };
-    put(wanted, TRUST_STORE, store);
+    if let Some(authorities) = text(wanted, AUTHORITIES) {
+        let store = match kept(wanted, found, (TRUST_STORE, &[AUTHORITIES])) {
+            Some(store) => store,
+            None => trust_store(authorities, &password)?,
+        };
+        put(wanted, TRUST_STORE, store);
+    }
     if let Some(own) = kept_certificate(wanted) {
         let store = match kept(wanted, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
             Some(store) => store,
@@ -98,6 +99,13 @@ mod tests {
         let own = Pkcs12Archive::from_pkcs12(value(&secret, KEY_STORE), password).unwrap();
         assert_eq!((own.certs.len(), own.keys.len()), (1, 1));
         assert!(Pkcs12Archive::from_pkcs12(value(&secret, KEY_STORE), "other").is_err());
+    }
+
+    #[test]
+    fn there_is_no_trust_store_without_a_ca() {
+        let mut secret = Secret::default();
+        add(&mut secret, None, || [7; 32]).unwrap();
+        assert!(!secret.data.unwrap().contains_key(TRUST_STORE));
     }
 
     #[test]
