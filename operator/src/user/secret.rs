@@ -216,11 +216,23 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
         None if is_of_a_user(found) => None,
         _ => {
             let message = format!(
-                "Secret {name} belongs to somebody else: delete it, or give the KafkaUser another \
-                 name and this one as userName"
+                "Secret {name} {}: create the KafkaUser with another name, and set userName to \
+                 keep its name in Kafka",
+                ownership(found)
             );
             Some(Step::stall("SecretTaken", message))
         }
+    }
+}
+
+/// Who owns a Secret, as the predicate of a sentence.
+fn ownership(found: &Secret) -> String {
+    let owners = found.owner_references();
+    let owner = owners.iter().find(|owner| owner.controller == Some(true)).or(owners.first());
+    match (owner, found.labels().get(CLUSTER)) {
+        (Some(owner), _) => format!("belongs to {} {}", owner.kind, owner.name),
+        (None, Some(cluster)) => format!("belongs to KafkaCluster {cluster}"),
+        (None, None) => "exists and was not created by the operator".to_owned(),
     }
 }
 
@@ -318,6 +330,21 @@ mod tests {
             "ssl.ca.pem",
         ];
         assert_eq!(keys, expected);
+    }
+
+    #[test]
+    fn the_owner_of_a_secret_is_named_and_its_deletion_is_never_advised() {
+        let user = resource(&json!({}), &json!({}));
+        let owner = json!({"apiVersion": "v1", "kind": "Certificate", "name": "web", "uid": "2"});
+        for (metadata, expected) in [
+            (json!({"ownerReferences": [owner]}), "belongs to Certificate web"),
+            (json!({"labels": {CLUSTER: "events"}}), "belongs to KafkaCluster events"),
+            (json!({}), "was not created by the operator"),
+        ] {
+            let found: Secret = serde_json::from_value(json!({"metadata": metadata})).unwrap();
+            let Some(Step::Stall { message, .. }) = taken(&user, &found) else { panic!("free") };
+            assert!(message.contains(expected) && !message.contains("delete"), "{message}");
+        }
     }
 
     #[test]
