@@ -98,7 +98,8 @@ impl Turn {
 }
 
 /// The password that a user is to have: the one that its Secret has, or the `new` one when it is
-/// time. A password that the resource's owner chose is due as soon as it is another one.
+/// time. A password that the resource's owner chose is due as soon as it is another one, or
+/// none is chosen any more.
 #[must_use]
 pub(super) fn rotate(
     rotation: Option<&Rotation>,
@@ -110,7 +111,7 @@ pub(super) fn rotate(
     let is_due = if new.is_chosen {
         !new.text.is(password.text.reveal())
     } else {
-        turn.is_over(rotation, now)
+        password.is_chosen || turn.is_over(rotation, now)
     };
     if !is_due {
         return (password, turn);

@@ -19,6 +19,9 @@ use crate::pki::Identity;
 const MANAGED_BY: (&str, &str) = ("app.kubernetes.io/managed-by", "barnabas-operator");
 /// Label with the name of the KafkaCluster.
 const CLUSTER: &str = "kafka.barnabas.dev/cluster";
+/// Annotation that says whether the password came from `passwordFrom`. Always written, since an
+/// apply cannot remove what a restore from a backup has set.
+const CHOSEN: &str = "kafka.barnabas.dev/password-from";
 const PROTOCOL: &str = "security.protocol";
 const PASSWORD: &str = "password";
 /// The mechanism of the password.
@@ -57,11 +60,18 @@ pub(super) fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret
     let labels = labels.map(|(name, value)| (name.to_owned(), value.to_owned()));
     let data = entries(&user.user_name(), access, proof).into_iter();
     let data = data.map(|(name, text)| (name.to_owned(), ByteString(text.into_bytes())));
+    let annotations = match proof {
+        Proof::Password(_, password) => {
+            Some(BTreeMap::from([(CHOSEN.to_owned(), password.is_chosen.to_string())]))
+        }
+        Proof::Certificate(_) | Proof::Token | Proof::Unknown => None,
+    };
     Secret {
         metadata: ObjectMeta {
             name: Some(user.name_any()),
             namespace: user.namespace(),
             labels: Some(labels.into()),
+            annotations,
             owner_references: user.controller_owner_ref(&()).map(|owner| vec![owner]),
             ..ObjectMeta::default()
         },
@@ -164,6 +174,12 @@ pub(super) fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secre
     Some((password, sasl::Secret::new(text(found, NONCE)?)))
 }
 
+/// Whether the password of a Secret came from `passwordFrom`.
+#[must_use]
+pub(super) fn is_chosen(found: &Secret) -> bool {
+    kept_password(found).is_some() && found.annotations().get(CHOSEN).is_some_and(|it| it == "true")
+}
+
 /// Whether the clients of a Secret log in by this mechanism.
 #[must_use]
 pub(super) fn is_for(found: &Secret, mechanism: ScramMechanism) -> bool {
@@ -190,7 +206,9 @@ pub(super) fn holds(found: &Secret, wanted: &Secret) -> bool {
         let owners = secret.metadata.owner_references.iter().flatten();
         owners.map(|owner| owner.uid.clone()).collect::<Vec<_>>()
     };
-    found.data == wanted.data && owners(found) == owners(wanted)
+    found.data == wanted.data
+        && owners(found) == owners(wanted)
+        && is_chosen(found) == is_chosen(wanted)
 }
 
 /// Whether the operator made a Secret for a user, and not for a cluster.

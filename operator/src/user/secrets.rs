@@ -352,7 +352,8 @@ fn kept_or_new(
     let noted = found.and_then(Turn::noted);
     let kept = found.and_then(|found| {
         let (text, nonce) = secret::kept_password(found)?;
-        let password = Password { text, nonce, is_chosen: new.is_chosen };
+        let is_chosen = new.is_chosen || secret::is_chosen(found);
+        let password = Password { text, nonce, is_chosen };
         Some((password, noted.unwrap_or_else(|| Turn::unnoted(found, now))))
     });
     let (password, turn) = rotate(rotation, kept, new, now);
@@ -469,6 +470,27 @@ mod tests {
         let found = Secret { data: Some(data.into()), ..Secret::default() };
         let kept = password(make_distinct(proof(), Some(&found), &[held]));
         assert_eq!(kept.expected().iterations, held, "Kafka has it");
+    }
+
+    #[test]
+    fn removing_password_from_replaces_the_chosen_password_once() {
+        let user = resource(&json!({}), &json!({}));
+        let (bootstrap, authorities) = ("b:9093".to_owned(), "C\n".to_owned());
+        let access = Access { bootstrap, authorities, is_public: false };
+        let next = |found: Option<&Secret>, chosen: Option<&str>| {
+            let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
+            let (proof, _) = kept_or_new(None, ScramMechanism::Sha512, (found, new), 0);
+            secret(&user, &access, &proof)
+        };
+        let chosen = next(None, Some("mine"));
+        // Earlier releases wrote no annotation.
+        let mut older = chosen.clone();
+        older.metadata.annotations = None;
+        let upgraded = next(Some(&older), Some("mine"));
+        assert!(upgraded == chosen && !secret::holds(&older, &upgraded));
+        let generated = next(Some(&chosen), None);
+        assert_ne!(secret::text(&generated, "password"), Some("mine"));
+        assert!(secret::holds(&generated, &next(Some(&generated), None)));
     }
 
     #[test]
