@@ -17,6 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 
 use crate::event::Events;
+use crate::fingerprint;
 use crate::key::Key;
 use crate::member::{Context, Member, Name};
 use crate::metrics::Metrics;
@@ -30,6 +31,8 @@ struct Seen {
     generation: Option<i64>,
     is_leaving: bool,
     has_finalizers: bool,
+    /// Fingerprint of the annotations: changing one requests a reconciliation.
+    annotations: u64,
 }
 
 impl Seen {
@@ -39,6 +42,7 @@ impl Seen {
             generation: meta.generation,
             is_leaving: meta.deletion_timestamp.is_some(),
             has_finalizers: !resource.finalizers().is_empty(),
+            annotations: fingerprint::fnv(&format!("{:?}", resource.annotations())),
         }
     }
 

@@ -30,11 +30,12 @@ use crate::{MANAGER, write};
 
 /// Secrets that are read or written at the same time.
 const REQUESTS: usize = 16;
-/// How often a password that the resource's owner chose is read again.
+/// How often a password that the resource's owner chose is read again, and at most a Secret without
+/// a password.
 const CHOSEN_EVERY: Duration = Duration::from_secs(60);
 /// How many other Secrets a pass over everything reads again, those first that were read longest
-/// ago.
-const CHECKED: usize = 10;
+/// ago. This bounds how soon the password of a deleted Secret is replaced.
+pub(super) const CHECKED: usize = 32;
 /// The answer to a write of a Secret that somebody else has made meanwhile.
 const CONFLICT: u16 = 409;
 
@@ -214,13 +215,14 @@ impl Secrets {
             let own = plan::mechanism(user, known.and_then(|known| known.expected));
             let found = found.zip(own).and_then(|(all, own)| all.get(&own)).copied();
             match known.filter(|known| full && known.still_holds(found, mark(user))) {
+                Some(known)
+                    if known.expected.is_none() && known.read_at.elapsed() < CHOSEN_EVERY => {}
                 Some(known) => others.push((known.read_at, *user)),
                 None => due.push(*user),
             }
         }
         others.sort_by_key(|(read_at, _)| *read_at);
-        let old = others.into_iter().filter(|(read_at, _)| read_at.elapsed() >= CHOSEN_EVERY);
-        due.extend(old.take(CHECKED).map(|(_, user)| user));
+        due.extend(others.into_iter().take(CHECKED).map(|(_, user)| user));
         due
     }
 
@@ -531,7 +533,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn secrets_are_read_again_only_where_something_may_have_changed() {
-        let users: Vec<User> = (0..30)
+        let users: Vec<User> = (0..50)
             .map(|number: i32| {
                 let name = number.to_string();
                 validate(&resource(&json!({"name": name, "uid": name}), &json!({})))
@@ -547,14 +549,14 @@ mod tests {
         let due = |secrets: &Secrets, observed: &Observed, mark: u64| {
             secrets.due(&users, observed, true, |_| mark).len()
         };
-        assert_eq!(due(&secrets, &observed, 7), 30);
+        assert_eq!(due(&secrets, &observed, 7), 50);
         for user in &users {
             let (expected, read_at) = (Some(expected), Instant::now());
             let known = Known { expected, expires: None, mark: 7, read_at, turns_at: None };
             secrets.remember(user, known);
         }
-        assert_eq!(due(&secrets, &observed, 7), 0);
-        assert_eq!(due(&secrets, &observed, 8), 30, "their listener or its authority is another");
+        assert_eq!(due(&secrets, &observed, 7), CHECKED, "one may have been deleted");
+        assert_eq!(due(&secrets, &observed, 8), 50, "their listener or its authority is another");
         assert_eq!(
             secrets.due(&users[..2], &observed, false, |_| 7).len(),
             2,
@@ -562,7 +564,15 @@ mod tests {
         );
         observed.credentials.remove("7");
         assert_eq!(secrets.due(&users, &observed, true, |_| 7)[0].name, "7");
-        tokio::time::advance(CHOSEN_EVERY).await;
         assert_eq!(due(&secrets, &observed, 7), 1 + CHECKED);
+        for user in &users {
+            let read_at = Instant::now();
+            let known = Known { expected: None, expires: None, mark: 7, read_at, turns_at: None };
+            secrets.remember(user, known);
+        }
+        observed.credentials.clear();
+        assert_eq!(due(&secrets, &observed, 7), 0, "these have no password to revoke");
+        tokio::time::advance(CHOSEN_EVERY).await;
+        assert_eq!(due(&secrets, &observed, 7), CHECKED);
     }
 }

@@ -147,3 +147,10 @@ fn what_the_operator_writes_itself_is_no_news() {
     assert!(seen(2, false, &["a"]).is_news_after(Some(new)), "it came with another spec");
     assert!(seen(1, true, &["a"]).is_news_after(Some(new)));
 }
+
+#[test]
+fn a_changed_annotation_requests_a_reconciliation() {
+    let mut annotated = topic("a");
+    annotated.annotations_mut().insert("example.com/refresh".to_owned(), "1".to_owned());
+    assert!(Seen::of(&annotated).is_news_after(Some(Seen::of(&topic("a")))));
+}
