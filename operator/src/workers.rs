@@ -131,12 +131,23 @@ struct Workers<K: Member> {
     seen: BTreeMap<Name, Seen>,
     /// The clusters of which some broker serves.
     serving: BTreeSet<Key>,
+    /// Whether the resources of some scope have been listed.
+    is_listed: bool,
 }
 
 impl<K: Member> Workers<K> {
     fn new(context: Arc<Context<K>>, work: Work<K>, count: IntGauge) -> Self {
         let (running, seen, serving) = Default::default();
-        Self { context, work, count, running, tasks: JoinSet::new(), seen, serving }
+        Self {
+            context,
+            work,
+            count,
+            running,
+            tasks: JoinSet::new(),
+            seen,
+            serving,
+            is_listed: false,
+        }
     }
 
     /// Lets passes that have begun come to their end.
@@ -171,6 +182,9 @@ impl<K: Member> Workers<K> {
         }
         if deleted {
             self.retire(&key);
+        } else if self.is_listed {
+            // Also without resources: users that were deleted meanwhile are still to be revoked.
+            self.start(key);
         }
     }
 
@@ -187,6 +201,10 @@ impl<K: Member> Workers<K> {
                 for member in self.context.members.state() {
                     self.look(&member);
                 }
+                self.is_listed = true;
+                for key in self.serving.clone() {
+                    self.start(key);
+                }
             }
         }
         self.count.set(i64::try_from(self.seen.len()).unwrap_or(i64::MAX));
@@ -201,7 +219,12 @@ impl<K: Member> Workers<K> {
     }
 
     fn wake(&mut self, member: &K) {
-        let key = member.key();
+        // A worker ends only when its sender does.
+        let _ = self.start(member.key()).send(member.full_name());
+    }
+
+    /// Starts the worker of a cluster, unless it runs.
+    fn start(&mut self, key: Key) -> &mpsc::UnboundedSender<Name> {
         let (context, work, tasks) = (&self.context, self.work, &mut self.tasks);
         let (sender, _) = self.running.entry(key.clone()).or_insert_with(|| {
             let (sender, receiver) = mpsc::unbounded_channel();
@@ -209,8 +232,7 @@ impl<K: Member> Workers<K> {
             while tasks.try_join_next().is_some() {}
             (sender, tasks.spawn(work(key, Arc::clone(context), receiver)))
         });
-        // A worker ends only when its sender does.
-        let _ = sender.send(member.full_name());
+        sender
     }
 
     /// Ends the worker of a cluster that is gone once no resource waits for it any more. The next

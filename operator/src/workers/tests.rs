@@ -109,6 +109,21 @@ async fn topics_are_looked_at_when_their_cluster_begins_to_serve() {
 }
 
 #[tokio::test]
+async fn a_cluster_that_serves_has_a_worker_even_without_resources() {
+    let mut played = Played::new();
+    let status = KafkaClusterStatus { brokers: Some("1/1".to_owned()), ..Default::default() };
+    let cluster = KafkaCluster { status: Some(status), ..crate::cluster::fixtures::resource() };
+    played.cluster(&Event::Apply(cluster.clone()));
+    assert!(played.workers.running.is_empty(), "its resources are not listed yet");
+    played.topic(&Event::InitDone);
+    assert_eq!(played.workers.running.len(), 1);
+    played.cluster(&Event::Delete(cluster.clone()));
+    assert!(played.workers.running.is_empty());
+    played.cluster(&Event::Apply(cluster));
+    assert_eq!(played.workers.running.len(), 1);
+}
+
+#[tokio::test]
 async fn a_topic_is_looked_at_for_its_spec_and_not_for_its_own_status() {
     let mut played = Played::new();
     let at = |generation: i64, partitions: i32| {
