@@ -8,11 +8,15 @@ mod apply;
 mod claims;
 mod controller;
 mod credentials;
+#[cfg(test)]
+mod fake;
 mod groups;
 mod handover;
+mod ledger;
 mod observe;
 mod password;
 mod plan;
+mod restriction;
 mod rotation;
 mod secret;
 mod secrets;
@@ -25,6 +29,6 @@ mod worker;
 
 pub(crate) use controller::run;
 
-/// The finalizer of users. A resource that has it looks after its user: what the user may do is
-/// taken back before the resource goes.
+/// The finalizer of users. It delays the deletion of a resource until its user is revoked, or
+/// until the revocation is recorded if there is no cluster.
 pub(crate) const FINALIZER: &str = "kafka.barnabas.dev/user";

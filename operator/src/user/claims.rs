@@ -37,8 +37,8 @@ pub(super) struct Rival {
     pub resource: Arc<KafkaUser>,
     /// What it claims.
     pub claims: Vec<Claim>,
-    /// Whether the resource does not exist any more: whatever others claim is theirs.
-    pub is_gone: bool,
+    /// Whether the operator knows that it gave the resource access. A finalizer does not prove it.
+    pub had_access: bool,
 }
 
 /// The resource that has what another one claims, too.
@@ -103,15 +103,22 @@ fn held_users(resource: &KafkaUser, said: Option<&KafkaUserStatus>) -> BTreeSet<
     before.into_iter().filter(|name| name.starts_with(&own)).collect()
 }
 
-/// Who has what several resources claim. Those beside the KafkaCluster come first, then those that
-/// have it already, then the oldest.
+/// Who has what several resources claim. One that is giving it back comes first, so that no claim
+/// can prevent a revocation, unless another resource has taken over. Then come those beside the
+/// KafkaCluster, then those that have it already, then the oldest.
 #[must_use]
 pub(super) fn lost<'a>(rivals: impl Iterator<Item = &'a Rival>) -> Lost {
     let claims = rivals.flat_map(|rival| rival.claims.iter().map(move |claim| (rival, claim)));
     let mut claims: Vec<(&Rival, &Claim)> = claims.collect();
+    let kept = kept(claims.iter().copied());
     claims.sort_by_cached_key(|(rival, claim)| {
         let resource = &rival.resource;
-        let rank = (rival.is_gone, resource.is_elsewhere(), !claim.is_held);
+        let is_tenant = resource.is_elsewhere();
+        let is_taken_over = kept.contains(&(&claim.thing, false))
+            || (is_tenant && kept.contains(&(&claim.thing, true)));
+        let revokes = !claim.is_wanted && claim.is_held && (rival.had_access || !is_tenant);
+        let turn = (!revokes || is_taken_over, !claim.is_wanted);
+        let rank = (turn, is_tenant, !(claim.is_held && rival.had_access), !claim.is_held);
         (rank, resource.creation_timestamp(), resource.name_any(), resource.namespace())
     });
     let mut owners: BTreeMap<&Thing, (&Rival, &Claim)> = BTreeMap::new();
@@ -130,6 +137,36 @@ pub(super) fn lost<'a>(rivals: impl Iterator<Item = &'a Rival>) -> Lost {
         }
     }
     lost
+}
+
+/// The things that resources have access through and still want, each with whether the resource is
+/// a tenant's.
+fn kept<'a>(claims: impl Iterator<Item = (&'a Rival, &'a Claim)>) -> BTreeSet<(&'a Thing, bool)> {
+    let kept = claims.filter(|(rival, claim)| rival.had_access && claim.is_held && claim.is_wanted);
+    kept.map(|(rival, claim)| (&claim.thing, rival.resource.is_elsewhere())).collect()
+}
+
+/// The uids of resources beside the KafkaCluster that take over a tenant's user. They manage it at
+/// once: otherwise no resource would, and the tenant would keep its access for good.
+#[must_use]
+pub(super) fn heirs<'a>(rivals: impl Iterator<Item = &'a Rival>, lost: &Lost) -> BTreeSet<String> {
+    let mut all = Vec::new();
+    for rival in rivals {
+        let users = rival.claims.iter().filter(|claim| matches!(claim.thing, Thing::User(_)));
+        all.extend(users.map(|claim| (rival, claim)));
+    }
+    let kept = kept(all.iter().copied());
+    let mut heirs = BTreeSet::new();
+    for (rival, claim) in all {
+        if claim.is_wanted && !rival.resource.is_elsewhere() && kept.contains(&(&claim.thing, true))
+        {
+            let uid = rival.resource.uid().unwrap_or_default();
+            if !lost.contains_key(&(uid.clone(), claim.thing.clone())) {
+                heirs.insert(uid);
+            }
+        }
+    }
+    heirs
 }
 
 /// The last status of a resource with all that it `has` or is about to get. None if that says
@@ -206,7 +243,7 @@ mod tests {
             (*resource(&metadata, &json!({"authentication": authentication}))).clone();
         resource.status = serde_json::from_value(status.clone()).unwrap();
         let claims = claims(&resource, resource.status.as_ref(), true);
-        Rival { resource: Arc::new(resource), claims, is_gone: false }
+        Rival { resource: Arc::new(resource), claims, had_access: true }
     }
 
     fn account(name: &str) -> Thing {
@@ -272,11 +309,12 @@ mod tests {
             let cluster = json!({"clusterRef": {"name": "events", "namespace": "kafka"}});
             let resource = resource(&metadata, &cluster);
             let claims = claims(&resource, None, namespace == "shop");
-            Rival { resource, claims, is_gone: false }
+            Rival { resource, claims, had_access: namespace == "shop" }
         };
         // It is older, and has the user already.
-        let theirs = rival("shop", "app", 1);
-        let lost = lost([&theirs, &rival("kafka", "shop.app", 2)].into_iter());
+        let rivals = [rival("shop", "app", 1), rival("kafka", "shop.app", 2)];
+        let lost = lost(rivals.iter());
+        assert_eq!(heirs(rivals.iter(), &lost), BTreeSet::from(["kafka".to_owned()]));
         let losers: Vec<&str> = lost.keys().map(|(uid, _)| uid.as_str()).collect();
         assert_eq!(losers, ["shop"]);
     }

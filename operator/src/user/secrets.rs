@@ -244,6 +244,23 @@ impl Secrets {
     }
 }
 
+/// The iterations of the passwords that the Secret of a user stands for: none if it was deleted.
+/// `None` if it cannot be read.
+pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<i32>> {
+    let resource = &*user.resource;
+    let api: Api<Secret> =
+        Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
+    let found = api.get_opt(&resource.name_any()).await.ok()?;
+    let Some(found) = found.filter(|found| secret::taken(resource, found).is_none()) else {
+        return Some(Vec::new());
+    };
+    let current = secret::kept_password(&found)
+        .map(|(text, nonce)| Password { text, nonce, is_chosen: false }.expected().iterations);
+    let (rotation, now) = (resource.spec.authentication.rotation.as_ref(), Timestamp::now());
+    let last = Turn::noted(&found).and_then(|turn| turn.last(rotation, now.as_second()));
+    Some(current.into_iter().chain(last).collect())
+}
+
 /// The Secret of a user. Of the passwords that Kafka has of it, `held` has the iterations.
 async fn prepare(
     client: &Client,

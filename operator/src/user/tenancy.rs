@@ -6,8 +6,9 @@ use barnabas_crds::user::AuthenticationType;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use super::groups::{self, Group};
+use super::claims::{Claim, Rival, Thing};
 use super::plan::Observed;
+use super::restriction::DENY;
 use super::step::{Change, Step};
 use super::validate::{User, entries};
 use crate::condition::Health;
@@ -127,20 +128,32 @@ pub(super) fn state(
 /// How a user stands that never was one, since its namespace had no KafkaTenant. Nothing is ever
 /// done for it.
 #[must_use]
-pub(super) fn stranger(user: &User, rulings: &Rulings) -> Option<Health> {
-    rulings.foreign(&user.resource.uid()?).filter(|_| !had_access(user))
+pub(super) fn stranger(user: &User, had_access: bool, rulings: &Rulings) -> Option<Health> {
+    rulings.foreign(&user.resource.uid()?).filter(|_| !had_access)
 }
 
 /// What to do about a resource whose user has rights that its namespace cannot give: somebody else
-/// has made the user. Whoever sets its password would have these rights.
+/// has made the user. Whoever sets its password would have these rights. A tenant's resource
+/// that never `had_access` deletes no user, whatever its finalizers are.
 #[must_use]
-pub(super) fn usurped(user: &User, observed: &Observed, rulings: &Rulings) -> Option<Step> {
-    let is_own = !user.resource.is_elsewhere() || had_access(user);
-    if is_own || not_granted(user, observed, rulings).is_empty() {
+pub(super) fn usurped(
+    user: &User,
+    had_access: bool,
+    observed: &Observed,
+    rulings: &Rulings,
+) -> Option<Step> {
+    if had_access || !user.resource.is_elsewhere() {
         return None;
     }
     if user.is_leaving {
         return Some(Step::Release);
+    }
+    if user.is_adopted && observed.acls.is_none() {
+        let message = "the cluster does not show ACLs until it controls access".to_owned();
+        return Some(Step::Wait { reason: "WaitingForCluster", message });
+    }
+    if not_granted(user, observed, rulings).is_empty() {
+        return None;
     }
     let message = format!(
         "user {} exists in Kafka and has ACLs that this namespace cannot give: choose another \
@@ -148,12 +161,6 @@ pub(super) fn usurped(user: &User, observed: &Observed, rulings: &Rulings) -> Op
         user.name
     );
     Some(Step::stall("UserExists", message))
-}
-
-/// Whether the operator has ever given the user of a resource anything, as its status says. The
-/// finalizer does not prove it: everybody can create a resource that has it.
-fn had_access(user: &User) -> bool {
-    user.resource.status.as_ref().is_some_and(|status| status.secret_name.is_some())
 }
 
 fn grant_of<'a>(user: &User, rulings: &'a Rulings) -> Option<&'a Grant> {
@@ -175,21 +182,63 @@ pub(super) fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
     (!user.is_leaving).then(|| Step::stall(broken.rule, broken.message.clone()))
 }
 
-/// Takes back what a user that breaks a rule may do beyond what its namespace is granted now, and
-/// the configs of groups that are not its own any more. Everything else stays as it was.
+/// Narrows the `restriction` of a user to what its namespace is granted now. Deny ACLs stay beyond
+/// the grant, since removing one could widen access within it. A rejected user without a grant
+/// loses all ACLs.
 #[must_use]
-pub(super) fn revoke(user: &User, observed: &Observed, rulings: &Rulings) -> Step {
-    let taken = not_granted(user, observed, rulings);
-    let grant = grant_of(user, rulings);
-    let is_foreign = |id: &String| grant.is_none_or(|grant| !grant.has_groups(id));
-    let groups = user.groups.iter().filter(|(id, group)| group.is_held && is_foreign(id));
-    let groups = groups.map(|(id, _)| (id.clone(), Group { configs: None, is_held: true }));
-    let groups = groups::changes(&groups.collect(), &observed.groups);
-    let change = Change { taken, groups, ..Change::default() };
-    if change == Change::default() || !user.is_adopted {
-        return Step::Nothing;
+pub(super) fn confine(
+    mut restriction: Change,
+    user: &User,
+    observed: &Observed,
+    rulings: &Rulings,
+) -> Change {
+    let is_refused = user.resource.uid().is_some_and(|uid| rulings.refused.contains_key(&uid));
+    if !is_refused && grant_of(user, rulings).is_none() {
+        return restriction;
     }
-    Step::Change(change)
+    let mut beyond = not_granted(user, observed, rulings);
+    if grant_of(user, rulings).is_some() {
+        beyond.retain(|acl| acl.permission_type != DENY);
+    } else {
+        restriction.given.clear();
+    }
+    restriction.taken.extend(beyond);
+    restriction
+}
+
+/// The claims of a resource that count. One that is not admitted claims no new groups, or it could
+/// block those of other namespaces, and it gives back the groups that are no longer granted.
+#[must_use]
+pub(super) fn admitted(
+    resource: &KafkaUser,
+    mut claims: Vec<Claim>,
+    rulings: &Rulings,
+) -> Vec<Claim> {
+    claims.retain_mut(|claim| {
+        let Thing::Group(id) = &claim.thing else { return true };
+        let grant = rulings.grants.get(&resource.namespace().unwrap_or_default());
+        if grant.is_some_and(|grant| grant.as_ref().is_none_or(|it| !it.has_groups(id))) {
+            claim.is_wanted = false;
+        }
+        claim.is_held || (claim.is_wanted && is_admitted(resource, rulings))
+    });
+    claims
+}
+
+/// Whether a resource competes for users. One beside the cluster would outrank the tenant that has
+/// the user, so it has to be admitted first.
+#[must_use]
+pub(super) fn competes(rival: &Rival, rulings: &Rulings) -> bool {
+    let resource = &*rival.resource;
+    rival.had_access
+        || resource.is_elsewhere()
+        || resource.metadata.deletion_timestamp.is_some()
+        || is_admitted(resource, rulings)
+}
+
+fn is_admitted(resource: &KafkaUser, rulings: &Rulings) -> bool {
+    let uid = resource.uid().unwrap_or_default();
+    !rulings.refused.contains_key(&uid) && !rulings.unknown.contains(&uid)
 }
 
 #[cfg(test)]
@@ -200,10 +249,10 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::super::FINALIZER;
+    use super::super::claims::claims;
     use super::super::plan::tests::resource;
     use super::super::validate::validate;
     use super::*;
-    use crate::kafka::Configs;
     use crate::tenant::{Grants, tenant};
 
     fn grant(spec: &Value) -> Grant {
@@ -308,15 +357,10 @@ mod tests {
             ..Rulings::default()
         };
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
-        let mut resource = (*resource(&metadata, &json!({}))).clone();
-        let stall_reason = |resource: &KafkaUser| {
-            let user = validate(&Arc::new(resource.clone()));
-            stranger(&user, &rulings).and_then(|health| health.stalled)
-        };
-        assert_eq!(stall_reason(&resource).as_deref(), Some("NotGranted"));
-        let secret_name = Some("app".to_owned());
-        resource.status = Some(KafkaUserStatus { secret_name, ..Default::default() });
-        assert_eq!(stall_reason(&resource), None, "its rights are taken back");
+        let user = validate(&resource(&metadata, &json!({})));
+        let stall_reason = |had_access| stranger(&user, had_access, &rulings)?.stalled;
+        assert_eq!(stall_reason(false).as_deref(), Some("NotGranted"));
+        assert_eq!(stall_reason(true), None, "its rights are taken back");
     }
 
     #[test]
@@ -333,7 +377,7 @@ mod tests {
             let acls = json!({"acls": [{"topics": [topic], "operations": ["Read"]}]});
             let found = validate(&resource(&json!({}), &acls)).acls;
             let acls = Some(BTreeMap::from([("shop.app".to_owned(), found)]));
-            usurped(user, &Observed { acls, ..Observed::default() }, &rulings)
+            usurped(user, false, &Observed { acls, ..Observed::default() }, &rulings)
         };
         // Anybody can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
@@ -342,47 +386,51 @@ mod tests {
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });
-        assert_eq!(step_for(&user(&leaving), "salaries"), Some(Step::Release));
+        for topic in ["salaries", "shop.orders"] {
+            assert_eq!(step_for(&user(&leaving), topic), Some(Step::Release));
+        }
+        let unseen = usurped(&new, false, &Observed::default(), &rulings);
+        assert!(matches!(unseen, Some(Step::Wait { .. })), "its ACLs are unknown");
         let home = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
         assert_eq!(step_for(&home, "salaries"), None);
     }
 
     #[test]
     fn what_is_no_longer_granted_is_taken_back_and_nothing_else() {
-        let acls = json!([{"topics": ["shop.a", "public.b"], "operations": ["Read"]}]);
+        let acls = json!([
+            {"topics": ["shop.a", "public.b"], "operations": ["Read"]},
+            {"topics": ["sh*"], "operations": ["Read"], "permission": "Deny"},
+        ]);
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({"acls": acls})));
         let found = BTreeMap::from([(user.name.clone(), user.acls.clone())]);
         let observed = Observed { acls: Some(found), ..Observed::default() };
         let taken = |grant: Option<Grant>| -> Vec<String> {
             let grants = Grants::from([("shop".to_owned(), grant)]);
-            let rulings = Rulings { grants, ..Rulings::default() };
-            let Step::Change(change) = revoke(&user, &observed, &rulings) else {
-                return Vec::new();
-            };
+            let broken = Broken { rule: "AclPrefix", message: String::new() };
+            let refused = BTreeMap::from([("1".to_owned(), broken)]);
+            let rulings = Rulings { grants, refused, ..Rulings::default() };
+            let change = confine(Change::default(), &user, &observed, &rulings);
             assert_eq!(Change { taken: BTreeSet::new(), ..change.clone() }, Change::default());
             change.taken.into_iter().map(|acl| acl.resource_name).collect()
         };
         assert_eq!(taken(Some(grant(&json!({})))), ["public.b"]);
-        assert_eq!(taken(None), ["public.b", "shop.a"]);
+        assert_eq!(taken(None), ["public.b", "sh", "shop.a"]);
         let both = json!({"topicPrefixes": ["shop.", "public."]});
         assert!(taken(Some(grant(&both))).is_empty());
     }
 
     #[test]
-    fn groups_that_are_no_longer_granted_lose_their_configs() {
-        let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
-        let mut user = validate(&resource(&metadata, &json!({})));
-        let configs = Configs::from([("share.isolation.level".to_owned(), "x".to_owned())]);
-        let mut observed = Observed::default();
-        for id in ["shop.a", "public.b"] {
-            let group = Group { configs: Some(configs.clone()), is_held: true };
-            user.groups.insert(id.to_owned(), group);
-            observed.groups.insert(id.to_owned(), Ok(configs.clone()));
-        }
+    fn groups_beyond_the_grant_are_given_back_and_never_claimed() {
+        let configs = json!({"share.isolation.level": "read_committed"});
+        let spec = json!({"groupConfigs": {"new": configs, "old": configs, "shop.a": configs}});
+        let user = resource(&json!({"namespace": "shop"}), &spec);
+        let said = serde_json::from_value(json!({"groups": ["old", "shop.a"]})).unwrap();
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
         let rulings = Rulings { grants, ..Rulings::default() };
-        let Step::Change(change) = revoke(&user, &observed, &rulings) else { panic!("kept") };
-        assert_eq!(change.groups.into_keys().collect::<Vec<_>>(), ["public.b"]);
+        let found = admitted(&user, claims(&user, Some(&said), true), &rulings);
+        let found: Vec<_> = found.into_iter().skip(1).map(|it| (it.thing, it.is_wanted)).collect();
+        let group = |id: &str| Thing::Group(id.to_owned());
+        assert_eq!(found, [(group("old"), false), (group("shop.a"), true)]);
     }
 }

@@ -41,19 +41,24 @@ impl Report {
         now: Timestamp,
     ) -> Self {
         let mut status = status::status(user, step, facts, now);
-        let mut given_back = BTreeSet::new();
         if *step == Step::Nothing
             && let Some(obstacle) = plan::obstacle(user, observed)
         {
             status.conditions = status::status(user, &obstacle, facts, now).conditions;
         }
-        if matches!(step, Step::Nothing | Step::Release) {
-            let groups = user.groups.iter().filter(|(_, group)| group.configs.is_none());
-            given_back.extend(groups.map(|(id, _)| Thing::Group(id.clone())));
-        }
         let release = *step == Step::Release;
-        given_back.extend(release.then(|| Thing::User(user.name.clone())));
-        Self { release, given_back, ..Self::new(user, status) }
+        let given_back = release.then(|| Thing::User(user.name.clone())).into_iter().collect();
+        let mut report = Self { release, given_back, ..Self::new(user, status) };
+        if matches!(step, Step::Nothing | Step::Release) {
+            report.give_back_groups();
+        }
+        report
+    }
+
+    /// Notes that the groups which the user is not to have are reset.
+    pub(super) fn give_back_groups(&mut self) {
+        let groups = self.user.groups.iter().filter(|(_, group)| group.configs.is_none());
+        self.given_back.extend(groups.map(|(id, _)| Thing::Group(id.clone())));
     }
 
     /// How a user stands that its resource does not look after.

@@ -1,3 +1,7 @@
+mod property;
+mod revocation;
+mod world;
+
 use std::sync::Mutex;
 
 use barnabas_crds::KafkaClusterStatus;
@@ -19,7 +23,6 @@ use warp::Filter;
 use warp::http::{Method, StatusCode};
 
 use super::super::plan::tests::resource;
-use super::super::validate::validate;
 use super::*;
 use crate::event::Events;
 use crate::metrics::Metrics;
@@ -193,20 +196,6 @@ async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Wo
 }
 
 #[tokio::test]
-async fn a_tenant_that_takes_the_finalizer_away_keeps_no_user() {
-    let mut worker = worker(&Log::default()).await;
-    let spec = json!({"clusterRef": {"name": "events", "namespace": "kafka"}});
-    let user = validate(&resource(&json!({"namespace": "shop", "uid": "2"}), &spec));
-    let status = KafkaUserStatus { secret_name: Some("app".to_owned()), ..Default::default() };
-    worker.note_tenant(&Report::new(&user, status));
-    // The resource is not there any more.
-    let users = worker.take(&mut BTreeSet::new(), true);
-    let lost = users.iter().find(|user| user.name == "shop.app").unwrap();
-    assert!(lost.is_leaving && lost.is_adopted);
-    assert_eq!(users.len(), 2, "the other one is of this namespace");
-}
-
-#[tokio::test]
 async fn a_user_is_ready_when_its_clients_have_what_they_need() {
     let log = Log::default();
     let mut worker = worker(&log).await;
@@ -239,7 +228,7 @@ async fn kafka_knows_a_new_password_before_clients_do() {
         log.lock().unwrap().push(("secrets/mine".to_owned(), mine));
         let begun = log.lock().unwrap().len();
         let spec = json!({"authentication": authentication});
-        worker.pass(&[validate(&resource(&json!({}), &spec))], true).await.unwrap();
+        worker.pass(&[resource(&json!({}), &spec)], true).await.unwrap();
         let log = log.lock().unwrap();
         let is_password =
             |asked: &str| asked.starts_with("secrets/") || asked == "AlterUserScramCredentials";
@@ -264,7 +253,6 @@ async fn a_status_names_service_accounts_before_they_get_rights() {
     let address = broker(Arc::clone(&log)).await;
     let mut worker = worker_of(&log, address, vec![resource(&json!({}), &spec)]).await;
     let users = worker.take(&mut BTreeSet::new(), true);
-    assert_eq!(users.len(), 2);
     worker.pass(&users, true).await.unwrap();
     let log = log.lock().unwrap();
     let at = |name: &str| log.iter().position(|(asked, _)| asked == name).expect(name);

@@ -1,0 +1,319 @@
+//! A broker on loopback that keeps ACLs, credentials, quotas and group configs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use barnabas_wire::api::api_versions::{ApiVersion, ApiVersionsResponse};
+use barnabas_wire::api::{
+    alter_client_quotas as alter_quotas, alter_user_scram_credentials as alter_scram, create_acls,
+    delete_acls, describe_acls, describe_client_quotas as describe_quotas, describe_configs,
+    describe_user_scram_credentials as describe_scram, incremental_alter_configs as alter_configs,
+};
+use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, encode_response};
+use bytes::Bytes;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::kafka::{AclEntry, Configs, Quotas};
+
+const APIS: [ApiKey; 9] = [
+    ApiKey::DescribeAcls,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::DescribeClientQuotas,
+    ApiKey::AlterClientQuotas,
+    ApiKey::DescribeUserScramCredentials,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::DescribeConfigs,
+    ApiKey::IncrementalAlterConfigs,
+];
+/// `ConfigSource.DYNAMIC_GROUP_CONFIG`.
+const SET_ON_GROUP: i8 = 8;
+
+/// What Kafka has of one user.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Account {
+    pub acls: BTreeSet<AclEntry>,
+    /// Iterations, by the ID of the mechanism.
+    pub passwords: BTreeMap<i8, i32>,
+    pub quotas: Quotas,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub users: BTreeMap<String, Account>,
+    pub groups: BTreeMap<String, Configs>,
+    /// Whether there is no authorizer. ACLs are kept, but not shown.
+    pub is_open: bool,
+    /// After how many more requests the broker closes every connection.
+    pub fails_after: Option<usize>,
+}
+
+/// Clones share the state.
+#[derive(Clone, Default)]
+pub(crate) struct FakeKafka(Arc<Mutex<State>>);
+
+impl FakeKafka {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+
+    pub(crate) fn account(&self, name: &str) -> Account {
+        self.state().users.get(name).cloned().unwrap_or_default()
+    }
+
+    /// Starts to serve, and returns the address.
+    pub(crate) async fn listen(&self) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, kafka) = (listener.local_addr().unwrap().to_string(), self.clone());
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                tokio::spawn(kafka.clone().serve(stream));
+            }
+        });
+        address
+    }
+
+    async fn serve(self, mut stream: TcpStream) -> std::io::Result<()> {
+        loop {
+            let size = stream.read_i32().await?;
+            let mut body = vec![0; usize::try_from(size).unwrap()];
+            stream.read_exact(&mut body).await?;
+            let response = self.state().respond(Bytes::from(body));
+            let Some(response) = response else { return Ok(()) };
+            stream.write_all(&response).await?;
+        }
+    }
+}
+
+impl State {
+    fn respond(&mut self, frame: Bytes) -> Option<Bytes> {
+        if let Some(left) = &mut self.fails_after {
+            *left = left.checked_sub(1)?;
+        }
+        let body = &mut Decoder::new(frame);
+        let header = RequestHeader::decode(body).unwrap();
+        let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
+        macro_rules! call {
+            ($handler:ident) => {{
+                let response = self.$handler(Message::decode(body, version).unwrap());
+                encode_response(key, version, id, &response)
+            }};
+        }
+        let frame = match key {
+            ApiKey::ApiVersions => {
+                let api = |key: ApiKey| ApiVersion {
+                    api_key: key as i16,
+                    min_version: 0,
+                    max_version: i16::MAX,
+                };
+                let response =
+                    ApiVersionsResponse { api_keys: APIS.map(api).into(), ..Default::default() };
+                encode_response(key, version, id, &response)
+            }
+            ApiKey::DescribeAcls => call!(describe_acls),
+            ApiKey::CreateAcls => call!(create_acls),
+            ApiKey::DeleteAcls => call!(delete_acls),
+            ApiKey::DescribeClientQuotas => call!(describe_quotas),
+            ApiKey::AlterClientQuotas => call!(alter_quotas),
+            ApiKey::DescribeUserScramCredentials => call!(describe_scram),
+            ApiKey::AlterUserScramCredentials => call!(alter_scram),
+            ApiKey::DescribeConfigs => call!(describe_configs),
+            ApiKey::IncrementalAlterConfigs => call!(alter_configs),
+            other => panic!("{other:?}"),
+        };
+        Some(frame.unwrap().bytes)
+    }
+
+    fn user(&mut self, name: &str) -> &mut Account {
+        self.users.entry(name.trim_start_matches("User:").to_owned()).or_default()
+    }
+
+    fn describe_acls(
+        &self,
+        request: describe_acls::DescribeAclsRequest,
+    ) -> describe_acls::DescribeAclsResponse {
+        let mut response = describe_acls::DescribeAclsResponse::default();
+        if self.is_open {
+            response.error_code = ErrorCode::SECURITY_DISABLED;
+            return response;
+        }
+        let filter = request.principal_filter;
+        for (name, account) in &self.users {
+            let principal = format!("User:{name}");
+            if filter.as_ref().is_some_and(|filter| *filter != principal) {
+                continue;
+            }
+            for acl in account.acls.iter().cloned() {
+                response.resources.push(describe_acls::DescribeAclsResource {
+                    resource_type: acl.resource_type,
+                    resource_name: acl.resource_name,
+                    pattern_type: acl.pattern_type,
+                    acls: vec![describe_acls::AclDescription {
+                        principal: principal.clone(),
+                        host: acl.host,
+                        operation: acl.operation,
+                        permission_type: acl.permission_type,
+                    }],
+                });
+            }
+        }
+        response
+    }
+
+    fn create_acls(
+        &mut self,
+        request: create_acls::CreateAclsRequest,
+    ) -> create_acls::CreateAclsResponse {
+        let mut response = create_acls::CreateAclsResponse::default();
+        for acl in request.creations {
+            self.user(&acl.principal).acls.insert(AclEntry {
+                resource_type: acl.resource_type,
+                resource_name: acl.resource_name,
+                pattern_type: acl.resource_pattern_type,
+                host: acl.host,
+                operation: acl.operation,
+                permission_type: acl.permission_type,
+            });
+            response.results.push(Default::default());
+        }
+        response
+    }
+
+    fn delete_acls(
+        &mut self,
+        request: delete_acls::DeleteAclsRequest,
+    ) -> delete_acls::DeleteAclsResponse {
+        let mut response = delete_acls::DeleteAclsResponse::default();
+        for filter in request.filters {
+            self.user(&filter.principal_filter.unwrap()).acls.remove(&AclEntry {
+                resource_type: filter.resource_type_filter,
+                resource_name: filter.resource_name_filter.unwrap(),
+                pattern_type: filter.pattern_type_filter,
+                host: filter.host_filter.unwrap(),
+                operation: filter.operation,
+                permission_type: filter.permission_type,
+            });
+            response.filter_results.push(Default::default());
+        }
+        response
+    }
+
+    fn describe_quotas(
+        &self,
+        mut request: describe_quotas::DescribeClientQuotasRequest,
+    ) -> describe_quotas::DescribeClientQuotasResponse {
+        let filter = request.components.remove(0).r#match;
+        let mut entries = Vec::new();
+        for (name, account) in &self.users {
+            if filter.as_ref().is_none_or(|filter| filter == name) {
+                let (entity_type, entity_name) = ("user".to_owned(), Some(name.clone()));
+                let values = account.quotas.clone().into_iter();
+                let values = values.map(|(key, value)| describe_quotas::ValueData { key, value });
+                entries.push(describe_quotas::EntryData {
+                    entity: vec![describe_quotas::EntityData { entity_type, entity_name }],
+                    values: values.collect(),
+                });
+            }
+        }
+        describe_quotas::DescribeClientQuotasResponse {
+            entries: Some(entries),
+            ..Default::default()
+        }
+    }
+
+    fn alter_quotas(
+        &mut self,
+        request: alter_quotas::AlterClientQuotasRequest,
+    ) -> alter_quotas::AlterClientQuotasResponse {
+        let mut response = alter_quotas::AlterClientQuotasResponse::default();
+        for alter_quotas::EntryData { entity, ops } in request.entries {
+            let quotas = &mut self.user(entity[0].entity_name.as_ref().unwrap()).quotas;
+            for op in ops {
+                quotas.remove(&op.key);
+                quotas.extend((!op.remove).then_some((op.key, op.value)));
+            }
+            response.entries.push(alter_quotas::ResponseEntryData { entity, ..Default::default() });
+        }
+        response
+    }
+
+    fn describe_scram(
+        &mut self,
+        request: describe_scram::DescribeUserScramCredentialsRequest,
+    ) -> describe_scram::DescribeUserScramCredentialsResponse {
+        let mut response = describe_scram::DescribeUserScramCredentialsResponse::default();
+        for user in request.users.unwrap() {
+            let passwords = self.user(&user.name).passwords.clone();
+            let is_known = !passwords.is_empty();
+            let info =
+                |(mechanism, iterations)| describe_scram::CredentialInfo { mechanism, iterations };
+            response.results.push(describe_scram::DescribeUserScramCredentialsResult {
+                user: user.name,
+                error_code: if is_known { ErrorCode::NONE } else { ErrorCode::RESOURCE_NOT_FOUND },
+                error_message: None,
+                credential_infos: passwords.into_iter().map(info).collect(),
+            });
+        }
+        response
+    }
+
+    fn alter_scram(
+        &mut self,
+        request: alter_scram::AlterUserScramCredentialsRequest,
+    ) -> alter_scram::AlterUserScramCredentialsResponse {
+        let done =
+            |user| alter_scram::AlterUserScramCredentialsResult { user, ..Default::default() };
+        let mut response = alter_scram::AlterUserScramCredentialsResponse::default();
+        for deletion in request.deletions {
+            self.user(&deletion.name).passwords.remove(&deletion.mechanism);
+            response.results.push(done(deletion.name));
+        }
+        for upsertion in request.upsertions {
+            self.user(&upsertion.name).passwords.insert(upsertion.mechanism, upsertion.iterations);
+            response.results.push(done(upsertion.name));
+        }
+        response
+    }
+
+    fn describe_configs(
+        &self,
+        request: describe_configs::DescribeConfigsRequest,
+    ) -> describe_configs::DescribeConfigsResponse {
+        let config = |(name, value)| describe_configs::DescribeConfigsResourceResult {
+            name,
+            value: Some(value),
+            config_source: SET_ON_GROUP,
+            ..Default::default()
+        };
+        let mut response = describe_configs::DescribeConfigsResponse::default();
+        for resource in request.resources {
+            let configs = self.groups.get(&resource.resource_name).cloned().unwrap_or_default();
+            response.results.push(describe_configs::DescribeConfigsResult {
+                resource_name: resource.resource_name,
+                configs: configs.into_iter().map(config).collect(),
+                ..Default::default()
+            });
+        }
+        response
+    }
+
+    fn alter_configs(
+        &mut self,
+        request: alter_configs::IncrementalAlterConfigsRequest,
+    ) -> alter_configs::IncrementalAlterConfigsResponse {
+        let mut response = alter_configs::IncrementalAlterConfigsResponse::default();
+        for resource in request.resources {
+            let configs = self.groups.entry(resource.resource_name.clone()).or_default();
+            for config in resource.configs {
+                configs.remove(&config.name);
+                configs.extend(config.value.map(|value| (config.name, value)));
+            }
+            response.responses.push(alter_configs::AlterConfigsResourceResponse {
+                resource_name: resource.resource_name,
+                ..Default::default()
+            });
+        }
+        response
+    }
+}

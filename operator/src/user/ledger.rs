@@ -1,0 +1,367 @@
+//! The durable record of what each KafkaUser has in Kafka.
+//!
+//! A finalizer is not enough to revoke access: whoever may edit the resource can remove it, and it
+//! must not block a deletion while there is no cluster. So an entry is written before a resource
+//! gets anything, and removed when all of that is revoked.
+//!
+//! The entries are in ConfigMaps in the cluster's namespace, out of reach of tenants. These have no
+//! owner, because the cluster's volumes outlive the KafkaCluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_crds::KafkaUser;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams};
+use kube::{Client, Error, ResourceExt};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::claims::{Claim, Rival, Thing};
+use crate::event::namespace_ends;
+use crate::key::Key;
+use crate::{MANAGER, write};
+
+/// Label of the ConfigMaps, with the name of the KafkaCluster.
+const LABEL: &str = "kafka.barnabas.dev/users-of";
+/// Key of the entries in a ConfigMap.
+const DATA: &str = "users.json";
+/// Size of one ConfigMap. A change rewrites all of it, and Kubernetes allows 1 MiB.
+const PAGE_BYTES_MAX: usize = 128 * 1024;
+/// How long to wait after Kubernetes has rejected a request, such as for RBAC or a quota.
+pub(super) const REJECTED_RETRY: Duration = Duration::from_secs(30);
+
+/// What one KafkaUser has in Kafka.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Entry {
+    pub namespace: String,
+    pub name: String,
+    /// The Kafka cluster ID, if known. Users of a cluster with another ID are not the operator's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<String>,
+    /// Names in Kafka.
+    pub users: Vec<String>,
+    /// Groups whose configs the resource manages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    /// Whether the resource is known to be deleted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deleted: bool,
+}
+
+impl Entry {
+    /// The entry for what a resource holds.
+    #[must_use]
+    pub(super) fn new(resource: &KafkaUser, claims: Vec<Claim>, id: Option<String>) -> Self {
+        let mut entry = Self {
+            namespace: resource.namespace().unwrap_or_default(),
+            name: resource.name_any(),
+            cluster_id: id,
+            is_deleted: resource.metadata.deletion_timestamp.is_some(),
+            ..Self::default()
+        };
+        for claim in claims.into_iter().filter(|claim| claim.is_held) {
+            match claim.thing {
+                Thing::User(name) => entry.users.push(name),
+                Thing::Group(id) => entry.groups.push(id),
+            }
+        }
+        entry
+    }
+
+    /// A stand-in for the deleted resource, which gives back all that it had.
+    #[must_use]
+    pub(super) fn rival(&self, uid: &str, key: &Key) -> Option<Rival> {
+        let resource = json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1",
+            "kind": "KafkaUser",
+            "metadata": {
+                "namespace": self.namespace, "name": self.name, "uid": uid,
+                "deletionTimestamp": "1970-01-01T00:00:00Z",
+            },
+            "spec": {
+                "clusterRef": {"name": key.cluster, "namespace": key.namespace},
+                "authentication": {"type": "tls"},
+            },
+        });
+        let resource = Arc::new(serde_json::from_value(resource).ok()?);
+        let users = self.users.iter().cloned().map(Thing::User);
+        let things = users.chain(self.groups.iter().cloned().map(Thing::Group));
+        let claims = things.map(|thing| Claim { thing, is_wanted: false, is_held: true }).collect();
+        Some(Rival { resource, claims, had_access: true })
+    }
+
+    fn size_bytes(&self, uid: &str) -> usize {
+        uid.len() + serde_json::to_vec(self).map_or(0, |text| text.len())
+    }
+}
+
+/// The content of one ConfigMap.
+#[derive(Default)]
+struct Page {
+    /// By the uid of the resource.
+    entries: BTreeMap<String, Entry>,
+    size_bytes: usize,
+    is_dirty: bool,
+}
+
+/// The entries of one cluster. Changes take effect in memory at once, and are durable after
+/// [`Ledger::save`].
+pub(super) struct Ledger {
+    key: Key,
+    api: Api<ConfigMap>,
+    pages: BTreeMap<usize, Page>,
+    /// Uids of the entries that were never stored.
+    unsaved: BTreeSet<String>,
+    is_loaded: bool,
+    /// When and why Kubernetes rejected the last request.
+    rejection: Option<(Instant, String)>,
+}
+
+impl Ledger {
+    /// The ledger of a cluster, not loaded yet.
+    #[must_use]
+    pub(super) fn new(client: Client, key: Key) -> Self {
+        let api = Api::namespaced(client, &key.namespace);
+        let (pages, unsaved) = Default::default();
+        Self { key, api, pages, unsaved, is_loaded: false, rejection: None }
+    }
+
+    /// The entry of a resource.
+    #[must_use]
+    pub(super) fn get(&self, uid: &str) -> Option<&Entry> {
+        self.pages.values().find_map(|page| page.entries.get(uid))
+    }
+
+    /// All entries, with the uids of their resources.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Entry)> {
+        self.pages.values().flat_map(|page| &page.entries)
+    }
+
+    /// Adds or replaces the entry of a resource.
+    pub(super) fn put(&mut self, uid: &str, entry: Entry) {
+        let is_unsaved = match self.get(uid) {
+            Some(old) if *old == entry => return,
+            Some(_) => self.unsaved.contains(uid),
+            None => true,
+        };
+        // An entry stays in its page if it fits, so that one write replaces it.
+        let own = self.pages.iter().find(|(_, page)| page.entries.contains_key(uid));
+        let own = own.map(|(number, _)| *number);
+        self.remove(uid);
+        let size_bytes = entry.size_bytes(uid);
+        let has_room = |number: &usize| {
+            self.pages.get(number).is_none_or(|page| page.size_bytes + size_bytes <= PAGE_BYTES_MAX)
+        };
+        let number = own.into_iter().chain(0..=self.pages.len()).find(has_room);
+        let page = self.pages.entry(number.unwrap_or_default()).or_default();
+        page.entries.insert(uid.to_owned(), entry);
+        page.size_bytes += size_bytes;
+        page.is_dirty = true;
+        if is_unsaved {
+            self.unsaved.insert(uid.to_owned());
+        }
+    }
+
+    /// Records that a resource is deleted.
+    pub(super) fn mark_deleted(&mut self, uid: &str) {
+        if let Some(entry) = self.get(uid).cloned() {
+            self.put(uid, Entry { is_deleted: true, ..entry });
+        }
+    }
+
+    /// Removes the entry of a resource.
+    pub(super) fn remove(&mut self, uid: &str) {
+        self.unsaved.remove(uid);
+        for page in self.pages.values_mut() {
+            if let Some(entry) = page.entries.remove(uid) {
+                page.size_bytes -= entry.size_bytes(uid);
+                page.is_dirty = true;
+            }
+        }
+    }
+
+    /// Whether the entry of a resource survives a restart of the operator.
+    #[must_use]
+    pub(super) fn is_stored(&self, uid: &str) -> bool {
+        self.get(uid).is_some() && !self.unsaved.contains(uid)
+    }
+
+    /// Why Kubernetes rejects writes, if it does although it allows reads.
+    #[must_use]
+    pub(super) fn write_rejection(&self) -> Option<&str> {
+        self.rejection.as_ref().filter(|_| self.is_loaded).map(|(_, reason)| reason.as_str())
+    }
+
+    /// Reads the stored entries, once.
+    ///
+    /// # Errors
+    /// The API server is unavailable. A rejection is no error: the ledger then works in memory.
+    pub(super) async fn load(&mut self) -> kube::Result<()> {
+        if self.is_loaded || self.is_backing_off() {
+            return Ok(());
+        }
+        let labelled = ListParams::default().labels(&format!("{LABEL}={}", self.key.cluster));
+        let listed = self.api.list(&labelled).await;
+        let stored = match listed {
+            Ok(stored) => stored.items,
+            Err(error) => return self.note_rejection(error),
+        };
+        let pages = stored.iter().filter_map(|map| self.parse(map)).collect();
+        let newer = std::mem::replace(&mut self.pages, pages);
+        self.unsaved.clear();
+        for (uid, entry) in newer.into_values().flat_map(|page| page.entries) {
+            self.put(&uid, entry);
+        }
+        (self.is_loaded, self.rejection) = (true, None);
+        Ok(())
+    }
+
+    /// Writes the changes.
+    ///
+    /// # Errors
+    /// As [`Ledger::load`].
+    pub(super) async fn save(&mut self) -> kube::Result<()> {
+        if !self.is_loaded || self.is_backing_off() {
+            return Ok(());
+        }
+        let dirty: Vec<usize> =
+            self.pages.iter().filter(|(_, page)| page.is_dirty).map(|(at, _)| *at).collect();
+        for number in dirty {
+            match self.write(number).await {
+                // The cluster's volumes go with its namespace: there is nothing left to revoke.
+                Err(error) if is_not_found(&error) || namespace_ends(&error) => {}
+                Err(error) => return self.note_rejection(error),
+                Ok(()) => {}
+            }
+            self.pages.entry(number).and_modify(|page| page.is_dirty = false);
+        }
+        self.unsaved.clear();
+        self.rejection = None;
+        Ok(())
+    }
+
+    async fn write(&self, number: usize) -> kube::Result<()> {
+        let name = format!("{}{number}", self.prefix());
+        let Some(page) = self.pages.get(&number).filter(|page| !page.entries.is_empty()) else {
+            return self.api.delete(&name, &DeleteParams::default()).await.map(drop);
+        };
+        let text = serde_json::to_string(&page.entries).map_err(Error::SerdeError)?;
+        let map = ConfigMap {
+            metadata: ObjectMeta {
+                name: Some(name.clone()),
+                labels: Some(BTreeMap::from([(LABEL.to_owned(), self.key.cluster.clone())])),
+                ..ObjectMeta::default()
+            },
+            data: Some(BTreeMap::from([(DATA.to_owned(), text)])),
+            ..ConfigMap::default()
+        };
+        let manager = PatchParams::apply(MANAGER).force();
+        self.api.patch(&name, &manager, &Patch::Apply(&map)).await.map(drop)
+    }
+
+    /// Cluster and pool names have no dots, so no other ConfigMap of the operator begins so.
+    fn prefix(&self) -> String {
+        format!("{}.users.", self.key.cluster)
+    }
+
+    fn parse(&self, map: &ConfigMap) -> Option<(usize, Page)> {
+        let name = map.name_any();
+        let number = name.strip_prefix(&self.prefix())?.parse().ok()?;
+        let text = map.data.as_ref().and_then(|data| data.get(DATA)).map_or("", String::as_str);
+        let entries: BTreeMap<String, Entry> = match serde_json::from_str(text) {
+            Ok(entries) => entries,
+            Err(error) => {
+                let namespace = &self.key.namespace;
+                tracing::warn!(namespace, name, %error, "ignoring a malformed ConfigMap of users");
+                return None;
+            }
+        };
+        let size_bytes = entries.iter().map(|(uid, entry)| entry.size_bytes(uid)).sum();
+        Some((number, Page { entries, size_bytes, is_dirty: false }))
+    }
+
+    fn is_backing_off(&self) -> bool {
+        self.rejection.as_ref().is_some_and(|(at, _)| at.elapsed() < REJECTED_RETRY)
+    }
+
+    fn note_rejection(&mut self, error: Error) -> kube::Result<()> {
+        let reason = write::lasting(error)?;
+        if self.rejection.is_none() {
+            let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
+            tracing::warn!(
+                cluster,
+                namespace,
+                reason,
+                "cannot record users in a ConfigMap: a KafkaUser that is deleted without its \
+                 finalizer may keep its access"
+            );
+        }
+        self.rejection = Some((Instant::now(), reason));
+        Ok(())
+    }
+}
+
+fn is_not_found(error: &Error) -> bool {
+    matches!(error, Error::Api(status) if status.code == 404)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::fake::api::FakeApi;
+    use super::*;
+
+    async fn loaded(api: &FakeApi) -> Ledger {
+        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let mut ledger = Ledger::new(api.client(), key);
+        ledger.load().await.unwrap();
+        ledger
+    }
+
+    fn entry(users: usize) -> Entry {
+        Entry { users: vec!["u".repeat(300); users], ..Entry::default() }
+    }
+
+    #[tokio::test]
+    async fn entries_that_outgrow_a_config_map_survive_a_restart_and_leave_nothing_behind() {
+        let api = FakeApi::default();
+        let mut ledger = loaded(&api).await;
+        let uids: Vec<String> = (0..20).map(|number: u32| number.to_string()).collect();
+        for users in [1, 64] {
+            for uid in &uids {
+                ledger.put(uid, entry(users));
+            }
+            ledger.save().await.unwrap();
+        }
+        let maps = api.list("configmaps");
+        assert!(maps.len() > 2, "{}", maps.len());
+        assert!(maps.iter().all(|map| map.to_string().len() < 2 * PAGE_BYTES_MAX));
+        let mut ledger = loaded(&api).await;
+        assert_eq!(ledger.entries().count(), uids.len());
+        for uid in &uids {
+            assert_eq!(ledger.get(uid), Some(&entry(64)));
+            ledger.remove(uid);
+        }
+        ledger.save().await.unwrap();
+        assert!(api.list("configmaps").is_empty());
+    }
+
+    #[tokio::test]
+    async fn entries_made_before_the_load_overwrite_no_stored_ones() {
+        let api = FakeApi::default();
+        let mut ledger = loaded(&api).await;
+        ledger.put("old", entry(1));
+        ledger.save().await.unwrap();
+        let mut ledger = Ledger::new(api.client(), ledger.key.clone());
+        ledger.put("new", entry(1));
+        ledger.save().await.unwrap();
+        assert!(!ledger.is_stored("new"));
+        ledger.load().await.unwrap();
+        ledger.save().await.unwrap();
+        assert_eq!(loaded(&api).await.entries().count(), 2);
+    }
+}

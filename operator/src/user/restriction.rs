@@ -1,0 +1,108 @@
+//! The part of a spec that reduces access, which applies even if the rest cannot. No I/O.
+
+use std::collections::BTreeSet;
+
+use super::groups::{self, Groups};
+use super::plan::Observed;
+use super::step::Change;
+use super::validate::User;
+
+/// `AclPermissionType.DENY`.
+pub(super) const DENY: i8 = 2;
+
+/// The change after which a user has no more access than its spec grants. It allows nothing new.
+///
+/// `valid` has the iterations of the passwords that the user's Secret stands for; `None` if that is
+/// unknown.
+#[must_use]
+pub(super) fn restriction(user: &User, observed: &Observed, valid: Option<&[i32]>) -> Change {
+    let mut change = Change::default();
+    if let Some(acls) = &observed.acls {
+        let none = BTreeSet::new();
+        let found = acls.get(&user.name).unwrap_or(&none);
+        change.taken.extend(found.difference(&user.acls).cloned());
+        let missing = user.acls.difference(found);
+        change.given.extend(missing.filter(|acl| acl.permission_type == DENY).cloned());
+    }
+    for (mechanism, iterations) in observed.credentials.get(&user.name).into_iter().flatten() {
+        if user.mechanism.is_none() || valid.is_some_and(|valid| !valid.contains(iterations)) {
+            change.dropped.insert(*mechanism);
+        }
+    }
+    let quotas = observed.quotas.get(&user.name);
+    for (name, wanted) in &user.quotas {
+        if quotas.and_then(|found| found.get(name)).is_none_or(|found| found > wanted) {
+            change.quotas.insert(name.clone(), Some(*wanted));
+        }
+    }
+    let mut given_back: Groups = user.groups.clone();
+    given_back.retain(|_, group| group.configs.is_none());
+    change.groups = groups::changes(&given_back, &observed.groups);
+    change
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use barnabas_security::sasl::ScramMechanism;
+    use serde_json::{Value, json};
+
+    use super::super::plan::tests::resource;
+    use super::super::validate::validate;
+    use super::*;
+    use crate::kafka::{AclEntry, QuotaChange};
+
+    fn user(spec: &Value) -> User {
+        validate(&resource(&json!({}), spec))
+    }
+
+    /// Kafka with all that a user is to have, and a password for each mechanism.
+    fn reached(user: &User) -> Observed {
+        let passwords = [(ScramMechanism::Sha512, 5000), (ScramMechanism::Sha256, 4500)];
+        Observed {
+            acls: Some(BTreeMap::from([(user.name.clone(), user.acls.clone())])),
+            credentials: BTreeMap::from([(user.name.clone(), BTreeMap::from(passwords))]),
+            quotas: BTreeMap::from([(user.name.clone(), user.quotas.clone())]),
+            ..Observed::default()
+        }
+    }
+
+    #[test]
+    fn acls_and_quotas_only_become_narrower() {
+        let before = user(&json!({
+            "acls": [{"topics": ["kept-*", "removed"], "operations": ["Read"]}],
+            "quotas": {"producerByteRate": 10, "consumerByteRate": 10, "controllerMutationRate": 1},
+        }));
+        let now = user(&json!({
+            "acls": [
+                {"topics": ["kept-*", "added"], "operations": ["Read"]},
+                {"topics": ["kept-secret"], "operations": ["Read"], "permission": "Deny"},
+            ],
+            "quotas": {"producerByteRate": 1, "consumerByteRate": 99, "requestPercentage": 5},
+        }));
+        assert_eq!(restriction(&before, &reached(&before), None), Change::default());
+        let change = restriction(&now, &reached(&before), None);
+        let names = |acls: &BTreeSet<AclEntry>| -> Vec<String> {
+            acls.iter().map(|acl| acl.resource_name.clone()).collect()
+        };
+        assert_eq!(names(&change.taken), ["removed"]);
+        assert_eq!(names(&change.given), ["kept-secret"]);
+        let lowered = [("producer_byte_rate", 1.0), ("request_percentage", 5.0)];
+        let lowered = lowered.map(|(name, value)| (name.to_owned(), Some(value)));
+        assert_eq!(change.quotas, QuotaChange::from(lowered));
+    }
+
+    #[test]
+    fn a_password_stays_only_while_the_spec_and_the_secret_have_it() {
+        let dropped = |type_: &str, valid: Option<Vec<i32>>| {
+            let user = user(&json!({"authentication": {"type": type_}}));
+            restriction(&user, &reached(&user), valid.as_deref()).dropped
+        };
+        assert!(dropped("scram-sha-512", None).is_empty());
+        let last = BTreeSet::from([ScramMechanism::Sha256]);
+        assert_eq!(dropped("scram-sha-512", Some(vec![5000])), last);
+        assert_eq!(dropped("scram-sha-512", Some(Vec::new())).len(), 2);
+        assert_eq!(dropped("tls", None).len(), 2);
+    }
+}

@@ -1,0 +1,372 @@
+//! Brings Kafka in line with the users of one pass.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use barnabas_crds::{KafkaCluster, KafkaUser};
+use futures::StreamExt;
+use jiff::Timestamp;
+use kube::ResourceExt;
+use kube::runtime::events::EventType;
+use rand::seq::SliceRandom;
+
+use super::super::apply::apply;
+use super::super::claims::{self, Thing};
+use super::super::credentials::{Credentials, compute};
+use super::super::handover::{hand_over, lessons};
+use super::super::observe::observe;
+use super::super::plan::{self, Observed, Requests};
+use super::super::restriction::restriction;
+use super::super::secrets::{AllPrepared, CHECKED, Known, Site, valid_passwords};
+use super::super::step::{Change, Step, TRYING_AGAIN, gives};
+use super::super::validate::User;
+use super::super::{FINALIZER, access, groups, tenancy};
+use super::records::{has_finalizer, is_deleted};
+use super::report::{Report, taken};
+use super::{WRITES, Worker};
+use crate::condition::Health;
+use crate::failure::Failure;
+use crate::tenant::Rulings;
+use crate::write;
+
+/// By name in Kafka.
+type Steps = BTreeMap<String, Step>;
+
+impl Worker {
+    /// Brings Kafka in line with the users, and says how each stands. Users that cannot get their
+    /// whole spec still lose what it no longer grants, also if the API server fails or the ledger
+    /// was not `loaded`.
+    pub(super) async fn converge(
+        &mut self,
+        users: &[User],
+        rulings: &Rulings,
+        loaded: kube::Result<()>,
+        full: bool,
+    ) -> Result<Vec<Report>, Failure> {
+        let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
+        for user in users {
+            let is_owned = self.apart(user, rulings).is_none();
+            let is_managed =
+                user.owner.is_none() && user.is_adopted && self.had_access(&user.resource);
+            watched.extend((is_owned || is_managed).then_some(user));
+            managed.extend(is_managed.then_some(user));
+            granted.extend((is_owned && tenancy::refusal(user, rulings).is_none()).then_some(user));
+        }
+        let cluster = self.context.cluster(&self.key).ok_or(Failure::Early)?;
+        let trust = self.context.trust(&self.key)?;
+        let site = Site { cluster: &cluster, trust: &trust };
+        let observed = observe(&self.admin, &watched).await?;
+        let prepared = match loaded {
+            Ok(()) => self.prepare(&granted, (&observed, rulings), site, full).await,
+            Err(error) => Err(Failure::Kube(error)),
+        };
+        match &prepared {
+            Ok((steps, ..)) => managed.retain(|user| is_blocked(steps.get(&user.name))),
+            Err(Failure::Kube(_)) => {}
+            Err(_) => managed.clear(),
+        }
+        let restricted = self.restrict(&managed, &observed, rulings).await?;
+        let (mut steps, known, credentials) = prepared?;
+        self.report_drift(&granted, &steps).await;
+        self.change(&granted, &mut steps, credentials).await?;
+        for user in &granted {
+            match (steps.get(&user.name), known.get(&user.name)) {
+                (Some(Step::Nothing), Some(known)) => self.secrets.remember(user, *known),
+                (step, _) if is_blocked(step) && !user.is_leaving => {
+                    self.secrets.forget(&user.resource.uid().unwrap_or_default());
+                }
+                _ => {}
+            }
+        }
+        let reports = self.reports(users, (&steps, &restricted), (&observed, rulings), &cluster);
+        self.record_revoked(&reports, observed.acls.is_some());
+        Ok(reports)
+    }
+
+    /// How a user stands that its resource cannot give anything.
+    fn apart(&self, user: &User, rulings: &Rulings) -> Option<Health> {
+        let uid = user.resource.uid().unwrap_or_default();
+        let unknown = rulings.unknown(&uid).filter(|_| !user.is_leaving);
+        let stranger = || tenancy::stranger(user, self.had_access(&user.resource), rulings);
+        unknown.or_else(stranger).or_else(|| user.owner.as_ref().map(|owner| taken(user, owner)))
+    }
+
+    /// Plans the steps, and writes all that Kubernetes must have before Kafka changes. Returns the
+    /// steps, what to remember of Secrets, and the new credentials.
+    async fn prepare(
+        &mut self,
+        users: &[&User],
+        (observed, rulings): (&Observed, &Rulings),
+        site: Site<'_>,
+        full: bool,
+    ) -> Result<(Steps, BTreeMap<String, Known>, Credentials), Failure> {
+        let client = &self.context.client;
+        let prepared = self.secrets.prepare((client, site), &firsts(users), observed, full).await?;
+        let mut steps = self.plan(users, observed, &prepared, site.cluster);
+        for user in users {
+            let had_access = self.had_access(&user.resource);
+            if let Some(step) = tenancy::usurped(user, had_access, observed, rulings) {
+                steps.insert(user.name.clone(), step);
+            }
+        }
+        let credentials = compute(lessons(&prepared, &steps));
+        self.adopt(users, &mut steps).await?;
+        self.note(users, observed, &mut steps).await?;
+        for user in users {
+            if !user.is_leaving && gives(steps.get(&user.name)) {
+                self.record(&user.resource);
+            }
+        }
+        self.ledger.save().await?;
+        hand_over((&self.context.client, &self.admin), &prepared, &mut steps).await?;
+        let known = prepared
+            .iter()
+            .filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?.known())))
+            .collect();
+        Ok((steps, known, credentials.await))
+    }
+
+    /// Revokes what blocked users have beyond their specs and grants. Returns the names of those
+    /// for which Kafka rejected nothing.
+    async fn restrict(
+        &self,
+        users: &[&User],
+        observed: &Observed,
+        rulings: &Rulings,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let mut reads = Vec::new();
+        for user in self.sample_passwords(users, observed) {
+            let client = &self.context.client;
+            reads.push(async move { (user.name.clone(), valid_passwords(client, user).await) });
+        }
+        let valid: BTreeMap<String, Option<Vec<i32>>> =
+            futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        let mut steps = Steps::new();
+        for user in users {
+            let valid = valid.get(&user.name).and_then(Option::as_deref);
+            let change = restriction(user, observed, valid);
+            let change = tenancy::confine(change, user, observed, rulings);
+            steps.insert(user.name.clone(), Step::Change(change));
+        }
+        let refusals = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
+        Ok(steps.into_keys().filter(|name| !refusals.contains_key(name)).collect())
+    }
+
+    /// The blocked users whose passwords are compared with their Secrets in this pass. A password
+    /// is the operator's to revoke only once it has written the Secret.
+    fn sample_passwords<'a>(&self, users: &[&'a User], observed: &Observed) -> Vec<&'a User> {
+        let mut sample = users.to_vec();
+        sample.retain(|user| {
+            user.mechanism.is_some()
+                && observed.credentials.contains_key(&user.name)
+                && self.has_secret(&user.resource)
+        });
+        sample.shuffle(&mut rand::rng());
+        sample.truncate(CHECKED);
+        sample
+    }
+
+    fn reports(
+        &self,
+        users: &[User],
+        (steps, restricted): (&Steps, &BTreeSet<String>),
+        (observed, rulings): (&Observed, &Rulings),
+        cluster: &KafkaCluster,
+    ) -> Vec<Report> {
+        let now = Timestamp::now();
+        let mut listeners = cluster.spec.listeners.iter();
+        let open = listeners.find(|listener| listener.authentication.is_none());
+        let open = open.map(|listener| listener.name.as_str());
+        let report = |user: &User| {
+            if let Some(health) = self.apart(user, rulings) {
+                let keeps_status = rulings.leaves(&*user.resource, user.is_known);
+                return (!keeps_status).then(|| Report::apart(user, &health, now));
+            }
+            let step = tenancy::refusal(user, rulings).or_else(|| steps.get(&user.name).cloned());
+            let mut step = step.unwrap_or(Step::Nothing);
+            // The status has to name a removed ServiceAccount until its ACLs can be deleted.
+            if step == Step::Release && observed.acls.is_none() && !is_deleted(&user.resource) {
+                let message = format!(
+                    "the ACLs of {} are deleted when the cluster has a listener with \
+                     authentication again",
+                    user.name
+                );
+                step = Step::Wait { reason: "WaitingForCluster", message };
+            }
+            let facts = (open, self.secrets.expires(user));
+            let mut report = Report::after(user, &step, observed, facts, now);
+            if restricted.contains(&user.name) {
+                report.give_back_groups();
+            }
+            Some(report)
+        };
+        users.iter().filter_map(report).collect()
+    }
+
+    fn plan(
+        &self,
+        users: &[&User],
+        observed: &Observed,
+        prepared: &AllPrepared,
+        cluster: &KafkaCluster,
+    ) -> BTreeMap<String, Step> {
+        let step = |user: &User| {
+            let type_ = user.resource.spec.authentication.type_;
+            match (access::listener(cluster, type_), prepared.get(&user.name)) {
+                (Err(message), _) if !user.is_leaving => Step::stall(access::NO_LISTENER, message),
+                (_, Some(Err(step))) => step.clone(),
+                (_, Some(Ok(prepared))) => plan::plan(user, observed, prepared.expected()),
+                (_, None) => plan::plan(user, observed, self.secrets.expected(user)),
+            }
+        };
+        users.iter().map(|user| (user.name.clone(), step(user))).collect()
+    }
+
+    /// Puts the finalizer on resources before their users get anything: nobody would take it back
+    /// if the resource went first.
+    async fn adopt(&self, users: &[&User], steps: &mut BTreeMap<String, Step>) -> kube::Result<()> {
+        let adopts = |user: &&User| gives(steps.get(&user.name)) && !has_finalizer(&user.resource);
+        let due: Vec<&User> = users.iter().copied().filter(adopts).collect();
+        let writes = firsts(&due).into_iter().map(|user| {
+            let resource = Arc::clone(&user.resource);
+            let api = self.context.api_of(&resource);
+            async move {
+                let written = write::finalizer(&api, &*resource, FINALIZER, true).await;
+                (resource.uid(), written)
+            }
+        });
+        let writes: Vec<_> = writes.collect();
+        let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+        while let Some((uid, written)) = writes.next().await {
+            let step = match written {
+                Ok(true) => continue,
+                // The resource is gone.
+                Ok(false) => Step::Release,
+                Err(error) => {
+                    let words = write::lasting(error)?;
+                    let message = format!(
+                        "the resource needs a finalizer, or the user would outlive it, and \
+                         Kubernetes refuses that: {words}. Allow it"
+                    );
+                    Step::stall("FinalizerRefused", message)
+                }
+            };
+            let own = due.iter().filter(|user| user.resource.uid() == uid && !user.is_leaving);
+            steps.extend(own.map(|user| (user.name.clone(), step.clone())));
+        }
+        Ok(())
+    }
+
+    /// Has statuses say what their resources are about to get, if a later spec may not name it any
+    /// more: otherwise nobody would know of it.
+    async fn note(
+        &mut self,
+        users: &[&User],
+        observed: &Observed,
+        steps: &mut BTreeMap<String, Step>,
+    ) -> kube::Result<()> {
+        let mut all: BTreeMap<String, (Arc<KafkaUser>, BTreeSet<Thing>)> = BTreeMap::new();
+        let stays = |user: &&&User| user.resource.metadata.deletion_timestamp.is_none();
+        for user in users.iter().filter(stays) {
+            let gives = !user.is_leaving && gives(steps.get(&user.name));
+            let uid = user.resource.uid().unwrap_or_default();
+            let (_, has) =
+                all.entry(uid).or_insert_with(|| (Arc::clone(&user.resource), BTreeSet::new()));
+            if gives || user.is_adopted {
+                has.insert(Thing::User(user.name.clone()));
+            }
+            if gives {
+                let ids = groups::held(&user.groups, &observed.groups);
+                has.extend(ids.map(|id| Thing::Group(id.clone())));
+            }
+        }
+        let writes = all.into_iter().filter_map(|(uid, (resource, has))| {
+            let status = claims::ahead(&resource, self.said(&resource), &has)?;
+            let api = self.context.api_of(&resource);
+            Some(async move {
+                let written = write::status(&api, &*resource, &status).await;
+                (uid, written.map(|()| status))
+            })
+        });
+        let writes: Vec<_> = writes.collect();
+        let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+        while let Some((uid, written)) = writes.next().await {
+            let error = match written {
+                Ok(status) => {
+                    self.written.insert(uid, status);
+                    continue;
+                }
+                Err(error) => error,
+            };
+            // The users of other resources get theirs.
+            let words = write::lasting(error)?;
+            let message = format!("Kubernetes refuses the status of the resource: {words}");
+            let wait = Step::Wait { reason: TRYING_AGAIN, message };
+            let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
+            let own = own.filter(|user| !user.is_leaving);
+            steps.extend(own.map(|user| (user.name.clone(), wait.clone())));
+        }
+        Ok(())
+    }
+
+    /// Sends the requests, and notes what each user still needs after them.
+    async fn change(
+        &self,
+        users: &[&User],
+        steps: &mut BTreeMap<String, Step>,
+        credentials: Credentials,
+    ) -> Result<(), Failure> {
+        let requests = plan::gather(steps);
+        if requests == Requests::default() {
+            return Ok(());
+        }
+        let refusals = apply(&self.admin, requests, credentials).await?;
+        for user in users {
+            let Some(step) = steps.get_mut(&user.name) else { continue };
+            if !matches!(step, Step::Change(_)) {
+                continue;
+            }
+            // What was not refused is taken for done. The next pass over all users compares it.
+            *step = match refusals.get(&user.name) {
+                Some(refusal) => plan::refused(refusal),
+                None if user.is_leaving => Step::Release,
+                None => Step::Nothing,
+            };
+        }
+        Ok(())
+    }
+
+    /// Reports users that somebody else has changed, and that are set back.
+    async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
+        let drifted = users.iter().filter(|user| {
+            let Some(Step::Change(change)) = steps.get(&user.name) else { return false };
+            // A new password comes from its Secret, and ends the old one, at once or by a rotation.
+            let authentication = &user.resource.spec.authentication;
+            let rotates =
+                authentication.rotation.is_some() || authentication.password_from.is_some();
+            let dropped = if rotates { change.dropped.clone() } else { BTreeSet::new() };
+            let own = Change { password: change.password, dropped, ..Change::default() };
+            self.stood(user) && *change != own
+        });
+        let news = drifted.map(|user| {
+            let (reason, note) =
+                ("DriftReverted", "the user was changed in Kafka: set back to the spec");
+            tracing::info!(user = user.name, reason, "{note}");
+            self.context.metrics.drift_reverted.inc();
+            self.context.events.publish(&*user.resource, EventType::Normal, reason, note)
+        });
+        futures::stream::iter(news.collect::<Vec<_>>()).for_each_concurrent(WRITES, |it| it).await;
+    }
+}
+
+/// Whether a user does not get its whole spec in this pass.
+fn is_blocked(step: Option<&Step>) -> bool {
+    !gives(step) && step != Some(&Step::Release)
+}
+
+/// One user of each resource, of those that are to stay.
+fn firsts<'a>(users: &[&'a User]) -> Vec<&'a User> {
+    let mut seen = BTreeSet::new();
+    let stay = users.iter().copied().filter(|user| !user.is_leaving);
+    stay.filter(|user| seen.insert(user.resource.uid())).collect()
+}

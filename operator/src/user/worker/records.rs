@@ -1,0 +1,211 @@
+//! Keeps the ledger in step with the resources.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_crds::KafkaUser;
+use futures::StreamExt;
+use jiff::Timestamp;
+use kube::runtime::events::EventType;
+use kube::{Api, ResourceExt};
+use tokio::time::Instant;
+
+use super::super::FINALIZER;
+use super::super::claims::{self, Rival};
+use super::super::ledger::{Entry, REJECTED_RETRY};
+use super::super::validate::User;
+use super::report::Report;
+use super::{WRITES, Worker};
+use crate::api_server::may_pass;
+use crate::condition::Health;
+use crate::failure::Failure;
+use crate::member::Member;
+use crate::tenant::Rulings;
+
+/// Most resources whose deletion one reconciliation confirms.
+const CONFIRMED_MAX: usize = 100;
+/// Reason of conditions and Events if a deleted user may keep its access.
+const NOT_RECORDED: &str = "RevocationNotRecorded";
+
+impl Worker {
+    /// Whether the operator has given a resource anything that it has not revoked. The finalizer
+    /// does not prove that: whoever may edit the resource can add or remove it.
+    pub(super) fn had_access(&self, resource: &KafkaUser) -> bool {
+        let is_released = is_deleted(resource) && !has_finalizer(resource);
+        resource.metadata.uid.as_ref().is_some_and(|uid| self.ledger.get(uid).is_some())
+            || (self.has_secret(resource) && !is_released)
+    }
+
+    /// Whether the status says that the operator has written the Secret of a resource.
+    pub(super) fn has_secret(&self, resource: &KafkaUser) -> bool {
+        self.said(resource).is_some_and(|said| said.secret_name.is_some())
+    }
+
+    /// Whether a resource manages its user. After a restore from a backup, only the finalizer says
+    /// so.
+    pub(super) fn is_adopted(&self, resource: &KafkaUser) -> bool {
+        has_finalizer(resource) || self.had_access(resource)
+    }
+
+    /// Enters what a resource holds in the ledger.
+    pub(super) fn record(&mut self, resource: &KafkaUser) {
+        let uid = resource.uid().unwrap_or_default();
+        let id = self.cluster_id().or_else(|| self.ledger.get(&uid)?.cluster_id.clone());
+        let claims = claims::claims(resource, self.said(resource), true);
+        self.ledger.put(&uid, Entry::new(resource, claims, id));
+    }
+
+    /// Updates the entries of resources that have access, and adds those of earlier releases.
+    pub(super) fn record_all(&mut self, resources: &[Arc<KafkaUser>]) {
+        let cluster_lives = self.context.cluster_lives(&self.key);
+        for resource in resources {
+            // A deleted one may just have been revoked, with the watch still behind.
+            if self.had_access(resource) && !(cluster_lives && is_deleted(resource)) {
+                self.record(resource);
+            }
+        }
+    }
+
+    /// The ID of the Kafka cluster, while it serves.
+    fn cluster_id(&self) -> Option<String> {
+        let cluster = self.context.cluster(&self.key)?;
+        cluster.status.as_ref().filter(|status| status.serves())?.cluster_id.clone()
+    }
+
+    /// Stand-ins for the resources that no longer exist and still have access.
+    pub(super) async fn find_gone(&mut self, taken: &[Arc<KafkaUser>]) -> Vec<Rival> {
+        self.gone.clear();
+        if !self.context.cluster_serves(&self.key) {
+            return Vec::new();
+        }
+        let missing = self.missing(taken);
+        self.unconfirmed.retain(|uid, at| missing.contains(uid) && at.elapsed() < REJECTED_RETRY);
+        self.confirm_deletions(&missing).await;
+        let (id, mut gone) = (self.cluster_id(), Vec::new());
+        for uid in missing {
+            let Some(entry) = self.ledger.get(&uid).filter(|it| it.is_deleted) else { continue };
+            let is_replaced = id.is_some() && entry.cluster_id.is_some() && entry.cluster_id != id;
+            if is_replaced || entry.users.is_empty() {
+                self.ledger.remove(&uid);
+            } else {
+                gone.extend(entry.rival(&uid, &self.key));
+                self.gone.insert(uid);
+            }
+        }
+        gone
+    }
+
+    /// Uids of the entries whose resources the watch does not have.
+    fn missing(&self, taken: &[Arc<KafkaUser>]) -> BTreeSet<String> {
+        let all = self.context.members_of(&self.key);
+        let present: BTreeSet<&String> =
+            all.iter().chain(taken).filter_map(|it| it.metadata.uid.as_ref()).collect();
+        let uids = self.ledger.entries().map(|(uid, _)| uid);
+        uids.filter(|uid| !present.contains(uid)).cloned().collect()
+    }
+
+    /// Asks the API server whether resources are deleted. The watch cannot tell: it may not have
+    /// listed their namespace yet, or no longer cover it.
+    async fn confirm_deletions(&mut self, missing: &BTreeSet<String>) {
+        let mut reads = Vec::new();
+        for uid in missing {
+            let Some(entry) = self.ledger.get(uid).filter(|it| !it.is_deleted) else { continue };
+            if reads.len() < CONFIRMED_MAX && !self.unconfirmed.contains_key(uid) {
+                let client = self.context.client.clone();
+                let api: Api<KafkaUser> = Api::namespaced(client, &entry.namespace);
+                let (uid, name) = (uid.clone(), entry.name.clone());
+                reads.push(async move { (uid, api.get_opt(&name).await) });
+            }
+        }
+        let found: Vec<_> = futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        for (uid, found) in found {
+            let is_same = |it: &KafkaUser| it.uid().as_ref() == Some(&uid) && it.key() == self.key;
+            match found {
+                Ok(found) if !found.as_ref().is_some_and(is_same) => self.ledger.mark_deleted(&uid),
+                Err(error) if may_pass(&error) => {}
+                _ => {
+                    self.unconfirmed.insert(uid, Instant::now());
+                }
+            }
+        }
+    }
+
+    /// Removes the entries of deleted resources whose users are revoked. A cluster without access
+    /// control keeps ACLs but does not show them, so the entries stay until it has `acls` again.
+    pub(super) fn record_revoked(&mut self, reports: &[Report], acls: bool) {
+        let uid = |report: &Report| report.user.resource.uid();
+        let deleted = || reports.iter().filter(|report| is_deleted(&report.user.resource));
+        let pending: BTreeSet<String> =
+            deleted().filter(|it| !it.release).filter_map(uid).collect();
+        for uid in deleted().filter_map(uid).filter(|uid| !pending.contains(uid)) {
+            if acls {
+                self.ledger.remove(&uid);
+            } else {
+                self.ledger.mark_deleted(&uid);
+            }
+        }
+    }
+
+    /// Reports on users while there is no KafkaCluster. A deleted resource is released once the
+    /// ledger has it, because the volumes of the cluster may still have its user.
+    pub(super) async fn settle_without_cluster(
+        &mut self,
+        users: &[User],
+        rulings: &Rulings,
+    ) -> Result<(), Failure> {
+        self.ledger.save().await?;
+        let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
+        let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
+        let waiting = Health::reconciling("WaitingForCluster", message);
+        let blocked = self.ledger.write_rejection().map(|reason| {
+            let message = format!(
+                "there is no KafkaCluster {cluster}, and Kubernetes rejects the ConfigMap that \
+                 records the revocation for its return: {reason}. Allow it in namespace \
+                 {namespace}, or remove the finalizer if the cluster's volumes are deleted"
+            );
+            Health::stalled(NOT_RECORDED, message)
+        });
+        let (now, mut reports) = (Timestamp::now(), Vec::new());
+        for user in users {
+            let (resource, uid) = (&*user.resource, user.resource.uid().unwrap_or_default());
+            let is_lost = self.had_access(resource) && !self.ledger.is_stored(&uid);
+            let blocked = blocked.as_ref().filter(|_| is_lost && is_deleted(resource));
+            let report = Report::unasked(user, rulings, blocked.unwrap_or(&waiting), now);
+            let release = user.is_leaving && blocked.is_none();
+            reports.extend(report.map(|report| Report { release, ..report }));
+        }
+        let reports = Report::by_resource(reports);
+        for report in &reports {
+            let resource = &*report.user.resource;
+            if report.release && has_finalizer(resource) && self.had_access(resource) {
+                self.publish_deferral(resource).await;
+            }
+        }
+        self.settle(reports).await
+    }
+
+    async fn publish_deferral(&self, resource: &KafkaUser) {
+        let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
+        let (type_, reason, note) = if self.ledger.is_stored(&resource.uid().unwrap_or_default()) {
+            let note = format!("the user loses its access when KafkaCluster {cluster} returns");
+            (EventType::Normal, "RevocationDeferred", note)
+        } else {
+            let note = format!(
+                "the operator may not read ConfigMaps in namespace {namespace}: if KafkaCluster \
+                 {cluster} returns on its volumes, delete the user and its ACLs there"
+            );
+            (EventType::Warning, NOT_RECORDED, note)
+        };
+        self.context.events.publish(resource, type_, reason, &note).await;
+    }
+}
+
+/// Whether a resource has the operator's finalizer.
+pub(super) fn has_finalizer(resource: &KafkaUser) -> bool {
+    resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER)
+}
+
+/// Whether a resource is being deleted.
+pub(super) fn is_deleted(resource: &KafkaUser) -> bool {
+    resource.metadata.deletion_timestamp.is_some()
+}

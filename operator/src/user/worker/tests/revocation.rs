@@ -1,0 +1,189 @@
+//! Revocation waits for no Secret, listener, finalizer or cluster.
+
+use serde_json::{Value, json};
+
+use super::world::{Id, LISTENERS, USERS, World};
+use crate::user::fake::api::Fault;
+use crate::user::fake::kafka::Account;
+
+const HOME: Id = ("kafka", "app");
+const TENANT: Id = ("shop", "app");
+
+fn reads(topics: &[&str]) -> Value {
+    json!({"acls": [{"topics": topics, "operations": ["Read"]}]})
+}
+
+fn topics(world: &World, user: &str) -> Vec<String> {
+    world.kafka.account(user).acls.into_iter().map(|acl| acl.resource_name).collect()
+}
+
+fn stalled(world: &World, id: Id) -> Option<String> {
+    let user = world.api.get(USERS, id)?;
+    let mut conditions = user["status"]["conditions"].as_array()?.iter();
+    Some(conditions.find(|it| it["type"] == "Stalled")?["reason"].as_str()?.to_owned())
+}
+
+/// The users `app` and `shop.app`, which may read `shop.a` and `shop.b`.
+async fn granted() -> World {
+    let mut world = World::new().await;
+    for id in [HOME, TENANT] {
+        world.apply(id, &reads(&["shop.a", "shop.b"]));
+    }
+    world.settle().await;
+    for user in ["app", "shop.app"] {
+        assert_eq!(topics(&world, user), ["shop.a", "shop.b"]);
+        assert_eq!(world.kafka.account(user).passwords.len(), 1);
+    }
+    world
+}
+
+#[tokio::test]
+async fn a_tenant_that_removes_the_finalizer_stays_within_its_grant_and_limits() {
+    let mut world = granted().await;
+    world.tenants.insert("shop", json!({"limits": {"producerByteRate": 10}}));
+    let mut spec = reads(&["shop.a"]);
+    spec["quotas"] = json!({"producerByteRate": 10});
+    world.apply(TENANT, &spec);
+    world.settle().await;
+    world.set_finalizer(TENANT, false);
+    world.apply(("shop", "second"), &spec);
+    spec["acls"] = reads(&["shop.a", "salaries"])["acls"].clone();
+    world.apply(TENANT, &spec);
+    world.restart();
+    world.settle().await;
+    assert_eq!(stalled(&world, ("shop", "second")).as_deref(), Some("ProducerLimit"));
+    world.tenants.remove("shop");
+    world.settle().await;
+    assert!(topics(&world, "shop.app").is_empty());
+}
+
+#[tokio::test]
+async fn a_resource_that_vanishes_while_the_operator_is_down_is_revoked() {
+    let mut world = granted().await;
+    for id in [HOME, TENANT] {
+        world.set_finalizer(id, false);
+        world.delete(id);
+    }
+    // A successor that is not admitted does not shield the user.
+    world.apply(TENANT, &reads(&["salaries"]));
+    world.restart();
+    world.settle().await;
+    assert_eq!(world.kafka.account("app"), Account::default());
+    assert_eq!(world.kafka.account("shop.app"), Account::default());
+    assert!(world.api.list("configmaps").is_empty());
+}
+
+#[tokio::test]
+async fn a_user_without_its_secret_or_listener_still_loses_access() {
+    let missing = json!({"type": "scram-sha-512", "passwordFrom": {"name": "missing"}});
+    for (authentication, passwords) in [(missing, 1), (json!({"type": "tls"}), 0)] {
+        let mut world = granted().await;
+        let mut spec = reads(&["shop.a", "shop.c"]);
+        spec["authentication"] = authentication;
+        spec["quotas"] = json!({"producerByteRate": 1});
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        assert_eq!(topics(&world, "shop.app"), ["shop.a"]);
+        let account = world.kafka.account("shop.app");
+        assert_eq!((account.quotas.len(), account.passwords.len()), (1, passwords));
+        world.api.remove("secrets", TENANT);
+        world.settle().await;
+        assert!(world.kafka.account("shop.app").passwords.is_empty());
+    }
+}
+
+#[tokio::test]
+async fn failing_requests_for_secrets_delay_no_revocation() {
+    let mut world = granted().await;
+    world.api.set_fault(Fault::Kind("secrets", 500));
+    world.apply(HOME, &reads(&["shop.a"]));
+    world.delete(TENANT);
+    assert!(world.pass(None).await.is_err());
+    assert_eq!(topics(&world, "app"), ["shop.a"]);
+    assert_eq!(world.kafka.account("shop.app"), Account::default());
+}
+
+#[tokio::test]
+async fn a_deleted_secret_has_its_password_replaced_in_the_next_pass() {
+    let mut world = granted().await;
+    let before = world.kafka.account("app").passwords;
+    world.api.remove("secrets", HOME);
+    world.pass(None).await.unwrap();
+    let after = world.kafka.account("app").passwords;
+    assert!(after.len() == 1 && after != before);
+}
+
+#[tokio::test]
+async fn users_deleted_without_a_cluster_are_revoked_when_the_same_cluster_returns() {
+    for (id, is_revoked) in [("first", true), ("on-new-volumes", false)] {
+        let mut world = granted().await;
+        world.cluster = None;
+        world.delete(HOME);
+        world.delete(TENANT);
+        world.pass(None).await.unwrap();
+        assert!(world.users().is_empty(), "a deletion does not wait for the cluster");
+        let events = world.api.list("events");
+        assert_eq!(events.iter().filter(|it| it["reason"] == "RevocationDeferred").count(), 2);
+        // The operator's Role went with the tenant's namespace.
+        world.api.set_fault(Fault::Kind(USERS, 403));
+        world.restart();
+        world.start_cluster(id, &LISTENERS);
+        world.settle().await;
+        for user in ["app", "shop.app"] {
+            assert_eq!(world.kafka.account(user) == Account::default(), is_revoked, "{id} {user}");
+        }
+        assert!(world.api.list("configmaps").is_empty());
+    }
+}
+
+#[tokio::test]
+async fn a_deletion_waits_while_its_revocation_cannot_be_recorded() {
+    let mut world = World::new().await;
+    world.api.set_fault(Fault::Writes("configmaps", 403));
+    world.apply(HOME, &reads(&["orders"]));
+    world.settle().await;
+    assert_eq!(topics(&world, "app"), ["orders"], "a quota of ConfigMaps blocks no user");
+    world.cluster = None;
+    world.delete(HOME);
+    world.settle().await;
+    assert_eq!(stalled(&world, HOME).as_deref(), Some("RevocationNotRecorded"));
+    world.api.set_fault(Fault::None);
+    world.restart();
+    world.settle().await;
+    assert!(world.users().is_empty());
+    assert_eq!(world.api.list("configmaps").len(), 1);
+}
+
+#[tokio::test]
+async fn acls_that_a_cluster_without_access_control_hides_are_revoked_later() {
+    let mut world = granted().await;
+    world.start_cluster("first", &[]);
+    world.delete(HOME);
+    world.settle().await;
+    assert!(world.api.get(USERS, HOME).is_none());
+    world.start_cluster("first", &LISTENERS);
+    world.settle().await;
+    assert_eq!(world.kafka.account("app"), Account::default());
+}
+
+#[tokio::test]
+async fn no_namespace_blocks_the_group_configs_of_another() {
+    let spec = json!({
+        "acls": [{"groups": ["shop.app"], "operations": ["Read"]}],
+        "groupConfigs": {"shop.app": {"share.isolation.level": "read_committed"}},
+    });
+    let mut world = World::new().await;
+    world.tenants.insert("web", json!({"groupPrefixes": ["shop.app"]}));
+    world.tenants.remove("shop");
+    for id in [("stranger", "app"), ("web", "app"), TENANT] {
+        world.apply(id, &spec);
+    }
+    world.settle().await;
+    assert_eq!(stalled(&world, ("web", "app")), None);
+    // The group passes from one tenant to the other.
+    world.tenants.extend([("web", json!({})), ("shop", json!({}))]);
+    world.settle().await;
+    assert_eq!(stalled(&world, TENANT), None);
+    assert_eq!(world.api.get(USERS, TENANT).unwrap()["status"]["groups"], json!(["shop.app"]));
+    assert_eq!(world.kafka.state().groups["shop.app"].len(), 1);
+}

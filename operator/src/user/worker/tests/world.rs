@@ -1,0 +1,176 @@
+//! A real worker between a fake API server and a fake broker.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaTenant, KafkaUser};
+use futures::FutureExt;
+use kube::Resource;
+use kube::runtime::reflector::{self, store::Writer};
+use kube::runtime::watcher::Event;
+use serde_json::{Value, json};
+
+use super::super::Worker;
+use crate::event::Events;
+use crate::failure::Failure;
+use crate::key::Key;
+use crate::member::Context;
+use crate::metrics::Metrics;
+use crate::reach::{Reach, Trust};
+use crate::tenant::{Tenants, tenant};
+use crate::user::FINALIZER;
+use crate::user::fake::api::FakeApi;
+use crate::user::fake::kafka::FakeKafka;
+
+pub(super) const USERS: &str = "kafkausers";
+/// Listeners for passwords and for ServiceAccounts. None accepts certificates.
+pub(super) const LISTENERS: [&str; 2] = ["scram-sha-512", "service-account"];
+
+/// Namespace and name of a resource. The cluster is in the namespace `kafka`.
+pub(super) type Id = (&'static str, &'static str);
+
+pub(super) struct World {
+    pub api: FakeApi,
+    pub kafka: FakeKafka,
+    pub cluster: Option<KafkaCluster>,
+    /// Overrides of the spec of each namespace's KafkaTenant.
+    pub tenants: BTreeMap<&'static str, Value>,
+    worker: Worker,
+    writers: (Writer<KafkaCluster>, Writer<KafkaTenant>, Writer<KafkaUser>),
+    created: u32,
+}
+
+impl World {
+    /// A cluster that serves, with the tenants `shop` and `web`.
+    pub(super) async fn new() -> Self {
+        let (api, kafka) = (FakeApi::default(), FakeKafka::default());
+        let (client, address) = (api.client(), kafka.listen().await);
+        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let reach = Arc::new(Reach::new(Box::new(move |_| address.clone())));
+        reach.set_trust(&key, Some(Arc::new(Trust::default())));
+        let (tenants, tenant_writer) = Tenants::new();
+        // The controller runs only until it has marked the KafkaTenants as listed.
+        let listed = tenants.grants(&client, &key, BTreeSet::from(["shop".to_owned()])).map(drop);
+        let watched = (Arc::clone(&tenants), Tenants::new().1);
+        Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
+        let (clusters, cluster_writer) = reflector::store();
+        tenants.note_clusters(&clusters);
+        let (members, user_writer) = reflector::store();
+        let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
+        let context = Context { client, members, clusters, reach, tenants, events, metrics };
+        let mut world = Self {
+            api,
+            kafka,
+            cluster: None,
+            tenants: BTreeMap::from([("shop", json!({})), ("web", json!({}))]),
+            worker: Worker::new(key, Arc::new(context)),
+            writers: (cluster_writer, tenant_writer, user_writer),
+            created: 0,
+        };
+        world.start_cluster("first", &LISTENERS);
+        world
+    }
+
+    /// Has a cluster with this ID serve, with listeners of these types.
+    pub(super) fn start_cluster(&mut self, id: &str, listeners: &[&str]) {
+        let listener = |(port, type_): (i32, &&str)| {
+            let authentication = json!({"type": type_});
+            let name = format!("on-{port}");
+            json!({"name": name, "port": port, "tls": true, "authentication": authentication})
+        };
+        self.kafka.state().is_open = listeners.is_empty();
+        let listeners: Vec<Value> = (9093..).zip(listeners).map(listener).collect();
+        let mut cluster = crate::cluster::fixtures::resource();
+        cluster.spec.listeners = serde_json::from_value(json!(listeners)).unwrap();
+        let (brokers, cluster_id) = (Some("1/1".to_owned()), Some(id.to_owned()));
+        cluster.status = Some(KafkaClusterStatus { brokers, cluster_id, ..Default::default() });
+        self.cluster = Some(cluster);
+    }
+
+    /// Creates a KafkaUser, or replaces its spec. By default it has a password.
+    pub(super) fn apply(&mut self, id: Id, overrides: &Value) {
+        let mut spec = json!({
+            "clusterRef": {"name": "events", "namespace": "kafka"},
+            "authentication": {"type": "scram-sha-512"},
+        });
+        json_patch::merge(&mut spec, overrides);
+        let mut user = self.api.get(USERS, id).unwrap_or_else(|| self.create(id));
+        user["spec"] = spec;
+        let generation = user["metadata"]["generation"].as_i64().unwrap_or_default();
+        user["metadata"]["generation"] = json!(generation + 1);
+        self.api.put(USERS, id, user);
+    }
+
+    fn create(&mut self, (namespace, name): Id) -> Value {
+        self.created += 1;
+        let time = format!("2026-11-21T12:{:02}:{:02}Z", self.created / 60, self.created % 60);
+        let uid = self.created.to_string();
+        let metadata =
+            json!({"namespace": namespace, "name": name, "uid": uid, "creationTimestamp": time});
+        json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaUser",
+            "metadata": metadata,
+        })
+    }
+
+    /// Adds or removes the operator's finalizer, as the owner of the resource can.
+    pub(super) fn set_finalizer(&self, id: Id, is_set: bool) {
+        self.edit(id, "finalizers", if is_set { json!([FINALIZER]) } else { Value::Null });
+    }
+
+    /// Deletes a KafkaUser, which stays while it has a finalizer.
+    pub(super) fn delete(&self, id: Id) {
+        self.edit(id, "deletionTimestamp", json!("2026-11-22T12:00:00Z"));
+    }
+
+    fn edit(&self, id: Id, field: &str, value: Value) {
+        if let Some(mut user) = self.api.get(USERS, id) {
+            user["metadata"][field] = value;
+            self.api.put(USERS, id, user);
+        }
+    }
+
+    pub(super) fn users(&self) -> Vec<KafkaUser> {
+        self.api.list(USERS).into_iter().map(|it| serde_json::from_value(it).unwrap()).collect()
+    }
+
+    /// Replaces the worker with one that remembers nothing.
+    pub(super) fn restart(&mut self) {
+        self.worker = Worker::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
+    }
+
+    /// Lets the watches catch up, and reconciles one resource or all.
+    pub(super) async fn pass(&mut self, only: Option<Id>) -> Result<(), Failure> {
+        let mut tenants = Vec::new();
+        for (namespace, overrides) in &self.tenants {
+            let mut spec = json!({"namespaceSelector": {"matchLabels": {"team": namespace}}});
+            json_patch::merge(&mut spec, overrides);
+            tenants.push(Arc::unwrap_or_clone(tenant(namespace, &spec)));
+        }
+        let users = self.users();
+        relist(&mut self.writers.0, self.cluster.clone());
+        relist(&mut self.writers.1, tenants);
+        relist(&mut self.writers.2, users);
+        let name = only.map(|(namespace, name)| (namespace.to_owned(), name.to_owned()));
+        let resources = self.worker.take(&mut name.into_iter().collect(), only.is_none());
+        Box::pin(self.worker.pass(&resources, only.is_none())).await
+    }
+
+    /// Reconciles until a revocation and the grant that waits for it are both done.
+    pub(super) async fn settle(&mut self) {
+        for _ in 0..3 {
+            self.pass(None).await.unwrap();
+        }
+    }
+}
+
+fn relist<K>(writer: &mut Writer<K>, all: impl IntoIterator<Item = K>)
+where
+    K: Resource<DynamicType = ()> + Clone + 'static,
+{
+    writer.apply_watcher_event(&Event::Init);
+    for object in all {
+        writer.apply_watcher_event(&Event::InitApply(object));
+    }
+    writer.apply_watcher_event(&Event::InitDone);
+}
