@@ -1,14 +1,16 @@
 //! A cluster that takes its disks with it is deleted, and made again before they are gone: the new
 //! one begins with new disks, and not with what it has seen of the old ones. One that never got a
-//! disk need not be made again.
+//! disk need not be made again. One that returns on its disks revokes the users deleted meanwhile.
 
+use std::fs;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::ensure;
 use crate::failure::{Context, Result};
-use crate::scenario::stage::{READY_MAX, Stage, cluster_of};
+use crate::scenario::stage::{READY_MAX, Stage, cluster_of, cluster_with};
+use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
 const POOL: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi, deleteClaim: true}}\n";
@@ -28,6 +30,28 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.settled(CLUSTER, AGAIN_MAX)?;
     stage.say(&format!("made again after {:.1} s", begun.elapsed().as_secs_f64()));
     ensure!(cluster_id(stage)? != before, "it took the id from disks that were being deleted");
+    revoke_on_return(stage)
+}
+
+/// A KafkaUser is deleted while there is no KafkaCluster, whose disk still has its password.
+fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
+    let listener =
+        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+    let manifest = cluster_with("kept", listener, "  - {name: brokers, storage: {size: 1Gi}}\n");
+    stage.apply(&manifest)?;
+    let deleted = User::create(stage, ("kept", "deleted"), "scram-sha-512", "orders")?;
+    let mut other = User::create(stage, ("kept", "other"), "scram-sha-512", "orders")?;
+    stage.kubernetes.until("the user is let in", READY_MAX, || deleted.is_let_in())?;
+    stage.kubectl(&["delete", "kafkacluster", "kept", "--cascade=foreground", "--timeout=120s"])?;
+    stage.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
+    stage.apply(&manifest)?;
+    stage.settled("kept", AGAIN_MAX)?;
+    stage.kubernetes.until("only the deleted user is rejected", READY_MAX, || {
+        // The cluster has a new CA.
+        other.renew()?;
+        fs::copy(other.files.path("ca.crt"), deleted.files.path("ca.crt"))?;
+        Ok(other.is_let_in()? && !deleted.is_let_in()?)
+    })?;
     Ok(())
 }
 
