@@ -14,7 +14,7 @@ use super::validate::{User, entries};
 use crate::condition::Health;
 use crate::kafka::AclEntry;
 use crate::member::Member;
-use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings};
+use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings, never_gets_its_name};
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
@@ -233,7 +233,7 @@ pub(super) fn competes(rival: &Rival, rulings: &Rulings) -> bool {
     rival.had_access
         || resource.is_elsewhere()
         || resource.metadata.deletion_timestamp.is_some()
-        || is_admitted(resource, rulings)
+        || (is_admitted(resource, rulings) && !never_gets_its_name(resource))
 }
 
 fn is_admitted(resource: &KafkaUser, rulings: &Rulings) -> bool {
