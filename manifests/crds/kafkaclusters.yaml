@@ -65,24 +65,59 @@ spec:
           spec:
             description: A Kafka cluster, run by the Barnabas operator.
             properties:
+              authentication:
+                description: 'Not supported: set tls: true and authentication on the listener.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authentication is not supported here: set tls: true and authentication on the listener'
+                  rule: 'false'
               authority:
                 description: Secret with an authority of your own and its key, as cert-manager writes it (`tls.crt`, `tls.key`). It vouches for the certificates that the operator makes for listeners and KafkaUsers.
                 maxLength: 253
                 pattern: ^[-a-z0-9.]+$
                 type: string
+              authorization:
+                description: 'Not supported: the acls of KafkaUsers apply on every listener with authentication.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorization is not supported here: the acls of KafkaUsers apply on every listener with authentication'
+                  rule: 'false'
               config:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
-                description: 'Broker configs by Kafka''s names, for example `log.retention.hours: 24`. Whole numbers may be written as numbers, everything else is quoted. What other fields decide (listeners, ids, directories) cannot be set here.'
+                description: 'Broker configs by Kafka''s names, for example `log.retention.hours: 24`. Whole numbers may be written as numbers, everything else is quoted. What other fields decide (listeners, ids, directories) cannot be set here. `ssl.enabled.protocols` and `ssl.cipher.suites` apply to the listeners of this spec, not between nodes.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
                 - message: 'a config is set by the operator from other fields: remove it here'
                   messageExpression: self.filter(k, !(!(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator from other fields:' + ' remove it here')
                   rule: self.all(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m))))
+                - message: 'a config is decided by the operator: grant access with the acls of a KafkaUser'
+                  messageExpression: self.filter(k, !(!(['allow.everyone.if.no.acl.found','authorizer.','super.users'].exists(m, k.startsWith(m)))))[0] + (' is decided by the operator:' + ' grant access with the acls of a KafkaUser')
+                  rule: self.all(k, !(['allow.everyone.if.no.acl.found','authorizer.','super.users'].exists(m, k.startsWith(m))))
+                - message: 'a config would change which KafkaUser a certificate belongs to: set userName of a KafkaUser with type tls-external to the subject'
+                  messageExpression: self.filter(k, !(!(['principal.','ssl.principal.'].exists(m, k.startsWith(m)))))[0] + (' would change which KafkaUser a certificate belongs to:' + ' set userName of a KafkaUser with type tls-external to the subject')
+                  rule: self.all(k, !(['principal.','ssl.principal.'].exists(m, k.startsWith(m))))
+                - message: 'a config is set by the operator for each listener: use authentication of the listener'
+                  messageExpression: self.filter(k, !(!(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator for each listener:' + ' use authentication of the listener')
+                  rule: self.all(k, !(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m))))
+                - message: 'a config is decided by the operator, which manages certificates: use certificate or authentication.authority of the listener'
+                  messageExpression: self.filter(k, !(!(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m)))))[0] + (' is decided by the operator, which manages certificates:' + ' use certificate or authentication.authority of the listener')
+                  rule: self.all(k, !(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m))))
+                - message: 'a config has no effect: use ssl.enabled.protocols'
+                  messageExpression: self.filter(k, !(!(['ssl.protocol'].exists(m, k.startsWith(m)))))[0] + (' has no effect:' + ' use ssl.enabled.protocols')
+                  rule: self.all(k, !(['ssl.protocol'].exists(m, k.startsWith(m))))
+                - message: 'a config is set by the operator: use replicationThrottle'
+                  messageExpression: self.filter(k, !(!(['follower.replication.throttled.rate','leader.replication.throttled.rate'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator:' + ' use replicationThrottle')
+                  rule: self.all(k, !(['follower.replication.throttled.rate','leader.replication.throttled.rate'].exists(m, k.startsWith(m))))
+                - message: 'a config belongs to a feature that a KafkaCluster does not offer: remove it'
+                  messageExpression: self.filter(k, !(!(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)))))[0] + (' belongs to a feature that a KafkaCluster does not offer:' + ' remove it')
+                  rule: self.all(k, !(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m))))
                 - message: 'a config is not a broker config that this version knows: correct or remove the name'
-                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config that this version knows:' + ' correct or remove the name')
-                  rule: self.all(k, ['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable'])
+                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config that this version knows:' + ' correct or remove the name')
+                  rule: self.all(k, ['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable'])
                 - message: 'a config must keep its default: no other value is supported'
                   messageExpression: ([[['log.local.retention.bytes','-2'],['log.local.retention.ms','-2']].filter(p, p[0] in self && int(self[p[0]]) != int(p[1]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
                   rule: (![['log.local.retention.bytes','-2'],['log.local.retention.ms','-2']].exists(p, p[0] in self && int(self[p[0]]) != int(p[1])))
@@ -122,6 +157,8 @@ spec:
                   rule: self.all(k, !(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','transaction.partition.verification.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false']))
                 - message: 'log.message.timestamp.type must be one of: CreateTime | LogAppendTime'
                   rule: '!(''log.message.timestamp.type'' in self) || (self[''log.message.timestamp.type''] in [''CreateTime'',''LogAppendTime''])'
+                - message: 'ssl.enabled.protocols must be one of: TLSv1.3 | TLSv1.2 | TLSv1.2,TLSv1.3 | TLSv1.3,TLSv1.2'
+                  rule: '!(''ssl.enabled.protocols'' in self) || (self[''ssl.enabled.protocols''] in [''TLSv1.3'',''TLSv1.2'',''TLSv1.2,TLSv1.3'',''TLSv1.3,TLSv1.2'',''TLSv1.2, TLSv1.3'',''TLSv1.3, TLSv1.2''])'
                 - message: 'group.consumer.migration.policy must be one of: bidirectional | upgrade | downgrade | disabled'
                   rule: '!(''group.consumer.migration.policy'' in self) || (self[''group.consumer.migration.policy''] in [''bidirectional'',''upgrade'',''downgrade'',''disabled''])'
                 - message: 'log.cleanup.policy must be one of: delete | compact | compact,delete | delete,compact'
@@ -132,6 +169,33 @@ spec:
                   rule: '!(''compression.type'' in self) || (self[''compression.type''] in [''uncompressed'',''zstd'',''lz4'',''snappy'',''gzip'',''producer''])'
                 - message: 'group.consumer.assignors must be one of: uniform,range | range,uniform | uniform | range'
                   rule: '!(''group.consumer.assignors'' in self) || (self[''group.consumer.assignors''] in [''uniform,range'',''range,uniform'',''uniform'',''range''])'
+              defaultUserQuotas:
+                description: Client quotas per user and broker for users that have none of their own, including ServiceAccounts without a KafkaUser. By default such users are unlimited.
+                properties:
+                  consumerByteRate:
+                    description: Bytes per second that a user may consume.
+                    format: int64
+                    minimum: 1.0
+                    type: integer
+                  controllerMutationRate:
+                    description: Partitions per second that a user may create or delete.
+                    maximum: 1000000.0
+                    minimum: 1.0
+                    type: integer
+                  producerByteRate:
+                    description: Bytes per second that a user may produce.
+                    format: int64
+                    minimum: 1.0
+                    type: integer
+                  requestPercentage:
+                    description: Broker thread time that a user's requests may take, in percent of one thread.
+                    maximum: 1000000.0
+                    minimum: 1.0
+                    type: integer
+                type: object
+                x-kubernetes-validations:
+                - message: 'defaultUserQuotas has no known limit: set producerByteRate, consumerByteRate, requestPercentage or controllerMutationRate'
+                  rule: has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage) || has(self.controllerMutationRate)
               image:
                 description: Broker image, by default the one that the operator was installed with.
                 maxLength: 512
@@ -155,11 +219,25 @@ spec:
                   - name
                   type: object
                 type: array
+              kafka:
+                description: 'Not supported: convert Strimzi resources with barnabas import-strimzi.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'kafka is not supported here: convert Strimzi resources with barnabas import-strimzi'
+                  rule: 'false'
               listeners:
                 description: Where clients connect. Each listener is reachable at `<cluster>-bootstrap.<namespace>.svc:<port>`.
                 items:
                   description: A port where clients connect. Without `tls` and `authentication` everybody who reaches it may do everything, and all can be read on the way.
                   properties:
+                    auth:
+                      description: 'Not supported: set tls: true and authentication on the listener.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'auth is not supported here: set tls: true and authentication on the listener'
+                        rule: 'false'
                     authentication:
                       description: 'How clients say who they are, by default not at all. Needs `tls: true`. Each client is a KafkaUser then, and can do what its ACLs allow.'
                       properties:
@@ -179,11 +257,32 @@ spec:
                       required:
                       - type
                       type: object
+                    authentification:
+                      description: 'Not supported: set tls: true and authentication on the listener.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'authentification is not supported here: set tls: true and authentication on the listener'
+                        rule: 'false'
+                    authorization:
+                      description: 'Not supported: the acls of KafkaUsers apply on every listener with authentication.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'authorization is not supported here: the acls of KafkaUsers apply on every listener with authentication'
+                        rule: 'false'
                     certificate:
-                      description: Secret with the certificate that brokers show, as cert-manager writes it. By default the operator makes one.
+                      description: 'Secret with the certificate that brokers serve: `tls.crt` with its intermediates, `tls.key` and, unless the CA is public, `ca.crt`. By default the operator issues one.'
                       maxLength: 253
                       pattern: ^[-a-z0-9.]+$
                       type: string
+                    configuration:
+                      description: 'Not supported: use networkPolicy for loadBalancerSourceRanges, and certificate for brokerCertChainAndKey.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'configuration is not supported here: use networkPolicy for loadBalancerSourceRanges, and certificate for brokerCertChainAndKey'
+                        rule: 'false'
                     gateway:
                       description: With `sni` the Gateway that is the router, as `namespace/name`. By default you make routes.
                       maxLength: 317
@@ -198,11 +297,27 @@ spec:
                       maxLength: 253
                       pattern: ^[-a-z0-9.]+$
                       type: string
+                    loadBalancerSourceRanges:
+                      description: 'Not supported: list namespaces and IP ranges in networkPolicy of the listener.'
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-validations:
+                      - message: 'loadBalancerSourceRanges is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
+                        rule: 'false'
                     name:
                       description: Name of the listener, unique in the cluster; upper-cased it is Kafka's listener name.
                       maxLength: 15
                       minLength: 1
                       type: string
+                    networkPolicies:
+                      description: 'Not supported: list namespaces and IP ranges in networkPolicy of the listener.'
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-validations:
+                      - message: 'networkPolicies is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
+                        rule: 'false'
                     networkPolicy:
                       description: Namespaces and IP ranges that may connect, such as `shop` and `10.0.0.0/8`, by default all.
                       items:
@@ -211,11 +326,33 @@ spec:
                       maxItems: 64
                       minItems: 1
                       type: array
+                    networkPolicyPeers:
+                      description: 'Not supported: list namespaces and IP ranges in networkPolicy of the listener.'
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: array
+                      x-kubernetes-validations:
+                      - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
+                        rule: 'false'
                     port:
                       description: TCP port, unique in the cluster, above 1023.
                       maximum: 65535.0
                       minimum: 1024.0
                       type: integer
+                    sasl:
+                      description: 'Not supported: set tls: true and authentication on the listener.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'sasl is not supported here: set tls: true and authentication on the listener'
+                        rule: 'false'
+                    ssl:
+                      description: 'Not supported: set tls: true on the listener.'
+                      type: boolean
+                      x-kubernetes-validations:
+                      - message: 'ssl is not supported here: set tls: true on the listener'
+                        rule: 'false'
                     tls:
                       description: Whether connections are encrypted, by default not. The certificate of the brokers is signed by an authority of the cluster, which each KafkaUser's Secret has as `ca.crt`.
                       type: boolean
@@ -273,6 +410,15 @@ spec:
                 - Managed
                 - Unmanaged
                 type: string
+              networkPolicyPeers:
+                description: 'Not supported: list namespaces and IP ranges in networkPolicy of the listener.'
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+                x-kubernetes-validations:
+                - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
+                  rule: 'false'
               nodePools:
                 description: Groups of nodes that share roles, storage, resources and scheduling. Of all nodes, 1, 3 or 5 are controllers; controllers and brokers can be added and removed.
                 items:
@@ -917,6 +1063,13 @@ spec:
                   rule: self.exists(p, 'broker' in p.roles)
                 - message: 'two node pools have the same node ids, which run from firstNodeId: give each pool a range of its own, for example firstNodeId: 100'
                   rule: self.all(a, self.all(b, a.name == b.name || a.firstNodeId + a.replicas <= b.firstNodeId || b.firstNodeId + b.replicas <= a.firstNodeId))
+              quotas:
+                description: 'Not supported: use defaultUserQuotas, or quotas of a KafkaUser.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'quotas is not supported here: use defaultUserQuotas, or quotas of a KafkaUser'
+                  rule: 'false'
               rack:
                 description: Where the racks of brokers come from, by default the zones of the nodes that they run on.
                 properties:
@@ -933,6 +1086,12 @@ spec:
                 format: int64
                 minimum: 1024.0
                 type: integer
+              tls:
+                description: 'Not supported: set tls: true on the listener.'
+                type: boolean
+                x-kubernetes-validations:
+                - message: 'tls is not supported here: set tls: true on the listener'
+                  rule: 'false'
             required:
             - listeners
             - nodePools
@@ -1003,6 +1162,17 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              defaultUserQuotas:
+                description: The quotas that apply to users without their own.
+                properties:
+                  effective:
+                    description: Each quota with its value or `unlimited`; absent until the brokers have reported them.
+                    type: string
+                  managed:
+                    default: false
+                    description: Whether they come from `spec.defaultUserQuotas`. The operator leaves other defaults alone.
+                    type: boolean
+                type: object
               image:
                 description: Image that the brokers are to run.
                 type: string
@@ -1021,8 +1191,14 @@ spec:
                       description: Name of the listener in the spec.
                       type: string
                     openTo:
-                      description: 'Who may connect: `everybody`, who may then do everything, or KafkaUsers with this kind of authentication.'
+                      description: 'Who may connect: `everybody`, who may then do everything, or KafkaUsers with this kind of authentication, and who else can log in.'
                       type: string
+                    reachableFrom:
+                      description: The namespaces and IP ranges that the operator's NetworkPolicy admits, or `anywhere`.
+                      type: string
+                    tls:
+                      description: Whether connections are encrypted.
+                      type: boolean
                   required:
                   - bootstrapServers
                   - name

@@ -123,6 +123,10 @@ spec:
                           - Literal
                           - Prefixed
                           type: string
+                        patternType:
+                          description: Use `pattern` instead. Strimzi's field is declared so that a value that differs from `pattern` is rejected, not dropped.
+                          maxLength: 16
+                          type: string
                         type:
                           description: The kind of resource.
                           enum:
@@ -141,6 +145,8 @@ spec:
                         rule: has(self.name) != (self.type == 'Cluster')
                       - message: 'there is only one cluster: remove pattern'
                         rule: self.type != 'Cluster' || !has(self.pattern) || self.pattern == 'Literal'
+                      - message: 'patternType is Strimzi''s field: replace it with pattern: Prefixed or pattern: Literal'
+                        rule: '!has(self.patternType) || self.patternType == (has(self.pattern) && self.pattern == ''Prefixed'' ? ''prefix'' : ''literal'')'
                     topics:
                       description: Names of topics.
                       items:
@@ -167,6 +173,10 @@ spec:
                       x-kubernetes-validations:
                       - message: 'a ''*'' is for all names that begin so: move it to the end, or set resource for a name that has one'
                         rule: self.all(n, n.matches('^[^*]*[*]?$'))
+                    type:
+                      description: 'Use `permission` instead. Strimzi''s field is declared so that `type: deny` is rejected, not dropped. `type: allow` has no effect.'
+                      maxLength: 16
+                      type: string
                   required:
                   - operations
                   type: object
@@ -181,6 +191,8 @@ spec:
                     rule: '!has(self.transactionalIds) || self.operations.all(o, o in [''All'', ''Write'', ''Describe''])'
                   - message: 'the cluster has the operations All, Create, Alter, Describe, DescribeConfigs, AlterConfigs and IdempotentWrite: move others to an ACL of their own'
                     rule: '!has(self.resource) || self.resource.type != ''Cluster'' || self.operations.all(o, o in [''All'', ''Create'', ''Alter'', ''Describe'', ''DescribeConfigs'', ''AlterConfigs'', ''IdempotentWrite''])'
+                  - message: 'type is Strimzi''s field: replace it with permission: Deny or permission: Allow'
+                    rule: '!has(self.type) || self.type in [''allow'', ''Allow''] || (self.type in [''deny'', ''Deny''] && has(self.permission) && self.permission == ''Deny'')'
                 maxItems: 64
                 type: array
               authentication:
@@ -340,7 +352,7 @@ spec:
                 description: The user's name in Kafka, by default the resource's own name. With `tls-external` it is the subject of the certificate, as the broker shows it. With `service-account` it is the name of a ServiceAccount in the same namespace, unless `authentication.serviceAccounts` names several. If the KafkaCluster is in another namespace, the name in Kafka begins with this one, as in `shop.app`. Cannot change.
                 maxLength: 255
                 minLength: 1
-                pattern: ^[ -~]+$
+                pattern: ^[^\x00-\x1f\x7f-\x9f]+$
                 type: string
                 x-kubernetes-validations:
                 - message: '''*'' is everybody and ANONYMOUS is every client without authentication: choose another name'
@@ -377,7 +389,7 @@ spec:
                 type: string
               conditions:
                 default: []
-                description: '`Ready`; `Reconciling` and `Stalled` while they are true.'
+                description: '`Ready`; `Reconciling`, `Stalled` and `Warning` while they are true.'
                 items:
                   properties:
                     lastTransitionTime:
@@ -422,6 +434,22 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              effectiveGrant:
+                description: What the stored spec grants, with all defaults filled in.
+                properties:
+                  acls:
+                    description: One line for each item of `spec.acls`, truncated to 512 characters.
+                    items:
+                      type: string
+                    maxItems: 64
+                    type: array
+                  quotas:
+                    additionalProperties:
+                      x-kubernetes-int-or-string: true
+                    description: 'Every quota: an integer, or `unlimited` if the user has none of its own.'
+                    maxProperties: 16
+                    type: object
+                type: object
               groups:
                 description: The groups whose configs the operator looks after, for the same reason.
                 items:

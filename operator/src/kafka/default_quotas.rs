@@ -53,8 +53,8 @@ impl Admin {
             exempt.iter().map(|user| entry(Some(user.clone()), change, |_| UNREACHABLE)).collect();
         entries.push(entry(None, change, |value| value as f64));
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let results = self.send(&request).await?.entries.into_iter();
-        Ok(results.map(|it| Refusal::unless_none(it.error_code, it.error_message)).collect())
+        let mut results = self.send(&request).await?.entries.into_iter();
+        Ok(results.try_for_each(|it| Refusal::unless_none(it.error_code, it.error_message)))
     }
 }
 

@@ -409,7 +409,7 @@ mod tests {
             let grants = Grants::from([("shop".to_owned(), grant)]);
             let broken = Broken { rule: "AclPrefix", message: String::new() };
             let refused = BTreeMap::from([("1".to_owned(), broken)]);
-            let rulings = Rulings { grants, refused, ..Rulings::default() };
+            let rulings = Rulings { refused, grants, ..Rulings::default() };
             let change = confine(Change::default(), &user, &observed, &rulings);
             assert_eq!(Change { taken: BTreeSet::new(), ..change.clone() }, Change::default());
             change.taken.into_iter().map(|acl| acl.resource_name).collect()

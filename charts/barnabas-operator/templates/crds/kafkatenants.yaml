@@ -76,53 +76,82 @@ spec:
                 - message: 'prefixes have letters, digits, ''.'', ''-'' and ''_'', and do not begin with ''_''. After {namespace} comes ''.'' or ''_'': otherwise the namespace shop could use names of shop-two'
                   rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))
               limits:
-                description: How much each of the namespaces may have.
-                properties:
-                  consumerByteRate:
-                    description: The same for what they consume.
-                    format: int64
-                    minimum: 0.0
-                    type: integer
-                  partitions:
-                    description: Partitions of all topics together. Each KafkaTopic has to set `partitions` then.
-                    format: int64
-                    minimum: 0.0
-                    type: integer
-                  producerByteRate:
-                    description: Bytes per second and broker that all users together may produce. Each KafkaUser has to set `quotas.producerByteRate` then.
-                    format: int64
-                    minimum: 0.0
-                    type: integer
-                  requestPercentage:
-                    description: Time of each broker's threads that the requests of all users together may take, in percent of one thread. Each KafkaUser has to set `quotas.requestPercentage` then.
-                    format: int64
-                    minimum: 0.0
-                    type: integer
-                  storageBytes:
-                    description: 'Bytes of records that all topics together may keep: `partitions` times `retention.bytes` of each KafkaTopic, which has to set both then. Replicas are not counted.'
-                    format: int64
-                    minimum: 0.0
-                    type: integer
-                  topics:
-                    description: KafkaTopics.
-                    format: int64
-                    minimum: 0.0
-                    type: integer
+                additionalProperties:
+                  maxLength: 32
+                  minimum: 0.0
+                  pattern: ^[0-9]{1,19}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i|[eE][+]?[0-9]{1,2})?$
+                  x-kubernetes-int-or-string: true
+                  x-kubernetes-validations:
+                  - message: 'is not a number: write it like 100, 500M or 10Gi, without B or %'
+                    rule: type(self) in [int] || type(self) in [string] && isQuantity(self)
+                description: 'How much each of the namespaces may have, as integers or quantities such as `10Gi`. A key that is left out has no limit. `topics`: KafkaTopics. `partitions`: partitions of all topics; each KafkaTopic must then set `partitions`. `storageBytes`: the sum of `partitions` times `retention.bytes`, without replicas; each KafkaTopic must then set both. `producerByteRate`, `consumerByteRate` (bytes per second and broker) and `requestPercentage` (percent of one thread of each broker): the sum of that quota over all KafkaUsers; each must then set it in `quotas`.'
+                maxProperties: 8
                 type: object
                 x-kubernetes-validations:
                 - message: 'limits names no limit: set one, or leave limits out'
-                  rule: has(self.topics) || has(self.partitions) || has(self.storageBytes) || has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage)
+                  rule: size(self) > 0
+                - message: 'limits has an unknown key: use only topics, partitions, storageBytes, producerByteRate, consumerByteRate, requestPercentage'
+                  rule: self.all(k, k in ['topics', 'partitions', 'storageBytes', 'producerByteRate', 'consumerByteRate', 'requestPercentage'])
               namespaceSelector:
-                description: 'The namespaces that it is for: those with all of these labels. If several KafkaTenants are for a namespace, the first one by name counts.'
+                anyOf:
+                - maxProperties: 1
+                  required:
+                  - matchLabels
+                - maxProperties: 1
+                  required:
+                  - matchExpressions
+                - maxProperties: 2
+                  required:
+                  - matchLabels
+                  - matchExpressions
+                - maxProperties: 0
+                description: The namespaces that it is for, by `matchLabels` and `matchExpressions`. `{}` selects all namespaces and sets a `Warning` condition. If several KafkaTenants select a namespace, the first one by name applies.
                 properties:
+                  matchExpressions:
+                    description: Requirements that the labels of a namespace must meet.
+                    items:
+                      description: A requirement on one label.
+                      properties:
+                        key:
+                          description: The key of the label.
+                          maxLength: 317
+                          minLength: 1
+                          pattern: ^([a-z0-9][-a-z0-9.]*/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                          type: string
+                        operator:
+                          description: '`In`, `NotIn`, `Exists` or `DoesNotExist`. `NotIn` also matches a namespace without the label.'
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          description: The values for `In` and `NotIn`.
+                          items:
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            type: string
+                          maxItems: 64
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'In and NotIn need values, Exists and DoesNotExist take none: set or remove values'
+                        rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) > 0)
+                    maxItems: 16
+                    type: array
                   matchLabels:
                     additionalProperties:
                       maxLength: 63
                       type: string
-                    description: The labels. Kubernetes gives each namespace `kubernetes.io/metadata.name` with its name. Without any, all namespaces are meant.
+                    description: Labels that a namespace must have. Kubernetes gives each namespace `kubernetes.io/metadata.name` with its name.
                     maxProperties: 16
                     type: object
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
               topicConfigs:
                 description: The configs that KafkaTopics may set, by default all.
                 items:
@@ -161,7 +190,7 @@ spec:
             properties:
               conditions:
                 default: []
-                description: '`Ready`, and why it is not.'
+                description: '`Ready`, and why it is not. `Warning` while the grant differs from what it seems to be.'
                 items:
                   properties:
                     lastTransitionTime:
@@ -206,6 +235,38 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              effectiveGrant:
+                description: What the stored spec grants, with all defaults filled in.
+                properties:
+                  groupPrefixes:
+                    description: The prefixes of consumer groups and transactional ids.
+                    items:
+                      type: string
+                    type: array
+                  limits:
+                    additionalProperties:
+                      x-kubernetes-int-or-string: true
+                    description: 'Every limit: an integer, or `unlimited`.'
+                    maxProperties: 16
+                    type: object
+                  namespaces:
+                    description: '`all namespaces`, or the selector as `kubectl get namespaces --selector` takes it.'
+                    type: string
+                  topicConfigs:
+                    description: 'The configs that KafkaTopics may set: `all`, `none`, or their names.'
+                    type: string
+                  topicPrefixes:
+                    description: The prefixes of topics.
+                    items:
+                      type: string
+                    type: array
+                required:
+                - groupPrefixes
+                - limits
+                - namespaces
+                - topicConfigs
+                - topicPrefixes
+                type: object
               namespaces:
                 description: 'What namespaces have of their limits: the first 100 by name of those that have anything.'
                 items:
