@@ -77,13 +77,15 @@ impl Use<'_> {
 /// What the operator has written into a KafkaTenant, without what is neither used nor limited.
 fn uses<'a>(tenant: &'a DynamicObject) -> Vec<Use<'a>> {
     let limits = &tenant.data["spec"]["limits"];
+    // Only the status has quantities such as `10Gi` as numbers.
+    let effective = &tenant.data["status"]["effectiveGrant"]["limits"];
     let of_namespace = |it: &'a Value| {
         AMOUNTS.map(|amount| Use {
             namespace: &it["name"],
             tenant: tenant.metadata.name.as_deref(),
             amount,
             used: it[amount].as_i64().unwrap_or_default(),
-            limit: limits[amount].as_i64(),
+            limit: effective[amount].as_i64().or_else(|| limits[amount].as_i64()),
         })
     };
     let all = items(&tenant.data["status"]["namespaces"]).flat_map(of_namespace);
