@@ -75,7 +75,8 @@ rules:
 - apiGroups: [""]
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]
-# Certificates, and passwords of KafkaUsers. Without list and watch, the operator sees only Secrets whose names it knows.
+# Certificates, and passwords of KafkaUsers. Creating Secrets or workloads gives the permissions of
+# every ServiceAccount in a namespace: as a ClusterRole, these rules amount to cluster-admin.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get, create, patch]
