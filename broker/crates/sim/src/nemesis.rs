@@ -114,6 +114,11 @@ impl Nemesis {
             tokio::time::sleep(STEP).await;
             self.bury(cluster).await;
             self.notice_offline_dirs(cluster);
+            if self.healed_at.is_some() {
+                for host in &mut cluster.hosts {
+                    self.upkeep.replace_damaged_logs(host);
+                }
+            }
             let now = Instant::now();
             while let Some(entry) = self.due.first_entry().filter(|entry| entry.key().0 <= now) {
                 let relief = entry.remove();

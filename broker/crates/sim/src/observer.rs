@@ -83,8 +83,7 @@ impl Observer {
             self.image(*id, node, &mut findings);
         }
         // A controller that was replaced still responds from its own, older image.
-        let is_placeable =
-            |node: &Node| placement::is_placeable(&before.cluster, &node.image.load().cluster);
+        let is_placeable = |node: &Node| placement::accepts_topics(&before, &node.image.load());
         let are_placeable = nodes.iter().all(|(_, node)| is_placeable(node));
         history.brokers_placeable(are_placeable && !nodes.is_empty());
         let durable = history.promise().durable;

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use barnabas_partitions::PartitionKey;
 use barnabas_server::metadata_log::METADATA_DIR;
 use barnabas_storage::disk::Disk;
+use barnabas_wire::Uuid;
 
 use super::damage::Damage;
-use crate::history::{History, Kind};
+use crate::history::{History, Kind, Partition};
 use crate::host::{Cause, Exit, Host};
 use crate::random::Random;
 
@@ -26,6 +28,8 @@ pub(super) enum Work {
     Damage(Damage),
     /// The documented recovery from a damaged metadata log.
     DiscardMetadata,
+    /// The documented recovery from partition logs that do not open.
+    RemoveDamagedLogs,
 }
 
 pub(super) struct Upkeep {
@@ -35,11 +39,19 @@ pub(super) struct Upkeep {
     pending: BTreeMap<i32, Vec<Work>>,
     /// Nodes with damaged metadata files, which may refuse to run.
     damaged: BTreeSet<i32>,
+    /// What [`Work::RemoveDamagedLogs`] removes, by node id.
+    damaged_logs: BTreeMap<i32, BTreeSet<Partition>>,
 }
 
 impl Upkeep {
     pub(super) fn new(random: Random, history: Arc<History>) -> Self {
-        Self { random, history, pending: BTreeMap::new(), damaged: BTreeSet::new() }
+        Self {
+            random,
+            history,
+            pending: BTreeMap::new(),
+            damaged: BTreeSet::new(),
+            damaged_logs: BTreeMap::new(),
+        }
     }
 
     /// Schedules work for the next time that the host is down.
@@ -85,6 +97,29 @@ impl Upkeep {
         }
     }
 
+    /// Stops a broker that keeps a log with a flipped bit offline while another replica leads, so
+    /// that the partition directory can be removed.
+    pub(super) fn replace_damaged_logs(&mut self, host: &mut Host) {
+        let Some(node) = host.node().filter(|_| !host.is_stopping()) else { return };
+        let image = node.image.load();
+        let is_offline = |partition: &&Partition| {
+            let Some(topic) = image.topics.by_name(&partition.topic) else { return false };
+            let key = PartitionKey { topic: topic.id, partition: partition.number };
+            let is_replaceable = topic
+                .partition(partition.number)
+                .is_some_and(|it| it.has_leader() && it.directory(host.id) == Some(Uuid::LOST_DIR));
+            is_replaceable && node.partitions.get(&key).is_none()
+        };
+        let rotten = host.rotten.iter().map(|(partition, _)| partition);
+        let offline: BTreeSet<Partition> = rotten.filter(is_offline).cloned().collect();
+        let removed = self.damaged_logs.entry(host.id).or_default();
+        if !offline.is_subset(removed) {
+            *removed = offline;
+            self.schedule(host, Work::RemoveDamagedLogs);
+            host.terminate();
+        }
+    }
+
     fn carry_out(&mut self, host: &mut Host, work: Work) {
         host.event(&format!("is serviced: {work:?}"));
         let metadata_dir = host.layout().metadata_dir;
@@ -107,6 +142,15 @@ impl Upkeep {
                 let _ = host.edit_files(|disk| disk.remove_dir(&log));
                 host.metadata_losses += 1;
                 self.damaged.remove(&host.id);
+            }
+            Work::RemoveDamagedLogs => {
+                for partition in self.damaged_logs.get(&host.id).into_iter().flatten() {
+                    for dir in &host.layout().log_dirs {
+                        let log = Path::new(dir).join(partition.to_string());
+                        // Only one of the log directories has it.
+                        let _ = host.edit_files(|disk| disk.remove_dir(&log));
+                    }
+                }
             }
         }
     }

@@ -9,8 +9,22 @@ use barnabas_metadata::image::{BrokerImage, ClusterImage};
 use super::Finding;
 use crate::history::Kind;
 
-/// Whether every broker could take replicas, and one could lead, at all offsets between two images.
-pub(super) fn is_placeable(before: &ClusterImage, now: &ClusterImage) -> bool {
+/// Whether the controller had to accept new topics at all offsets between two images.
+pub(super) fn accepts_topics(before: &Image, now: &Image) -> bool {
+    // Fencing and unfencing a broker leaves its registration as it was, but not its leader epochs.
+    let has_kept_a_leader = now.topics.iter().any(|topic| {
+        let earlier = before.topics.by_id(topic.id);
+        topic.partitions.iter().any(|(number, partition)| {
+            let earlier = earlier.and_then(|topic| topic.partition(*number));
+            partition.has_leader()
+                && earlier.is_some_and(|earlier| earlier.leader_epoch == partition.leader_epoch)
+        })
+    });
+    has_kept_a_leader && is_placeable(&before.cluster, &now.cluster)
+}
+
+/// Whether every broker could take replicas at all offsets between two images.
+fn is_placeable(before: &ClusterImage, now: &ClusterImage) -> bool {
     let state = |it: &BrokerImage| (it.id, it.epoch, it.fenced, it.in_controlled_shutdown);
     before.brokers().map(|it| state(it)).eq(now.brokers().map(|it| state(it)))
         && now.brokers().all(|broker| broker.fenced || !broker.in_controlled_shutdown)

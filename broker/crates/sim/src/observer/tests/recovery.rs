@@ -56,6 +56,15 @@ fn a_new_partition_uses_the_rack_of_a_stopped_broker() {
     assert_eq!(placement::judge(&before, &now), None, "it was stopping in between");
 }
 
+#[test]
+fn a_topic_may_be_rejected_if_all_brokers_were_fenced_between_two_images() {
+    let brokers = brokers(|_| {});
+    let before = with_partition(&brokers, |_| {});
+    assert!(placement::accepts_topics(&before, &before));
+    let reelected = with_partition(&brokers, |it| (it.leader_epoch, it.partition_epoch) = (2, 2));
+    assert!(!placement::accepts_topics(&before, &reelected));
+}
+
 /// `stable`: the last stable offset of a log that ends at 7. `behind`: a broker with old metadata.
 fn progress(image: &Image, stable: i64, behind: i32, excused: &[i32]) -> Option<Kind> {
     let node = |id| {
