@@ -48,18 +48,6 @@ impl VoterHistory {
         self.versions.split_off(&end_offset);
     }
 
-    /// Forgets what is superseded at the offset, which became the start of the log.
-    pub fn compact(&mut self, start_offset: i64) {
-        let keep = self.sets.range(..=start_offset).next_back().map(|(offset, _)| *offset);
-        if let Some(keep) = keep {
-            self.sets = self.sets.split_off(&keep);
-        }
-        let keep = self.versions.range(..=start_offset).next_back().map(|(offset, _)| *offset);
-        if let Some(keep) = keep {
-            self.versions = self.versions.split_off(&keep);
-        }
-    }
-
     /// The voters in force.
     #[must_use]
     pub fn voters(&self) -> &VoterSet {

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata::Image;
+use barnabas_metadata::feature::MetadataVersion;
 use barnabas_runtime::machine;
 use barnabas_wire::api::controller_registration::{
     ControllerRegistrationRequest, Feature, Listener,
@@ -45,7 +47,9 @@ pub(super) async fn keep_registered(
     loop {
         // Before there is any metadata, the cluster has no features to check against.
         let begun = *applied.borrow_and_update() > 0;
-        if begun && !is_known(&node) {
+        if !accepts_registration(&node.image.load()) {
+            tokio::time::sleep(RETRY).await;
+        } else if begun && !is_known(&node) {
             match node.controller.ask(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {}
                 Ok(response) => {
@@ -57,6 +61,29 @@ pub(super) async fn keep_registered(
             tokio::time::sleep(RETRY).await;
         } else if applied.changed().await.is_err() {
             return;
+        }
+    }
+}
+
+/// Controllers register from `metadata.version` 3.7-IV0 on.
+fn accepts_registration(image: &Image) -> bool {
+    image.features.metadata_version().is_none_or(MetadataVersion::supports_controller_registration)
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::image::{Delta, Provenance};
+    use barnabas_metadata::record::FeatureLevelRecord;
+
+    use super::*;
+
+    #[test]
+    fn registration_waits_for_a_metadata_version_that_supports_it() {
+        for (feature_level, expected) in [(14, false), (15, true)] {
+            let mut delta = Delta::new(&Image::default());
+            let name = "metadata.version".to_owned();
+            delta.replay(&FeatureLevelRecord { name, feature_level }.into()).unwrap();
+            assert_eq!(accepts_registration(&delta.finish(Provenance::default()).0), expected);
         }
     }
 }

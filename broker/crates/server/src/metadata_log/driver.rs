@@ -12,7 +12,7 @@ use barnabas_quorum::{
     FetchSnapshotResponse, Initial, LogPosition, LogView, Raft, Request, Response, SnapshotRead,
     SnapshotSchedule, SyncSchedule, Token, VoterHistory, VoterSet,
 };
-use barnabas_records::Batches;
+use barnabas_records::{BatchError, Batches};
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendError;
 use barnabas_storage::disk::OpenMode;
@@ -396,8 +396,9 @@ impl Driver {
         let end = self.log.end().offset;
         let records = self.log.read(read.offset, end, read.max_bytes as usize)?;
         // Followers would reject a damaged batch for as long as this node leads.
-        Batches::new(records.clone()).try_for_each(|batch| batch?.verify()).map_err(|source| {
-            MetadataError::Batch { place: self.log.dir.display().to_string(), source }
+        verify_served(&records, read.offset).map_err(|source| MetadataError::Batch {
+            place: self.log.dir.display().to_string(),
+            source,
         })?;
         let response = FetchResponse {
             error: ErrorCode::NONE,
@@ -548,4 +549,21 @@ fn load_batch(loader: &mut Loader, batch: &Decoded) -> Result<(), MetadataError>
 /// Where the log lies, for messages.
 pub(super) fn place(driver: &Driver) -> String {
     format!("{METADATA_DIR} in {}", driver.log.dir.display())
+}
+
+/// Checks the batches that were read for a fetch at `offset`, which may be inside the first one.
+/// The checksum does not cover a batch's offset.
+pub(super) fn verify_served(records: &Bytes, offset: i64) -> Result<(), BatchError> {
+    let mut next = None;
+    for batch in Batches::new(records.clone()) {
+        let batch = batch?;
+        batch.verify()?;
+        let base = batch.header.base_offset;
+        let continues = next.map_or(base <= offset, |next| base == next);
+        if !continues && !is_seeded(Bug::FetchMetadataTwice) {
+            return Err(BatchError::MalformedRecord("offset out of order"));
+        }
+        next = Some(batch.header.next_offset());
+    }
+    Ok(())
 }

@@ -180,3 +180,14 @@ fn a_connection_that_broke_is_no_reason_for_an_election() {
     fixture.step(Event::Tick);
     assert_eq!(fixture.raft.role(), RoleName::Follower);
 }
+
+#[test]
+fn a_voter_without_pre_votes_does_not_block_the_election() {
+    let mut fixture = Fixture::follower();
+    fixture.now = 60_000;
+    fixture.raft.connections.reset();
+    let id = request_to_leader(&mut fixture);
+    assert_eq!(fixture.raft.role(), RoleName::Prospective);
+    fixture.step(Event::Unsupported { id });
+    assert_eq!(fixture.raft.role(), RoleName::Candidate);
+}

@@ -8,7 +8,7 @@ use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, read_file};
 use bytes::Bytes;
 
 use super::*;
-use crate::metadata_log::driver::Driver;
+use crate::metadata_log::driver::{Driver, verify_served};
 use crate::metadata_log::log::MetadataLog;
 use crate::metadata_log::snapshot::Contents;
 
@@ -347,4 +347,15 @@ fn a_snapshot_that_cannot_be_written_leaves_no_file() {
     disk.inject(Fault { operation: "write", path: ".part", after: 1, times: 1, kind });
     take_snapshot(&mut log, at(8, 1)).unwrap_err();
     assert_eq!(files(&disk, ".part").len(), 0);
+}
+
+#[test]
+fn a_leader_does_not_serve_a_batch_with_a_damaged_offset() {
+    let verify = |bases: [i64; 2], offset| {
+        let records = Bytes::from(bases.map(|base| one_batch(base, 1)).concat());
+        verify_served(&records, offset).is_ok()
+    };
+    assert!(verify([4, 5], 4) && verify([4, 5], 5));
+    assert!(!verify([4, 7], 4));
+    assert!(!verify([6, 7], 4));
 }
