@@ -68,6 +68,8 @@ pub(crate) struct Expiry {
     pub succession: Option<String>,
     /// The warning, if some should have been replaced by now.
     warning: Option<String>,
+    /// The warning, if the `ca.crt` of a public certificate does not verify it.
+    unrelated_ca: Option<String>,
 }
 
 /// The reason of an Event, and its note.
@@ -145,7 +147,8 @@ impl Certificates {
         };
         trust.listeners = given::known_by(&of_listeners);
         let now = Timestamp::now().as_second();
-        let expires = Expiry::new(cluster, (&own, &of_listeners), &trust, now);
+        let mut expires = Expiry::new(cluster, (&own, &of_listeners), &trust, now);
+        expires.unrelated_ca = given.unrelated_ca_warning();
         let tls = progress.speaks_tls.then(|| identity(cluster, &trust.nodes, &own)).transpose();
         let tls = match tls {
             Ok(tls) => tls,
@@ -242,13 +245,15 @@ impl Expiry {
             authorities: authorities.collect(),
             succession: succession(cluster, &trust.nodes, now),
             warning,
+            unrelated_ca: None,
         }
     }
 
     fn notices(&self) -> Vec<Notice> {
         let ends = self.warning.clone().map(|note| ("CertificateExpires", note));
         let renewed = self.succession.clone().map(|note| ("AuthorityRenewed", note));
-        ends.into_iter().chain(renewed).collect()
+        let unrelated = self.unrelated_ca.clone().map(|note| ("UnrelatedCaCertificate", note));
+        ends.into_iter().chain(renewed).chain(unrelated).collect()
     }
 }
 

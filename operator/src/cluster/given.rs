@@ -11,6 +11,7 @@ use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
+use webpki_root_certs::TLS_SERVER_ROOT_CERTS;
 
 use super::build::{CLIENTS_CA, GIVEN, given_file, listeners, trusted_file};
 use super::validate::{Cluster, Pool};
@@ -69,6 +70,8 @@ pub(super) struct Given {
     shown: sasl::Secret,
     /// The authorities that clients know them by. Blank if the Secret has no `ca.crt`.
     known_by: String,
+    /// Whether the certificate is from a public CA that `ca.crt` does not lead to.
+    has_unrelated_ca: bool,
 }
 
 /// What somebody else gives listeners, by their names: none where it cannot be used.
@@ -78,6 +81,27 @@ pub(super) struct AllGiven {
     pub shown: BTreeMap<String, Option<Given>>,
     /// The authorities of clients.
     pub trusted: BTreeMap<String, Option<String>>,
+}
+
+impl AllGiven {
+    /// The warning about public certificates whose `ca.crt` does not verify them, if there are any.
+    #[must_use]
+    pub(super) fn unrelated_ca_warning(&self) -> Option<String> {
+        let listeners: Vec<&str> = self
+            .shown
+            .iter()
+            .filter(|(_, given)| given.as_ref().is_some_and(|it| it.has_unrelated_ca))
+            .map(|(listener, _)| listener.as_str())
+            .collect();
+        (!listeners.is_empty()).then(|| {
+            format!(
+                "the certificate of listener {} is from a public CA, and the ca.crt in its Secret \
+                 does not verify it: remove ca.crt, or clients that trust only that file cannot \
+                 connect",
+                listeners.join(", ")
+            )
+        })
+    }
 }
 
 /// What the operator made for all listeners.
@@ -95,6 +119,16 @@ pub(super) struct Own<'a> {
 /// # Errors
 /// Why they cannot.
 pub(super) fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given, Unusable> {
+    accept_with(found, hosts, TLS_SERVER_ROOT_CERTS, now)
+}
+
+/// [`accept`] with the CAs that clients trust by default.
+fn accept_with(
+    found: Option<&Texts>,
+    hosts: &[String],
+    public_roots: &[CertificateDer<'_>],
+    now: i64,
+) -> Result<Given, Unusable> {
     let known_by = match trust(found) {
         Err(Unusable::Lacks(_)) => "\n".to_owned(),
         other => other?,
@@ -107,9 +141,15 @@ pub(super) fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Resul
     }
     let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
     let trusted = certificates(&known_by).unwrap_or_default();
-    pki::verify_server(&chain, &trusted, now.max(outline.begins))?;
+    let at = now.max(outline.begins);
+    let has_unrelated_ca = match pki::verify_server(&chain, &trusted, at) {
+        Ok(()) => false,
+        // Up to 0.2.0 `ca.crt` was required, so Secrets of public certificates have placeholders.
+        Err(_) if pki::verify_server(&chain, public_roots, at).is_ok() => true,
+        Err(error) => return Err(error.into()),
+    };
     let shown = sasl::Secret::new(format!("{key}\n{certificate}\n"));
-    Ok(Given { shown, known_by })
+    Ok(Given { shown, known_by, has_unrelated_ca })
 }
 
 /// The authority that a Secret has with its key, if it can vouch for others.

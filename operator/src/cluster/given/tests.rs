@@ -70,6 +70,23 @@ fn a_certificate_is_served_without_ca_crt() {
 }
 
 #[test]
+fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
+    let public = authority();
+    let roots = certificates(&public.certificates()).unwrap();
+    let warning = |found: &Texts| {
+        let given = accept_with(Some(found), &[], &roots, NOW).unwrap();
+        let shown = [("web".to_owned(), Some(given))].into();
+        AllGiven { shown, ..AllGiven::default() }.unrelated_ca_warning()
+    };
+    let mut found = secret(&public, "a.example");
+    assert_eq!(warning(&found), None);
+    found.insert(AUTHORITIES.to_owned(), authority().certificates());
+    assert!(warning(&found).unwrap().contains("listener web is from a public CA"));
+    let private = accept(Some(&found), &[], NOW);
+    assert!(matches!(private, Err(Unusable::Chain(_))), "{private:?}");
+}
+
+#[test]
 fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
     let found = secret(&authority(), "a.example");
     let begins = pki::outline(&found[CERTIFICATE]).unwrap().begins;
