@@ -418,14 +418,14 @@ async fn of_others(
             Conflict::Certificate { what, listener, secret, why }
         };
         if let Some(secret) = &listener.certificate {
-            let found = api.get_opt(secret).await?.map(texts_of);
+            let found = api.get_opt(secret).await?.map(lossy_texts_of);
             let given = given::accept(found.as_ref(), &given::hosts(cluster, listener), now);
             let given = given.map_err(|why| conflict("certificate", secret, why));
             all.shown.insert(name.clone(), kept(given, &mut unusable));
         }
         let authentication = listener.authentication.as_ref();
         if let Some(secret) = authentication.and_then(|it| it.authority.as_ref()) {
-            let found = api.get_opt(secret).await?.map(texts_of);
+            let found = api.get_opt(secret).await?.map(lossy_texts_of);
             let given = given::trust(found.as_ref());
             let given = given.map_err(|why| conflict("authority for clients", secret, why));
             all.trusted.insert(name.clone(), kept(given, &mut unusable));
@@ -558,6 +558,12 @@ fn texts_of(secret: Secret) -> Texts {
     data.filter_map(|(key, value)| Some((key, String::from_utf8(value.0).ok()?))).collect()
 }
 
+/// Keeps binary values, so that a `ca.crt` in DER is reported as malformed, not taken as absent.
+fn lossy_texts_of(secret: Secret) -> Texts {
+    let data = secret.data.unwrap_or_default().into_iter();
+    data.map(|(key, value)| (key, String::from_utf8_lossy(&value.0).into_owned())).collect()
+}
+
 /// Writes a Secret with these texts, and with how far the authorities in it are replaced.
 async fn write(
     client: &Client,
@@ -627,6 +633,15 @@ mod tests {
         let third = all_hosts(&cluster, &many, second);
         assert_eq!(third.len(), inside.len() + OUTSIDE_MAX, "old ones are forgotten at last");
         assert_eq!(all_hosts(&closed, &BTreeSet::new(), third), inside);
+    }
+
+    #[test]
+    fn a_binary_ca_crt_is_malformed() {
+        let der = ByteString(vec![0x30, 0x82, 0x01, 0xff]);
+        let secret =
+            Secret { data: Some([("ca.crt".to_owned(), der)].into()), ..Secret::default() };
+        let error = given::accept(Some(&lossy_texts_of(secret)), &[], 0).err();
+        assert_eq!(error, Some(Unusable::Malformed("ca.crt")));
     }
 
     #[test]
