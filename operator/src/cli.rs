@@ -74,8 +74,8 @@ pub struct Run {
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
     /// Namespace of the operator's pods, which the NetworkPolicies of clusters admit to the
-    /// replication port. By default the namespace of the ServiceAccount or the kubeconfig context.
-    #[arg(long, env = "POD_NAMESPACE")]
+    /// replication port. By default that of the mounted ServiceAccount, or else `POD_NAMESPACE`.
+    #[arg(long, env = "BARNABAS_POD_NAMESPACE")]
     pub pod_namespace: Option<String>,
     /// Name of the lease. Operators with the same one take turns.
     #[arg(long, env = "BARNABAS_LEASE_NAME", default_value = "barnabas-operator")]

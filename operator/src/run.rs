@@ -28,6 +28,8 @@ const PASSES_END_MAX: Duration = Duration::from_secs(5);
 /// How long topics and users may take to be released then: tens of thousands. The chart's grace
 /// period has room for both, and a longer one would hold up the deletion of a namespace.
 const RELEASE_MAX: Duration = Duration::from_secs(12);
+/// Where Kubernetes tells a pod its namespace.
+const NAMESPACE_FILE: &str = "/var/run/secrets/kubernetes.io/serviceaccount/namespace";
 
 /// Why the operator ended.
 #[derive(Debug, thiserror::Error)]
@@ -196,13 +198,12 @@ async fn controllers(
     let reach = Arc::new(Reach::new(Box::new(move |key: &Key| {
         address.replace("{namespace}", &key.namespace).replace("{cluster}", &key.cluster)
     })));
-    let own_namespace = || client.default_namespace().to_owned();
     let context = Arc::new(cluster::Context {
         client: client.clone(),
         defaults: Defaults {
             broker_image: options.broker_image.clone(),
             assigned_users: options.assigned_users,
-            operator_namespace: options.pod_namespace.clone().unwrap_or_else(own_namespace),
+            operator_namespace: pod_namespace(options),
         },
         admins: cluster::Admins::new(Arc::clone(&reach)),
         certificates: cluster::Certificates::default(),
@@ -229,6 +230,28 @@ async fn controllers(
         tracing::error!(%error, "a controller ended");
     }
     join_all(rest).await;
+}
+
+/// The namespace of the operator's pods, if it is known. The kubeconfig context does not tell, and
+/// `POD_NAMESPACE` comes last because it may be set only to place the lease.
+fn pod_namespace(options: &Run) -> Option<String> {
+    let namespace = first_named([
+        options.pod_namespace.clone(),
+        std::fs::read_to_string(NAMESPACE_FILE).ok(),
+        std::env::var("POD_NAMESPACE").ok(),
+    ]);
+    if namespace.is_none() {
+        tracing::warn!(
+            "the operator's namespace is unknown, so NetworkPolicies admit pods with its label \
+             from every namespace: set --pod-namespace"
+        );
+    }
+    namespace
+}
+
+fn first_named(candidates: [Option<String>; 3]) -> Option<String> {
+    let names = candidates.into_iter().flatten();
+    names.map(|name| name.trim().to_owned()).find(|name| !name.is_empty())
 }
 
 fn host_name() -> String {

@@ -34,7 +34,7 @@ pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     let mut raw = resource();
     edit(&mut raw);
     let broker_image = "barnabas/broker:test".to_owned();
-    let operator_namespace = "barnabas-system".to_owned();
+    let operator_namespace = Some("barnabas-system".to_owned());
     let defaults = Defaults { broker_image, assigned_users: false, operator_namespace };
     validate(&raw, ID, &defaults).unwrap()
 }

@@ -63,8 +63,8 @@ pub(crate) struct Defaults {
     pub broker_image: String,
     /// Whether Kubernetes chooses the users of pods.
     pub assigned_users: bool,
-    /// Namespace of the operator's pods.
-    pub operator_namespace: String,
+    /// Namespace of the operator's pods, if it is known.
+    pub operator_namespace: Option<String>,
 }
 
 /// A valid spec. It is not built as it is: what a cluster is to be now is a
@@ -160,7 +160,7 @@ pub(crate) struct Cluster {
     /// Whether the operator decides who may connect to the brokers.
     pub network_policy: bool,
     /// Namespace of the operator's pods, which may connect to the replication port.
-    pub operator_namespace: String,
+    pub operator_namespace: Option<String>,
     /// Whether the quorum of controllers was made before.
     pub quorum_formed: bool,
     /// Ids of the controllers that are to be voters.

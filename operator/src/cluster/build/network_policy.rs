@@ -83,7 +83,8 @@ fn any_pod() -> NetworkPolicyPeer {
     }
 }
 
-/// The operator's pods. The label alone is not enough: any pod can have it.
+/// The operator's pods. The label alone is not enough: any pod can have it. But an operator that
+/// does not know its namespace must not lock itself out.
 fn operator(cluster: &Cluster) -> NetworkPolicyPeer {
     let name = ("app.kubernetes.io/name".to_owned(), "barnabas-operator".to_owned());
     NetworkPolicyPeer {
@@ -91,6 +92,6 @@ fn operator(cluster: &Cluster) -> NetworkPolicyPeer {
             match_labels: Some(BTreeMap::from([name])),
             ..LabelSelector::default()
         }),
-        ..namespace(&cluster.operator_namespace)
+        ..cluster.operator_namespace.as_deref().map_or_else(any_pod, namespace)
     }
 }

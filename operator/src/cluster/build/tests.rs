@@ -315,6 +315,18 @@ fn no_label_admits_pods_of_other_namespaces_to_the_ports_of_the_nodes() {
 }
 
 #[test]
+fn an_operator_that_does_not_know_its_namespace_is_admitted_by_its_label() {
+    let mut cluster = three();
+    cluster.operator_namespace = None;
+    let rendered = build(&cluster);
+    let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+    let mut rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
+    let replication = rules.find(|rule| rule["ports"][0]["port"] == 9091).unwrap();
+    let label = json!({"matchLabels": {"app.kubernetes.io/name": "barnabas-operator"}});
+    assert_eq!(replication["from"][1], json!({"namespaceSelector": {}, "podSelector": label}));
+}
+
+#[test]
 fn who_may_connect_and_through_what_is_no_reason_for_a_restart() {
     let with = |edit: fn(&mut Listener)| {
         let rendered = build(&cluster(|raw| {

@@ -100,7 +100,7 @@ where
         defaults: Defaults {
             broker_image: "barnabas/broker:test".to_owned(),
             assigned_users: false,
-            operator_namespace: "barnabas-system".to_owned(),
+            operator_namespace: Some("barnabas-system".to_owned()),
         },
         admins: Admins::new(Arc::new(Reach::new(Box::new(|_| "127.0.0.1:1".to_owned())))),
         certificates: Certificates::default(),
