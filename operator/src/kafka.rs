@@ -19,7 +19,7 @@ mod users;
 pub(crate) use admin::{Admin, Answers, ConfigChange, Configs, Metadata, NewTopic, TopicState};
 pub(crate) use cluster::{Broker, Quorum};
 pub(crate) use connection::Connection;
-pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas};
+pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
 pub(crate) use error::{Error, Refusal};
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::Assignment;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::defaults;
 use super::facts::Facts;
 use super::live::Live;
 use super::target::outlook;
 use super::validate::Spec;
-use crate::kafka::{Admin, Broker, Error, Partition, Quorum};
+use super::{defaults, quotas};
+use crate::kafka::{Admin, Broker, Error, InheritedQuotas, Partition, Quorum};
 
 /// How long the brokers get to answer.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -32,6 +32,22 @@ pub(super) async fn ask_brokers(admin: &Admin, spec: &Spec, facts: &mut Facts) {
     if !restarts && outlook(spec, facts).0 {
         let more = read(admin, true, &leaving).await;
         facts.live = more.or(facts.live.take());
+    }
+    if let Some(live) = &mut facts.live {
+        ask_inherited_quotas(admin, spec, live).await;
+    }
+}
+
+/// Finds the default quotas that apply to the nodes and the operator. After a failure, the next
+/// reconciliation asks again.
+async fn ask_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut Live) {
+    let Some(defaults) = live.default_quotas.as_ref().filter(|it| !it.is_empty()) else { return };
+    for user in quotas::exempt_users(spec.cluster()) {
+        let Ok(Ok(found)) = timeout(ANSWER_MAX, admin.quotas(Some(&user))).await else { return };
+        let inherited = quotas::inherited(defaults, found.get(&user));
+        if !inherited.is_empty() {
+            live.inherited_quotas.insert(user, inherited);
+        }
     }
 }
 
@@ -91,5 +107,15 @@ async fn ask(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Result<L
     let defaults = admin.defaults(defaults::MANAGED).await?;
     let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.knows_tls().await?;
-    Ok(Live { brokers, partitions, min_isr, cordoned, defaults, default_quotas, quorum, lacks_tls })
+    Ok(Live {
+        brokers,
+        partitions,
+        min_isr,
+        cordoned,
+        defaults,
+        default_quotas,
+        inherited_quotas: InheritedQuotas::new(),
+        quorum,
+        lacks_tls,
+    })
 }

@@ -149,6 +149,9 @@ async fn in_kafka(
         Request::SetDefaultQuotas { change, exempt } => {
             (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)
         }
+        Request::ExemptFromQuotas(users) => {
+            (Some("SettingDefaultQuotas"), admin.exempt_from_quotas(users).await)
+        }
         Request::Cordon { brokers, leaving } => {
             let reason = if *leaving { "RemovingBrokers" } else { "KeepingBrokers" };
             (Some(reason), admin.cordon(brokers, *leaving).await)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
 
-use crate::kafka::{Broker, DefaultQuotas, Partition, Quorum};
+use crate::kafka::{Broker, DefaultQuotas, InheritedQuotas, Partition, Quorum};
 
 /// The state of a cluster by Kafka's protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub(super) struct Live {
     pub defaults: BTreeMap<String, String>,
     /// The quotas of the default user, if the brokers report quotas.
     pub default_quotas: Option<DefaultQuotas>,
+    /// Those of them that would throttle the nodes or the operator.
+    pub inherited_quotas: InheritedQuotas,
     pub quorum: Quorum,
     /// Whether the brokers are of a release without TLS.
     pub lacks_tls: bool,

@@ -74,7 +74,8 @@ pub(super) fn decide(
     if !defaults.is_empty() {
         steps.push(Step::Kafka(Request::SetDefaults(defaults)));
     }
-    steps.extend(quotas::request(cluster, live).map(Step::Kafka));
+    let quotas = quotas::request(cluster, live).or_else(|| quotas::exemption(cluster, live));
+    steps.extend(quotas.map(Step::Kafka));
     steps.extend(cordon::steps(cluster, observed, live));
     let taken_up = |pool: &Pool| {
         let set = observed.stateful_sets.get(&pool.full_name);

@@ -7,8 +7,8 @@ use barnabas_crds::cluster::{DefaultUserQuotas, DefaultUserQuotasStatus};
 
 use super::live::Live;
 use super::step::Request;
-use super::validate::Cluster;
-use crate::kafka::{DefaultQuotaChange, DefaultQuotas};
+use super::validate::{Cluster, Stage};
+use crate::kafka::{DefaultQuotaChange, DefaultQuotas, Quotas};
 
 /// Each quota by its name in the spec and in Kafka, in the order of [`values`].
 const NAMES: [(&str, &str); 4] = [
@@ -32,9 +32,29 @@ pub(super) fn request(cluster: &Cluster, live: Option<&Live>) -> Option<Request>
         .filter(|((_, key), value)| found.get(*key) != value.as_ref())
         .map(|((_, key), value)| (key.to_owned(), value))
         .collect();
-    let exempt = [cluster.node_subject(), cluster.operator_subject()];
-    let exempt = exempt.map(|subject| format!("CN={subject}")).to_vec();
+    let exempt = exempt_users(cluster).to_vec();
     (!change.is_empty()).then_some(Request::SetDefaultQuotas { change, exempt })
+}
+
+/// The request that exempts the nodes and the operator from defaults, whoever set those. Without
+/// TLS between nodes they are anonymous, like clients, and cannot be exempted.
+#[must_use]
+pub(super) fn exemption(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
+    let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
+    (cluster.stage != Stage::Open && !inherited.is_empty())
+        .then(|| Request::ExemptFromQuotas(inherited.clone()))
+}
+
+/// The users of the nodes and of the operator.
+#[must_use]
+pub(super) fn exempt_users(cluster: &Cluster) -> [String; 2] {
+    [cluster.node_subject(), cluster.operator_subject()].map(|subject| format!("CN={subject}"))
+}
+
+/// The defaults that apply to a user with these quotas of its `own`.
+#[must_use]
+pub(super) fn inherited(defaults: &DefaultQuotas, own: Option<&Quotas>) -> Vec<String> {
+    defaults.keys().filter(|key| own.is_none_or(|own| !own.contains_key(*key))).cloned().collect()
 }
 
 /// The defaults as the brokers report them, or as they were last known.
@@ -128,6 +148,22 @@ mod tests {
         assert!(status(&removed, None).managed, "an outage must not end the removal");
         assert!(status(&removed, Some(&live)).managed);
         assert!(!status(&removed, Some(&brokers_with(json!({})))).managed);
+    }
+
+    #[test]
+    fn the_operator_is_exempted_from_defaults_that_it_did_not_set() {
+        let mut cluster = with_spec(Value::Null, false);
+        cluster.stage = Stage::Closed;
+        let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
+        assert_eq!(exemption(&cluster, Some(&live)), None);
+        let own = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
+        let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&own));
+        assert_eq!(keys, ["request_percentage"]);
+        live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
+        let expected = Request::ExemptFromQuotas(live.inherited_quotas.clone());
+        assert_eq!(exemption(&cluster, Some(&live)), Some(expected));
+        cluster.stage = Stage::Open;
+        assert_eq!(exemption(&cluster, Some(&live)), None);
     }
 
     #[test]

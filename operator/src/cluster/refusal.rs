@@ -28,7 +28,7 @@ pub(super) fn is_aside(refused: &Step) -> bool {
             | Action::SetRack { .. }
             | Action::SetAddresses { .. },
         )
-        | Step::Kafka(Request::SetDefaultQuotas { .. }) => true,
+        | Step::Kafka(Request::SetDefaultQuotas { .. } | Request::ExemptFromQuotas(_)) => true,
         _ => false,
     }
 }

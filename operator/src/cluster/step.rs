@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ApiResource;
 
 use super::build::Rendered;
-use crate::kafka::{Assignment, ConfigChange, DefaultQuotaChange};
+use crate::kafka::{Assignment, ConfigChange, DefaultQuotaChange, InheritedQuotas};
 
 /// Annotation that `kubectl rollout restart` sets on the pods of a StatefulSet.
 pub(super) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -183,6 +183,8 @@ pub(super) enum Request {
         /// The users of the nodes and of the operator, which must not be throttled.
         exempt: Vec<String>,
     },
+    /// Keeps default quotas from throttling the nodes and the operator.
+    ExemptFromQuotas(InheritedQuotas),
     /// Keeps new replicas away from brokers that are to go, or lets those that stay have some.
     Cordon {
         brokers: Vec<i32>,
@@ -224,6 +226,10 @@ impl Request {
                     None => format!("removed the default user quota {name}"),
                 };
                 change.iter().map(one).collect::<Vec<_>>().join(", ")
+            }
+            Self::ExemptFromQuotas(users) => {
+                let users: Vec<&str> = users.keys().map(String::as_str).collect();
+                format!("exempted {} from the default user quotas", users.join(", "))
             }
             Self::Cordon { brokers, leaving } => {
                 let ids: Vec<String> = brokers.iter().map(i32::to_string).collect();

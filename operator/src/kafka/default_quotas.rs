@@ -20,6 +20,8 @@ const UNREACHABLE: f64 = 1e12;
 pub(crate) type DefaultQuotas = BTreeMap<String, i64>;
 /// Quotas to set (`Some`) or to remove (`None`).
 pub(crate) type DefaultQuotaChange = BTreeMap<String, Option<i64>>;
+/// By user, the default quotas that apply because the user has none of that kind.
+pub(crate) type InheritedQuotas = BTreeMap<String, Vec<String>>;
 
 impl Admin {
     /// The quotas of the default user; `None` if the brokers do not report quotas.
@@ -52,6 +54,27 @@ impl Admin {
         let mut entries: Vec<EntryData> =
             exempt.iter().map(|user| entry(Some(user.clone()), change, |_| UNREACHABLE)).collect();
         entries.push(entry(None, change, |value| value as f64));
+        self.alter_entries(entries).await
+    }
+
+    /// Gives users a quota that never throttles them for each default that they inherit. Returns
+    /// the first rejection.
+    ///
+    /// # Errors
+    /// When the cluster does not respond.
+    pub(crate) async fn exempt_from_quotas(
+        &self,
+        inherited: &InheritedQuotas,
+    ) -> Result<Result<(), Refusal>, Error> {
+        let exempt = |(user, keys): (&String, &Vec<String>)| {
+            let change: DefaultQuotaChange =
+                keys.iter().map(|key| (key.clone(), Some(0))).collect();
+            entry(Some(user.clone()), &change, |_| UNREACHABLE)
+        };
+        self.alter_entries(inherited.iter().map(exempt).collect()).await
+    }
+
+    async fn alter_entries(&self, entries: Vec<EntryData>) -> Result<Result<(), Refusal>, Error> {
         let request = AlterClientQuotasRequest { entries, validate_only: false };
         let mut results = self.send(&request).await?.entries.into_iter();
         Ok(results.try_for_each(|it| Refusal::unless_none(it.error_code, it.error_message)))

@@ -24,6 +24,7 @@ pub(crate) fn well() -> Live {
         cordoned: false,
         defaults: BTreeMap::new(),
         default_quotas: None,
+        inherited_quotas: crate::kafka::InheritedQuotas::new(),
         quorum: Quorum {
             leader: Some(1),
             voters: (0..3).map(|id| (id, true)).collect(),

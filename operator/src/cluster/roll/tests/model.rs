@@ -155,6 +155,7 @@ impl World {
             cordoned: false,
             defaults: BTreeMap::new(),
             default_quotas: None,
+            inherited_quotas: crate::kafka::InheritedQuotas::new(),
             quorum: Quorum {
                 leader: self.active,
                 voters: voters.collect(),
