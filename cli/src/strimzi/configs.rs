@@ -106,15 +106,25 @@ pub(super) const TOPIC: &str = "
     segment.bytes segment.index.bytes segment.jitter.ms segment.ms unclean.leader.election.enable
 ";
 /// Those of them that take fewer values than in Apache Kafka, with these values.
-const LIMITED: [(&str, &[&str]); 13] = [
+const LIMITED: [(&str, &[&str]); 11] = [
     ("group.consumer.assignors", &["uniform,range", "range,uniform", "uniform", "range"]),
-    ("group.coordinator.rebalance.protocols", &["classic,consumer,streams"]),
+    (
+        "group.coordinator.rebalance.protocols",
+        &[
+            "classic",
+            "classic,consumer",
+            "consumer,classic",
+            "classic,consumer,share",
+            "classic,consumer,streams",
+            "classic,consumer,share,streams",
+            "classic,consumer,streams,share",
+        ],
+    ),
     ("group.share.assignors", &["simple"]),
     ("local.retention.bytes", &["-2"]),
     ("local.retention.ms", &["-2"]),
     ("log.local.retention.bytes", &["-2"]),
     ("log.local.retention.ms", &["-2"]),
-    ("log.preallocate", &["false"]),
     ("max.connections.per.ip.overrides", &[""]),
     ("preallocate", &["false"]),
     (
@@ -135,7 +145,6 @@ const LIMITED: [(&str, &[&str]); 13] = [
             "TLSv1.3, TLSv1.2",
         ],
     ),
-    ("transaction.two.phase.commit.enable", &["false"]),
 ];
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const CIPHER_SUITES: &str = "ssl.cipher.suites";

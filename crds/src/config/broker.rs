@@ -2,7 +2,7 @@
 
 use super::definition::{
     ASSIGNORS, CLEANUP_POLICIES, COMPRESSION_TYPES, I32_MAX, I32_MIN, Kind, MIGRATION_POLICIES,
-    REPLICA_SELECTORS, TIMESTAMP_TYPES, TLS_PROTOCOLS,
+    REBALANCE_PROTOCOLS, REPLICA_SELECTORS, TIMESTAMP_TYPES, TLS_PROTOCOLS,
 };
 use Kind::{Boolean, Decimal, Fraction, OneOf, Only, Text, Whole, WholeOrDefault};
 
@@ -127,7 +127,7 @@ pub const CONFIGS: &[(&str, Kind)] = &[
     ("group.coordinator.append.linger.ms", Whole(-1, I32_MAX)),
     ("group.coordinator.background.threads", Whole(1, I32_MAX)),
     ("group.coordinator.cached.buffer.max.bytes", Whole(524_288, I32_MAX)),
-    ("group.coordinator.rebalance.protocols", Only("classic,consumer,streams")),
+    ("group.coordinator.rebalance.protocols", OneOf(REBALANCE_PROTOCOLS)),
     ("group.coordinator.threads", Whole(1, I32_MAX)),
     ("group.initial.rebalance.delay.ms", Whole(I32_MIN, I32_MAX)),
     ("group.max.session.timeout.ms", Whole(I32_MIN, I32_MAX)),
@@ -194,7 +194,7 @@ pub const CONFIGS: &[(&str, Kind)] = &[
     ("log.message.timestamp.after.max.ms", Whole(0, i64::MAX)),
     ("log.message.timestamp.before.max.ms", Whole(0, i64::MAX)),
     ("log.message.timestamp.type", OneOf(TIMESTAMP_TYPES)),
-    ("log.preallocate", Only("false")),
+    ("log.preallocate", Boolean),
     ("log.retention.bytes", Whole(i64::MIN, i64::MAX)),
     ("log.retention.check.interval.ms", Whole(1, i64::MAX)),
     ("log.retention.hours", Whole(I32_MIN, I32_MAX)),
@@ -288,7 +288,7 @@ pub const CONFIGS: &[(&str, Kind)] = &[
     ("transaction.state.log.num.partitions", Whole(1, I32_MAX)),
     ("transaction.state.log.replication.factor", Whole(1, 32_767)),
     ("transaction.state.log.segment.bytes", Whole(1, I32_MAX)),
-    ("transaction.two.phase.commit.enable", Only("false")),
+    ("transaction.two.phase.commit.enable", Boolean),
     ("transactional.id.expiration.ms", Whole(1, I32_MAX)),
     ("unclean.leader.election.enable", Boolean),
 ];

@@ -22,6 +22,16 @@ pub const CLEANUP_POLICIES: &[&str] = &[
 pub const ASSIGNORS: &[&str] = &["uniform,range", "range,uniform", "uniform", "range"];
 /// Values of `group.consumer.migration.policy`.
 pub const MIGRATION_POLICIES: &[&str] = &["bidirectional", "upgrade", "downgrade", "disabled"];
+/// The usual values of `group.coordinator.rebalance.protocols`. Brokers offer all protocols anyway.
+pub const REBALANCE_PROTOCOLS: &[&str] = &[
+    "classic",
+    "classic,consumer",
+    "consumer,classic",
+    "classic,consumer,share",
+    "classic,consumer,streams",
+    "classic,consumer,share,streams",
+    "classic,consumer,streams,share",
+];
 /// Values of `share.isolation.level`.
 pub const ISOLATION_LEVELS: &[&str] = &["read_committed", "read_uncommitted"];
 /// Values of `message.timestamp.type`.

@@ -1,8 +1,8 @@
-# refused: log.preallocate must keep its default: only 'false'
+# refused: group.share.assignors must keep its default: only 'simple'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}
 spec:
   nodePools: [{name: brokers, storage: {size: 1Gi}}]
   listeners: [{name: clients, port: 9092}]
-  config: {log.preallocate: "true"}
+  config: {group.share.assignors: range}
