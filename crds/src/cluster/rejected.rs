@@ -68,7 +68,13 @@ fn declare(object: &mut Value, fields: &[Field]) {
         };
         field["description"] = json!(format!("Not supported: {advice}."));
         let message = format!("{name} is not supported here: {advice}");
-        field["x-kubernetes-validations"] = json!([{"rule": "false", "message": message}]);
+        // Charts render `false` and `[]` for features that are off. Ignoring these opens nothing.
+        let rule = match shape {
+            Shape::Boolean => "self == false",
+            Shape::Object => "false",
+            Shape::Objects | Shape::Strings => "size(self) == 0",
+        };
+        field["x-kubernetes-validations"] = json!([{"rule": rule, "message": message}]);
         object["properties"][*name] = field;
     }
 }

@@ -18,29 +18,7 @@ fn rejections(place: &str, fields: &Value) -> String {
     let object = cluster.pointer_mut(place).unwrap().as_object_mut().unwrap();
     object.extend(fields.as_object().unwrap().clone());
     let crds = barnabas_crds::definitions();
-    let crd = crds.iter().find(|crd| crd.spec.names.kind == "KafkaCluster").unwrap();
-    let schema = crd.spec.versions[0].schema.as_ref().unwrap();
-    let schema = serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();
-    prune(&schema["properties"]["spec"], &mut cluster["spec"]);
-    support::refusals(&crds, &cluster, None).join("\n")
-}
-
-/// Removes the fields that the schema does not declare.
-fn prune(schema: &Value, value: &mut Value) {
-    match value {
-        Value::Object(fields) if schema.get("additionalProperties").is_none() => {
-            fields.retain(|name, _| schema["properties"].get(name).is_some());
-            for (name, field) in fields {
-                prune(&schema["properties"][name], field);
-            }
-        }
-        Value::Array(items) => {
-            for item in items {
-                prune(&schema["items"], item);
-            }
-        }
-        _ => {}
-    }
+    support::refusals(&crds, &support::pruned(&crds, &cluster), None).join("\n")
 }
 
 #[test]
@@ -86,4 +64,11 @@ fn access_control_in_the_wrong_place_is_rejected() {
         let found = rejections("/spec", &fields);
         assert!(found.contains(expected), "{fields}: {found}");
     }
+}
+
+#[test]
+fn values_that_restrict_nothing_are_accepted() {
+    let off = json!({"ssl": false, "networkPolicyPeers": [], "loadBalancerSourceRanges": []});
+    assert_eq!(rejections("/spec/listeners/0", &off), "");
+    assert_eq!(rejections("/spec", &json!({"tls": false, "networkPolicyPeers": []})), "");
 }
