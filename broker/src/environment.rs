@@ -2,6 +2,7 @@
 //! `apache/kafka`. A compose file for that image or for `bitnami/kafka` starts this broker, too.
 
 mod bitnami;
+mod existing_data;
 mod format_arguments;
 
 #[cfg(test)]
@@ -27,6 +28,8 @@ const SECRETS: &str = "etc/kafka/secrets";
 const PREFIX: &str = "KAFKA_";
 /// The cluster id of containers that are given none: several have to agree on it.
 const CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
+/// The log directory of a container without settings.
+const DEFAULT_LOG_DIR: &str = "/tmp/kraft-combined-logs";
 
 /// Variables that are for the JVM, its logs or the image.
 const NO_CONFIGS: [&str; 11] = [
@@ -63,7 +66,7 @@ const DEFAULTS: [(&str, &str); 7] = [
     ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
     ("advertised.listeners", "PLAINTEXT://127.0.0.1:9092"),
     ("controller.listener.names", "CONTROLLER"),
-    ("log.dirs", "/tmp/kraft-combined-logs"),
+    ("log.dirs", DEFAULT_LOG_DIR),
 ];
 
 /// Configs of the internal topics that are 1 in such a container.
@@ -133,10 +136,13 @@ impl Container {
             Some(bitnami) => bitnami.apply(&mut settings, &java_options)?,
             None => settings.apply_java_options(&java_options).map(|()| Vec::new())?,
         };
+        let apache = settings_with(&[root.join(MOUNTED)], variables, root)?;
+        existing_data::keep(&mut settings, &apache, root)?;
         let config = BrokerConfig::new(settings)?;
         let is_dynamic = config.quorum.voters.is_empty();
-        let options = non_empty(variables, "STORAGE_FORMAT_ARGS").unwrap_or_default();
-        let options = FormatOptions::from_variable(options)?;
+        let is_new = !existing_data::is_formatted(root, &config.metadata_log_dir);
+        let options = non_empty(variables, "STORAGE_FORMAT_ARGS").filter(|_| is_new);
+        let options = FormatOptions::from_variable(options.unwrap_or_default())?;
         let mut voters =
             if command_line.is_empty() { options.voters } else { command_line.clone() };
         let initial = bitnami.as_ref().and_then(Bitnami::initial_controllers);
@@ -168,11 +174,21 @@ pub(crate) fn java_options(variables: &Variables) -> String {
 
 /// The settings of the mounted file and of the plain `KAFKA_` variables.
 fn settings(variables: &Variables, root: &Path) -> Result<Settings, SettingsError> {
-    let mounted = Some(root.join(MOUNTED)).filter(|path| path.exists());
+    let mut files = vec![root.join(MOUNTED)];
+    files.extend(bitnami::mounted(root, "server.properties"));
+    settings_with(&files, variables, root)
+}
+
+/// The settings of the first of `files` that exists and of the plain `KAFKA_` variables.
+fn settings_with(
+    files: &[PathBuf],
+    variables: &Variables,
+    root: &Path,
+) -> Result<Settings, SettingsError> {
     // Apache Kafka ignores unknown configs, and Kubernetes adds variables for Services, such as
     // KAFKA_PORT for one named kafka.
-    let mut settings = match mounted.or_else(|| bitnami::mounted(root, "server.properties")) {
-        Some(path) => Settings::read(&path, Unknown::Ignore)?,
+    let mut settings = match files.iter().find(|path| path.exists()) {
+        Some(path) => Settings::read(path, Unknown::Ignore)?,
         None => Settings::new(Unknown::Ignore),
     };
     for Setting { variable, name, value } in named(variables) {

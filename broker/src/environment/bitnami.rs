@@ -35,6 +35,9 @@ const CREDENTIALS: [&str; 7] = [
 const STORAGE: [&str; 2] = ["KAFKA_INITIAL_CONTROLLERS", "KAFKA_KRAFT_CLUSTER_ID"];
 /// Parts of the names of configs that control access.
 const SECURITY: [&str; 6] = ["acl", "authorizer", "listener", "sasl", "ssl", "super.users"];
+/// Configs that name listeners or their protocols.
+const LISTENERS: [&str; 4] =
+    ["controller.listener.names", "inter.broker.listener.name", PROTOCOL_MAP, "listeners"];
 
 /// A container with variables of Bitnami's image.
 pub(super) struct Bitnami<'a> {
@@ -134,12 +137,12 @@ impl<'a> Bitnami<'a> {
                 continue;
             };
             let mut alone = Settings::new(Unknown::Ignore);
-            alone.apply_variable(variable, &name, value)?;
-            if alone.values().get(&name) == Some(other) {
+            let is_valid = alone.apply_variable(variable, &name, value).is_ok();
+            if is_valid && alone.values().get(&name) == Some(other) {
                 continue;
             }
             let conflict = format!("a KAFKA_ variable or the mounted file sets {name} differently");
-            if is_security_config(&name) {
+            if restricts_access(&name, value) {
                 let reason = format!("{conflict}: remove that or {variable}");
                 return Err(SettingsError::Invalid { name: "KAFKA_CFG_*", reason });
             }
@@ -187,7 +190,20 @@ impl<'a> Bitnami<'a> {
 
 fn is_security_variable(variable: &str) -> bool {
     let name = variable.strip_suffix("_FILE").unwrap_or(variable);
-    CREDENTIALS.contains(&name) || name.starts_with(TLS_PREFIX)
+    // Kubernetes sets other variables with this prefix for a Service named kafka-tls.
+    let is_tls = name
+        .strip_prefix(TLS_PREFIX)
+        .is_some_and(|rest| matches!(rest, "TYPE" | "TRUSTSTORE") || rest.ends_with("CLIENT_AUTH"));
+    CREDENTIALS.contains(&name) || is_tls
+}
+
+/// Whether ignoring a setting could leave the node more open than the setting asks for.
+fn restricts_access(name: &str, value: &str) -> bool {
+    if LISTENERS.contains(&name) {
+        let value = value.to_ascii_uppercase();
+        return value.contains("SASL") || value.contains("SSL");
+    }
+    is_security_config(name)
 }
 
 fn is_security_config(name: &str) -> bool {

@@ -254,3 +254,49 @@ fn bitnami_stores_are_found_and_client_certificates_are_required_by_default() {
     assert_eq!(values["ssl.client.auth"], "required");
     assert_eq!(values["listener.name.client.ssl.client.auth"], "none");
 }
+
+#[test]
+fn bitnami_sources_never_move_a_node_away_from_its_data() {
+    let dirs = |files: &[(&str, &str)], variables: &Variables| {
+        let config = start_in(&mount(files), variables).unwrap().config;
+        (config.log_dirs[0].display().to_string(), config.metadata_log_dir.display().to_string())
+    };
+    let both = |dir: &str| (dir.to_owned(), dir.to_owned());
+    let default = [("tmp/kraft-combined-logs/meta.properties", ""), ("bitnami/kafka/file", "")];
+    for variables in [words("KAFKA_CFG_NUM_PARTITIONS=3"), bitnami_node("KAFKA_CFG_LOG_DIRS=/b")] {
+        assert_eq!(dirs(&default, &variables), both(DEFAULT_LOG_DIR));
+    }
+    let plain = format!("{APACHE} KAFKA_LOG_DIR=/a");
+    let mixed = words(&format!("{plain} KAFKA_CFG_LOG_DIRS=/b KAFKA_CFG_METADATA_LOG_DIR=/m"));
+    let (old, log) = (("a/meta.properties", ""), ("a/__cluster_metadata-0/file", ""));
+    assert_eq!(dirs(&[old, log], &mixed), both("/a"));
+    let file = ("bitnami/kafka/config/server.properties", "log.dirs=/b");
+    assert_eq!(dirs(&[old, log, file], &words(&plain)), both("/a"));
+    let moved = [old, log, ("b/meta.properties", ""), ("m/meta.properties", "")];
+    for files in [&moved[..0], &moved[..]] {
+        assert_eq!(dirs(files, &mixed), ("/b".to_owned(), "/m".to_owned()));
+    }
+}
+
+#[test]
+fn leftover_variables_do_not_stop_a_node() {
+    let tls_to_controllers = "KAFKA_PROCESS_ROLES=broker KAFKA_NODE_ID=2 \
+        KAFKA_LISTENERS=CLIENT://:9092 \
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:PLAINTEXT,CONTROLLER:SSL \
+        KAFKA_SSL_TRUSTSTORE_LOCATION=/ca.p12 KAFKA_CERTIFICATE_PASSWORD=other";
+    for extra in [
+        "KAFKA_CFG_LISTENERS=PLAINTEXT://:1",
+        "KAFKA_NUM_PARTITIONS=2 KAFKA_CFG_NUM_PARTITIONS=many",
+        "KAFKA_OPTS=-Djava.security.auth.login.config=/absent/jaas.conf",
+        tls_to_controllers,
+    ] {
+        let values = config(&words(&format!("{APACHE} {extra}"))).expect(extra).file();
+        assert!(values["listeners"].starts_with("CLIENT://:9092"), "{extra}");
+        assert!(!values.contains_key("ssl.truststore.password"), "{extra}");
+    }
+    let service = config(&words("KAFKA_TLS_PORT=tcp://10.0.0.1:9093")).unwrap();
+    assert_eq!(service.log_dirs, [PathBuf::from(DEFAULT_LOG_DIR)]);
+    let options = words(&format!("{APACHE} KAFKA_LOG_DIRS=/a STORAGE_FORMAT_ARGS=--unknown"));
+    assert!(start(&options).is_err());
+    assert!(start_in(&mount(&[("a/meta.properties", "")]), &options).is_ok());
+}

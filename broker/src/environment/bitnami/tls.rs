@@ -9,6 +9,7 @@ use crate::environment::set_default;
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
+const TRUST_STORE: &str = "KAFKA_TLS_TRUSTSTORE_FILE";
 const TYPE: &str = "KAFKA_TLS_TYPE";
 
 impl Bitnami<'_> {
@@ -28,6 +29,11 @@ impl Bitnami<'_> {
         if self.is_primary {
             set_default(settings, CLIENT_AUTH, "required")?;
         }
+        // A node that is configured in another way keeps its own stores and passwords.
+        let has_stores = mounted(self.root, "certs").is_some() || self.text(TRUST_STORE).is_some();
+        if !self.is_primary && !has_stores {
+            return Ok(());
+        }
         let is_pem = match self.text(TYPE).map(str::to_ascii_uppercase).as_deref() {
             None | Some("JKS") => false,
             Some("PEM") => true,
@@ -40,7 +46,7 @@ impl Bitnami<'_> {
             self.apply_key_store(settings, is_pem)?;
         }
         if !has_any(settings, ["ssl.truststore.location", "ssl.truststore.certificates"]) {
-            self.derive(settings, "ssl.truststore.location", "KAFKA_TLS_TRUSTSTORE_FILE")?;
+            self.derive(settings, "ssl.truststore.location", TRUST_STORE)?;
             let name = if is_pem { "kafka.truststore.pem" } else { "kafka.truststore.jks" };
             if let Ok(path) = self.certificate_file(name) {
                 set_default(settings, "ssl.truststore.location", &path.display().to_string())?;

@@ -1,0 +1,67 @@
+//! Keeps a node on its existing data when Bitnami's variables or files name empty directories.
+//!
+//! Releases up to 0.2.0 ignored those sources, so their data is where Apache's image has it.
+
+use std::path::{Path, PathBuf};
+
+use barnabas_server::config::{Origin, Settings, SettingsError};
+use barnabas_server::metadata_log::METADATA_DIR;
+
+use super::DEFAULT_LOG_DIR;
+
+const LOG_DIRS: &str = "log.dirs";
+const METADATA_LOG_DIR: &str = "metadata.log.dir";
+
+/// Replaces unformatted directories in `settings` with the formatted ones of `apache`, the
+/// settings without Bitnami's sources.
+pub(super) fn keep(
+    settings: &mut Settings,
+    apache: &Settings,
+    root: &Path,
+) -> Result<(), SettingsError> {
+    let previous = if apache.values().is_empty() {
+        vec![DEFAULT_LOG_DIR.to_owned()]
+    } else if apache.values().contains_key("process.roles") {
+        log_dirs(apache)?
+    } else {
+        // These settings alone never started a node.
+        return Ok(());
+    };
+    let has_data = |dirs: &[String]| dirs.iter().any(|dir| is_formatted(root, Path::new(dir)));
+    if has_data(&previous) && !has_data(&log_dirs(settings)?) {
+        replace(settings, LOG_DIRS, &previous.join(","))?;
+    }
+    let metadata_dir = settings.text(METADATA_LOG_DIR)?;
+    let is_moved = apache.text(METADATA_LOG_DIR)?.is_none()
+        && metadata_dir.is_some_and(|dir| !is_formatted(root, Path::new(dir)));
+    let has_log = |dir: &&String| below(root, Path::new(dir)).join(METADATA_DIR).exists();
+    match previous.first().filter(has_log) {
+        Some(dir) if is_moved => replace(settings, METADATA_LOG_DIR, dir),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a log directory of the container at `root` has a `meta.properties`.
+pub(super) fn is_formatted(root: &Path, dir: &Path) -> bool {
+    below(root, dir).join("meta.properties").exists()
+}
+
+fn below(root: &Path, dir: &Path) -> PathBuf {
+    match dir.strip_prefix("/") {
+        Ok(relative) if !dir.starts_with(root) => root.join(relative),
+        _ => dir.to_owned(),
+    }
+}
+
+fn log_dirs(settings: &Settings) -> Result<Vec<String>, SettingsError> {
+    let dirs = settings.list(LOG_DIRS)?;
+    if dirs.is_empty() { settings.list("log.dir") } else { Ok(dirs) }
+}
+
+fn replace(settings: &mut Settings, name: &str, dirs: &str) -> Result<(), SettingsError> {
+    tracing::warn!(
+        "using {name}={dirs}, which has this node's data, instead of Bitnami's empty directory; \
+         to switch, stop the node and move the data"
+    );
+    settings.set(name, dirs, Origin::Preset)
+}
