@@ -26,6 +26,16 @@ pub fn bootstrap_records(version: MetadataVersion) -> Vec<MetadataRecord> {
         .collect()
 }
 
+fn supports_transactions(bootstrap: &[MetadataRecord]) -> bool {
+    let version = bootstrap.iter().find_map(|record| match record {
+        MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
+            MetadataVersion::from_level(feature.feature_level)
+        }
+        _ => None,
+    });
+    version.is_none_or(MetadataVersion::supports_metadata_transactions)
+}
+
 impl Controller {
     pub(crate) fn activation_records(&self) -> Vec<MetadataRecord> {
         if self.state.features.metadata_version().is_some() {
@@ -46,8 +56,12 @@ impl Controller {
                 if feature.name == ELR_VERSION && feature.feature_level > 0)
         });
         let mut records = Vec::with_capacity(bootstrap.len() + 3);
-        let name = Some(TRANSACTION_NAME.to_owned());
-        records.push(BeginTransactionRecord { name }.into());
+        // Without a transaction, the records are atomic as one batch.
+        let is_transaction = supports_transactions(&bootstrap);
+        if is_transaction {
+            let name = Some(TRANSACTION_NAME.to_owned());
+            records.push(BeginTransactionRecord { name }.into());
+        }
         records.append(&mut bootstrap);
         if elr {
             // With ELR the cluster-wide value decides, never one of a single broker (KIP-966).
@@ -61,7 +75,9 @@ impl Controller {
                 .into(),
             );
         }
-        records.push(EndTransactionRecord {}.into());
+        if is_transaction {
+            records.push(EndTransactionRecord {}.into());
+        }
         records
     }
 

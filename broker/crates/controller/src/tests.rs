@@ -267,6 +267,16 @@ fn a_new_cluster_writes_its_bootstrap_records_once_as_a_transaction() {
 }
 
 #[test]
+fn bootstrap_records_are_a_transaction_only_where_the_metadata_version_has_transactions() {
+    for (name, count) in [("3.3-IV3", 1), ("3.6-IV0", 1), ("3.6-IV1", 3)] {
+        let bootstrap = bootstrap_records(MetadataVersion::from_name(name).unwrap());
+        let config = ControllerConfig { bootstrap, ..ControllerConfig::default() };
+        let mut controller = Controller::new(config, Default::default(), 1, 0, None);
+        assert_eq!(controller.activate().unwrap().len(), count, "{name}");
+    }
+}
+
+#[test]
 fn an_idle_controller_writes_nothing_but_a_no_op_per_interval() {
     let mut cluster = Cluster::new(1);
     assert_eq!(cluster.controller.deadline(), Some(500));

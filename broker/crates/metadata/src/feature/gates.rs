@@ -15,6 +15,12 @@ impl MetadataVersion {
         self.level() >= 11
     }
 
+    /// The metadata log can have transactions (KIP-868, from 3.6-IV1).
+    #[must_use]
+    pub fn supports_metadata_transactions(self) -> bool {
+        self.level() >= 13
+    }
+
     /// Users can have delegation tokens (KIP-900).
     #[must_use]
     pub fn supports_delegation_tokens(self) -> bool {
