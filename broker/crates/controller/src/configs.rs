@@ -215,7 +215,7 @@ impl Controller {
         }
         let topics = self.state.topics.iter();
         let cleared = topics.filter(|topic| topic_name.is_empty() || *topic.name == *topic_name);
-        let minimum = minimum.and_then(|text| text.parse::<usize>().ok());
+        let minimum = minimum.and_then(|text| text.trim().parse::<usize>().ok());
         let kept = cleared.flat_map(|topic| {
             let own = ConfigResource::topic(&*topic.name);
             let has_own = self.state.configs.value(&own, MIN_ISR).is_some();

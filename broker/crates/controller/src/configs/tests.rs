@@ -163,3 +163,13 @@ fn a_request_that_no_follower_could_fetch_is_refused_in_part() {
     assert_eq!(cluster.records.len(), taken);
     assert_eq!(response.responses[299].error_code, ErrorCode::POLICY_VIOLATION);
 }
+
+#[test]
+fn values_with_blanks_take_effect() {
+    let mut cluster = with_topic();
+    cluster.configure(TOPIC, "t", "min.insync.replicas", Some(" 2 "));
+    cluster.configure(TOPIC, "t", "unclean.leader.election.enable", Some("True "));
+    let controller = &cluster.controller;
+    assert_eq!(controller.min_isr(controller.state(), "t"), 2);
+    assert!(controller.unclean_election(controller.state(), "t"));
+}

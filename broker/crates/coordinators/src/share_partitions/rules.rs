@@ -69,7 +69,8 @@ impl Defaults {
                     .and_then(|count| i16::try_from(count).ok())
                     .unwrap_or(limits.delivery_count),
                 locks: locks.unwrap_or(limits.locks),
-                renews: text("share.renew.acknowledge.enable") != Some("false"),
+                renews: text("share.renew.acknowledge.enable")
+                    .is_none_or(|text| !text.eq_ignore_ascii_case("false")),
             },
             kind: if is_committed { ReadKind::Committed } else { ReadKind::Uncommitted },
             reset: text("share.auto.offset.reset")
@@ -95,10 +96,10 @@ mod tests {
         assert_eq!((rules.kind, rules.reset), (ReadKind::Uncommitted, OffsetReset::Latest));
         for (name, value) in [
             ("share.record.lock.duration.ms", "1000"),
-            ("share.delivery.count.limit", "3"),
+            ("share.delivery.count.limit", " 3"),
             ("share.partition.max.record.locks", "100000"),
-            ("share.renew.acknowledge.enable", "false"),
-            ("share.isolation.level", "read_committed"),
+            ("share.renew.acknowledge.enable", "False"),
+            ("share.isolation.level", "read_committed "),
             ("share.auto.offset.reset", "earliest"),
         ] {
             let mut delta = Delta::new(&image);

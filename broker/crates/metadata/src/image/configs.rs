@@ -104,10 +104,10 @@ impl ConfigsImage {
         self.resources.get(resource)
     }
 
-    /// One override of a resource.
+    /// The value of one override, trimmed as it was for validation. It is stored as it was sent.
     #[must_use]
     pub fn value(&self, resource: &ConfigResource, name: &str) -> Option<&str> {
-        self.resources.get(resource)?.get(name).map(String::as_str)
+        self.resources.get(resource)?.get(name).map(|text| text.trim())
     }
 
     /// Every resource that has overrides, in order of type and name.
