@@ -51,8 +51,7 @@ pub fn decode_as_java(bytes: &[u8]) -> Result<String, EncodingError> {
 /// Splits at LF, CRLF and CR. Drops a byte order mark at the start of any line, since
 /// concatenated files have one for each part.
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
-    let lines =
-        text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'));
+    let lines = text.split("\r\n").flat_map(|part| part.split(['\n', '\r']));
     lines.map(|line| line.trim_start_matches('\u{feff}'))
 }
 

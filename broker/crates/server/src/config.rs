@@ -7,11 +7,11 @@ mod error;
 mod groups;
 mod jaas;
 mod listener;
-mod prefixes;
 mod roles;
 mod sasl;
 mod settings;
 mod telemetry;
+mod text;
 mod voter;
 
 #[cfg(test)]
@@ -26,5 +26,6 @@ pub use error::{Origin, SettingsError};
 pub use listener::{AdvertisedListener, Listener};
 pub use roles::Roles;
 pub use sasl::{SaslConfig, SaslListener, Tokens};
-pub use settings::{Settings, Unknown, read_text};
+pub use settings::{Settings, Unknown};
+pub use text::read_text;
 pub use voter::{Voter, parse_voters};

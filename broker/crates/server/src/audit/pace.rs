@@ -94,7 +94,7 @@ mod tests {
         assert_eq!(pace.counters.len(), CLIENTS_MAX);
         assert_eq!(pace.admit(&0_usize, WINDOW_MS), Some(1));
         for client in others {
-            assert_eq!(pace.admit(&client, WINDOW_MS), Some(0));
+            assert_eq!(pace.admit(&client, WINDOW_MS + 1), Some(0), "a window after the sweep");
         }
     }
 }

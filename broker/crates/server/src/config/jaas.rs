@@ -5,7 +5,7 @@ use std::path::Path;
 use barnabas_properties::{JaasFile, JavaOptions};
 use barnabas_security::sasl::LoginModule;
 
-use super::settings::read_text;
+use super::text::read_text;
 
 const SERVER_SECTION: &str = "KafkaServer";
 

@@ -1,12 +1,14 @@
 //! `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
 
+mod prefixes;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_net::ListenerRole;
 use barnabas_security::SecurityProtocol;
 
+use self::prefixes::check_prefixes;
 use super::error::SettingsError;
-use super::prefixes::check_prefixes;
 use super::roles::Roles;
 use super::settings::Settings;
 

@@ -12,6 +12,7 @@ use barnabas_properties::{JavaOptions, decode, decode_as_java};
 
 use super::error::{Origin, SettingsError};
 use super::jaas::ServerJaas;
+use super::text::read_bytes;
 
 /// A system property in Apache Kafka, and a config here.
 const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
@@ -285,17 +286,4 @@ impl Settings {
             _ => Ok(Vec::new()),
         }
     }
-}
-
-/// Reads a text file in any encoding that a properties file can have. Lines end with `\n`.
-///
-/// # Errors
-/// [`SettingsError::Read`] or [`SettingsError::Encoding`].
-pub fn read_text(path: &Path) -> Result<String, SettingsError> {
-    decode(&read_bytes(path)?)
-        .map_err(|source| SettingsError::Encoding { path: path.to_owned(), source })
-}
-
-fn read_bytes(path: &Path) -> Result<Vec<u8>, SettingsError> {
-    std::fs::read(path).map_err(|source| SettingsError::Read { path: path.to_owned(), source })
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use barnabas_metadata::config::{ListenerPrefix, split_listener_prefix};
 
-use super::error::SettingsError;
-use super::listener::Listener;
-use super::settings::Settings;
+use super::Listener;
+use crate::config::error::SettingsError;
+use crate::config::settings::Settings;
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 
