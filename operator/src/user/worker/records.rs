@@ -81,11 +81,10 @@ impl Worker {
         let missing = self.missing(taken);
         self.unconfirmed.retain(|uid, at| missing.contains(uid) && at.elapsed() < REJECTED_RETRY);
         self.confirm_deletions(&missing).await;
-        let (id, mut gone) = (self.cluster_id(), Vec::new());
+        let mut gone = Vec::new();
         for uid in missing {
             let Some(entry) = self.ledger.get(&uid).filter(|it| it.is_deleted) else { continue };
-            let is_replaced = id.is_some() && entry.cluster_id.is_some() && entry.cluster_id != id;
-            if is_replaced || entry.users.is_empty() {
+            if self.is_of_another_cluster(entry) || entry.users.is_empty() {
                 self.ledger.remove(&uid);
             } else {
                 gone.extend(entry.rival(&uid, &self.key));
@@ -121,6 +120,10 @@ impl Worker {
         for (uid, found) in found {
             let is_same = |it: &KafkaUser| it.uid().as_ref() == Some(&uid) && it.key() == self.key;
             match found {
+                Ok(Some(found)) if self.is_restored(&uid, &found) => {
+                    self.ledger.remove(&uid);
+                    self.record(&found);
+                }
                 Ok(found) if !found.as_ref().is_some_and(is_same) => self.ledger.mark_deleted(&uid),
                 Err(error) if may_pass(&error) => {}
                 _ => {
@@ -128,6 +131,26 @@ impl Worker {
                 }
             }
         }
+    }
+
+    /// Whether `found` is the resource of an entry, restored from a backup: it has a new uid, came
+    /// with the finalizer, and names all that the entry has. Its clients must keep working.
+    fn is_restored(&self, uid: &str, found: &KafkaUser) -> bool {
+        let Some(old) = self.ledger.get(uid) else { return false };
+        let new = Entry::new(found, claims::claims(found, self.said(found), true), None);
+        found.metadata.uid.as_deref() != Some(uid)
+            && found.key() == self.key
+            && has_finalizer(found)
+            && !is_deleted(found)
+            && !self.is_of_another_cluster(old)
+            && old.users.iter().all(|name| new.users.contains(name))
+            && old.groups.iter().all(|id| found.spec.group_configs.contains_key(id))
+    }
+
+    /// Whether an entry was made for an earlier Kafka cluster of the same name.
+    fn is_of_another_cluster(&self, entry: &Entry) -> bool {
+        let id = self.cluster_id();
+        id.is_some() && entry.cluster_id.is_some() && entry.cluster_id != id
     }
 
     /// Removes the entries of deleted resources whose users are revoked. A cluster without access

@@ -74,6 +74,39 @@ async fn a_resource_that_vanishes_while_the_operator_is_down_is_revoked() {
 }
 
 #[tokio::test]
+async fn a_resource_that_is_restored_under_a_new_uid_keeps_its_user() {
+    for (id, user) in [(HOME, "app"), (TENANT, "shop.app")] {
+        let mut world = granted().await;
+        let passwords = world.kafka.account(user).passwords;
+        // The Secret still names the old uid as its owner, so the restored resource has to wait.
+        world.api.remove(USERS, id);
+        world.apply(id, &reads(&["shop.a"]));
+        world.set_finalizer(id, true);
+        world.restart();
+        world.settle().await;
+        assert_eq!(topics(&world, user), ["shop.a"]);
+        assert_eq!(world.kafka.account(user).passwords, passwords);
+        world.set_finalizer(id, false);
+        world.delete(id);
+        world.settle().await;
+        assert_eq!(world.kafka.account(user), Account::default());
+    }
+}
+
+#[tokio::test]
+async fn a_resource_that_the_watch_lacks_is_not_revoked() {
+    for fault in [Fault::None, Fault::Kind(USERS, 403), Fault::Kind(USERS, 500)] {
+        let mut world = granted().await;
+        let before = world.kafka.state().users.clone();
+        world.unwatched = Some("shop");
+        world.api.set_fault(fault);
+        world.restart();
+        world.settle().await;
+        assert_eq!(world.kafka.state().users, before, "{fault:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_user_without_its_secret_or_listener_still_loses_access() {
     let missing = json!({"type": "scram-sha-512", "passwordFrom": {"name": "missing"}});
     for (authentication, passwords) in [(missing, 1), (json!({"type": "tls"}), 0)] {

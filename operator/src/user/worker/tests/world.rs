@@ -35,6 +35,8 @@ pub(super) struct World {
     pub cluster: Option<KafkaCluster>,
     /// Overrides of the spec of each namespace's KafkaTenant.
     pub tenants: BTreeMap<&'static str, Value>,
+    /// A namespace whose KafkaUsers the watch does not list.
+    pub unwatched: Option<&'static str>,
     worker: Worker,
     writers: (Writer<KafkaCluster>, Writer<KafkaTenant>, Writer<KafkaUser>),
     created: u32,
@@ -63,6 +65,7 @@ impl World {
             kafka,
             cluster: None,
             tenants: BTreeMap::from([("shop", json!({})), ("web", json!({}))]),
+            unwatched: None,
             worker: Worker::new(key, Arc::new(context)),
             writers: (cluster_writer, tenant_writer, user_writer),
             created: 0,
@@ -147,7 +150,8 @@ impl World {
             json_patch::merge(&mut spec, overrides);
             tenants.push(Arc::unwrap_or_clone(tenant(namespace, &spec)));
         }
-        let users = self.users();
+        let mut users = self.users();
+        users.retain(|user| user.metadata.namespace.as_deref() != self.unwatched);
         relist(&mut self.writers.0, self.cluster.clone());
         relist(&mut self.writers.1, tenants);
         relist(&mut self.writers.2, users);
