@@ -26,6 +26,7 @@ use super::report::{Report, taken};
 use super::{WRITES, Worker};
 use crate::condition::Health;
 use crate::failure::Failure;
+use crate::member::Member;
 use crate::tenant::Rulings;
 use crate::write;
 
@@ -211,6 +212,11 @@ impl Worker {
         cluster: &KafkaCluster,
     ) -> BTreeMap<String, Step> {
         let step = |user: &User| {
+            // A tenant can write the finalizer, so it does not skip the check for an existing user.
+            let is_unproven =
+                user.is_adopted && user.resource.is_elsewhere() && !self.had_access(&user.resource);
+            let unadopted = is_unproven.then(|| User { is_adopted: false, ..user.clone() });
+            let user = unadopted.as_ref().unwrap_or(user);
             let type_ = user.resource.spec.authentication.type_;
             match (access::listener(cluster, type_), prepared.get(&user.name)) {
                 (Err(message), _) if !user.is_leaving => Step::stall(access::NO_LISTENER, message),

@@ -107,6 +107,21 @@ async fn a_resource_that_the_watch_lacks_is_not_revoked() {
 }
 
 #[tokio::test]
+async fn a_finalizer_that_a_tenant_wrote_takes_over_no_existing_user() {
+    let mut world = World::new().await;
+    let manual = Account { passwords: [(2, 4096)].into(), ..Account::default() };
+    world.kafka.state().users.insert("shop.app".to_owned(), manual.clone());
+    world.apply(TENANT, &reads(&["shop.a"]));
+    world.set_finalizer(TENANT, true);
+    world.settle().await;
+    assert_eq!(stalled(&world, TENANT).as_deref(), Some("UserExists"));
+    world.delete(TENANT);
+    world.settle().await;
+    assert!(world.users().is_empty());
+    assert_eq!(world.kafka.account("shop.app"), manual);
+}
+
+#[tokio::test]
 async fn a_user_without_its_secret_or_listener_still_loses_access() {
     let missing = json!({"type": "scram-sha-512", "passwordFrom": {"name": "missing"}});
     for (authentication, passwords) in [(missing, 1), (json!({"type": "tls"}), 0)] {
