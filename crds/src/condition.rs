@@ -8,6 +8,9 @@ pub const READY: &str = "Ready";
 pub const RECONCILING: &str = "Reconciling";
 /// Present, and `True`, when the operator cannot go on until somebody changes something.
 pub const STALLED: &str = "Stalled";
+/// Present, and `True`, while a resource grants something other than it seems to. It does not
+/// affect `Ready`, and health checks ignore it.
+pub const WARNING: &str = "Warning";
 /// The reason of `Ready` before the operator has seen a resource.
 pub const NOT_RECONCILED: &str = "NotReconciled";
 
@@ -53,7 +56,7 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
                 "type": {
                     "type": "string",
                     "maxLength": 316,
-                    "description": "Ready, Reconciling or Stalled.",
+                    "description": "Ready, Reconciling, Stalled or Warning.",
                 },
             },
         },

@@ -1,10 +1,8 @@
 //! The `Warning` condition: a resource works, but grants something other than it seems to. Pure.
 
+use barnabas_crds::condition::WARNING;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-
-/// The type of the condition, as in Strimzi. It is present only while it is `True`.
-const WARNING: &str = "Warning";
 
 /// One cause of the `Warning` condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
