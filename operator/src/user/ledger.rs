@@ -191,6 +191,12 @@ impl Ledger {
         self.get(uid).is_some() && !self.unsaved.contains(uid)
     }
 
+    /// Whether an entry is only in memory because Kubernetes rejects reads or writes.
+    #[must_use]
+    pub(super) fn is_rejected(&self, uid: &str) -> bool {
+        self.rejection.is_some() && self.unsaved.contains(uid)
+    }
+
     /// Why Kubernetes rejects writes, if it does although it allows reads.
     #[must_use]
     pub(super) fn write_rejection(&self) -> Option<&str> {

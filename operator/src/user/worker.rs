@@ -230,6 +230,7 @@ impl Worker {
             Ok(mut reports) => {
                 for report in &mut reports {
                     status::add_warnings(&mut report.status, &report.user, &rulings, now);
+                    self.warn_if_unrecorded(report, now);
                 }
                 // A broker that is cut off from the controllers refuses for ever.
                 if full && reports.iter().any(Report::is_refused) {

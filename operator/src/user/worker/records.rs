@@ -20,7 +20,7 @@ use crate::api_server::may_pass;
 use crate::condition::Health;
 use crate::failure::Failure;
 use crate::member::Member;
-use crate::tenant::Rulings;
+use crate::tenant::{Rulings, Warning, warn};
 
 /// Most resources whose deletion one reconciliation confirms.
 const CONFIRMED_MAX: usize = 100;
@@ -167,6 +167,23 @@ impl Worker {
                 self.ledger.mark_deleted(&uid);
             }
         }
+    }
+
+    /// Adds the `Warning` condition to a user whose entry would not survive a restart.
+    pub(super) fn warn_if_unrecorded(&self, report: &mut Report, now: Timestamp) {
+        let resource = &report.user.resource;
+        if !resource.metadata.uid.as_ref().is_some_and(|uid| self.ledger.is_rejected(uid)) {
+            return;
+        }
+        let message = format!(
+            "Kubernetes rejects the ConfigMap that records this user, so the user may keep its \
+             access if the resource is deleted without its finalizer. Allow ConfigMaps in \
+             namespace {}: the operator's log has the cause",
+            self.key.namespace
+        );
+        let before = resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
+        let warnings = [Warning { reason: NOT_RECORDED, message }];
+        warn(&mut report.status.conditions, &warnings, before, now);
     }
 
     /// Reports on users while there is no KafkaCluster. A deleted resource is released once the

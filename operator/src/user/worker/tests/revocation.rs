@@ -18,9 +18,13 @@ fn topics(world: &World, user: &str) -> Vec<String> {
 }
 
 fn stalled(world: &World, id: Id) -> Option<String> {
+    reason(world, id, "Stalled")
+}
+
+fn reason(world: &World, id: Id, type_: &str) -> Option<String> {
     let user = world.api.get(USERS, id)?;
     let mut conditions = user["status"]["conditions"].as_array()?.iter();
-    Some(conditions.find(|it| it["type"] == "Stalled")?["reason"].as_str()?.to_owned())
+    Some(conditions.find(|it| it["type"] == type_)?["reason"].as_str()?.to_owned())
 }
 
 /// The users `app` and `shop.app`, which may read `shop.a` and `shop.b`.
@@ -191,6 +195,7 @@ async fn a_deletion_waits_while_its_revocation_cannot_be_recorded() {
     world.apply(HOME, &reads(&["orders"]));
     world.settle().await;
     assert_eq!(topics(&world, "app"), ["orders"], "a quota of ConfigMaps blocks no user");
+    assert_eq!(reason(&world, HOME, "Warning").as_deref(), Some("RevocationNotRecorded"));
     world.cluster = None;
     world.delete(HOME);
     world.settle().await;
