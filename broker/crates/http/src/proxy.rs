@@ -11,6 +11,8 @@ use crate::client::Url;
 
 /// Largest head of a proxy's response, bytes.
 const HEAD_BYTES_MAX: usize = 16 << 10;
+/// Kubernetes Services, whose names a proxy outside the cluster cannot resolve.
+const CLUSTER_DOMAINS: &str = ".svc,.cluster.local";
 
 /// Decides which requests go through a proxy. The default has none.
 #[derive(Debug, Default)]
@@ -75,6 +77,7 @@ impl Proxies {
         if https_proxy.is_empty() || no_proxy.split(',').any(|host| host.trim() == "*") {
             return Self(None);
         }
+        let no_proxy = format!("{CLUSTER_DOMAINS},{no_proxy}");
         // A matcher ignores a malformed proxy, which must be an error here. So the one for the
         // hosts gets a placeholder.
         let hosts = Matcher::builder().https("http://proxy.invalid").no(no_proxy).build();
@@ -160,11 +163,11 @@ mod tests {
 
     #[test]
     fn no_proxy_and_loopback_are_reached_directly() {
-        let proxies = Proxies::new(PROXY, ".svc, Corp.test,192.0.2.0/24");
+        let proxies = Proxies::new(PROXY, ".lan, Corp.test,192.0.2.0/24");
         for url in ["https://issuer.test/keys", "https://notcorp.test", "https://[2001:db8::1]"] {
             assert_eq!(proxy_of(&proxies, url).as_deref(), Some("proxy.test:3128"), "{url}");
         }
-        for host in ["a.b.svc", "corp.test", "id.corp.test:8443", "192.0.2.7", "localhost", "[::1]"]
+        for host in ["a.b.lan", "corp.test", "id.corp.test:8443", "192.0.2.7", "localhost", "[::1]"]
         {
             assert_eq!(proxy_of(&proxies, &format!("https://{host}")), None, "{host}");
         }
@@ -172,6 +175,15 @@ mod tests {
         assert_eq!(proxy_of(&Proxies::new(" ", ""), "https://issuer.test"), None);
         assert!(proxy_of(&Proxies::new("proxy.test:3128", ""), "https://issuer.test").is_some());
         assert!(!format!("{proxies:?}").contains("ann"));
+    }
+
+    #[test]
+    fn kubernetes_services_are_reached_directly() {
+        let proxies = Proxies::new(PROXY, "");
+        for url in ["https://kubernetes.default.svc", "https://id.auth.svc.cluster.local:8443"] {
+            assert_eq!(proxy_of(&proxies, url), None, "{url}");
+        }
+        assert!(proxy_of(&proxies, "https://id.svc.test").is_some());
     }
 
     #[test]

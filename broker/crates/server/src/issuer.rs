@@ -5,15 +5,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_http::client::{GetError, Url, get, submit};
-use barnabas_http::proxy::{Proxies, ProxyError};
+use barnabas_http::proxy::{Proxies, Proxy, ProxyError};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_runtime::{Machine, machine};
 use barnabas_security::sasl::{InvalidGrant, InvalidKeys};
 use barnabas_tls::{TlsConnector, TlsError, TlsSettings};
 use bytes::Bytes;
+use tokio::time::timeout;
 
 /// How long an issuer may take, from the name of its host to the last byte, redirects included.
 pub(crate) const LIMIT: Duration = Duration::from_secs(10);
+/// How long a connection through a proxy may take, TLS included.
+const PROXY_LIMIT: Duration = Duration::from_secs(6);
+/// How long the direct connection after a failed one may take. Both fit into [`LIMIT`].
+const FALLBACK_LIMIT: Duration = Duration::from_secs(3);
 /// The config that lists the URLs which a node may request.
 pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 /// Redirects that one request follows.
@@ -47,6 +52,8 @@ pub(crate) enum IssuerError {
     Io(#[from] io::Error),
     #[error(transparent)]
     Proxy(#[from] ProxyError),
+    #[error("{proxied}; a direct connection failed too: {direct}")]
+    Unreachable { proxied: Box<Self>, direct: io::Error },
     #[error("{0}: check the address, the client id, the client secret and the scope")]
     Refused(GetError),
     #[error(transparent)]
@@ -91,6 +98,11 @@ impl IssuerHost {
     ) -> Result<Self, TlsError> {
         let IssuerPolicy { allowed_urls, adds_system_roots } = policy;
         let tls = if adds_system_roots {
+            tracing::info!(
+                %url,
+                "trusting the system's CAs and the listener's trust store for this issuer; to \
+                 trust only one store, set ssl.truststore.location in the login module's options"
+            );
             tls.map(TlsConnector::with_system_roots)
         } else {
             tls.map(TlsConnector::new)
@@ -153,22 +165,59 @@ impl IssuerHost {
         if redirects > REDIRECTS_MAX { Err(BadRedirect::TooMany) } else { Ok(()) }
     }
 
+    /// Connects through the proxy, or else directly: `HTTPS_PROXY` is often set for a whole host or
+    /// cluster, without the internal issuer in `NO_PROXY`. TLS verifies the issuer either way.
     async fn connect(&self, url: &Url) -> Result<Box<dyn PeerStream>, IssuerError> {
-        let stream = match self.proxies.of(url)? {
-            None => self.dialer.dial(&url.host, url.port).await?,
-            Some(proxy) => {
-                let dialed = self.dialer.dial(&proxy.url.host, proxy.url.port).await;
-                let mut stream = dialed.map_err(ProxyError::Io)?;
-                proxy.tunnel(&mut stream, url).await?;
-                stream
-            }
+        let proxied = match self.proxies.of(url) {
+            Ok(None) => return Ok(self.connect_directly(url).await?),
+            Ok(Some(proxy)) => match timeout(PROXY_LIMIT, self.connect_through(proxy, url)).await {
+                Ok(Ok(stream)) => return Ok(stream),
+                Ok(Err(error)) => error,
+                Err(elapsed) => IssuerError::Proxy(ProxyError::Io(elapsed.into())),
+            },
+            Err(error) => IssuerError::Proxy(error),
         };
+        let direct = timeout(FALLBACK_LIMIT, self.connect_directly(url)).await;
+        match direct.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            Ok(stream) => {
+                tracing::warn!(
+                    %url,
+                    error = %proxied,
+                    "the proxy failed, connected to the issuer directly: add its host to NO_PROXY"
+                );
+                Ok(stream)
+            }
+            Err(direct) => Err(IssuerError::Unreachable { proxied: Box::new(proxied), direct }),
+        }
+    }
+
+    async fn connect_through(
+        &self,
+        proxy: &Proxy,
+        url: &Url,
+    ) -> Result<Box<dyn PeerStream>, IssuerError> {
+        let dialed = self.dialer.dial(&proxy.url.host, proxy.url.port).await;
+        let mut stream = dialed.map_err(ProxyError::Io)?;
+        proxy.tunnel(&mut stream, url).await?;
+        Ok(self.encrypt(stream, url).await?)
+    }
+
+    async fn connect_directly(&self, url: &Url) -> io::Result<Box<dyn PeerStream>> {
+        let stream = self.dialer.dial(&url.host, url.port).await?;
+        self.encrypt(stream, url).await
+    }
+
+    async fn encrypt(
+        &self,
+        stream: Box<dyn PeerStream>,
+        url: &Url,
+    ) -> io::Result<Box<dyn PeerStream>> {
         let Some(tls) = &self.tls else { return Ok(stream) };
         // The authorities may have been replaced since.
         if let Err(error) = machine::wait_for_disk(|| tls.update(None)) {
             tracing::error!(%url, %error, "new TLS settings cannot be used, the old stay");
         }
-        Ok(tls.connect(&url.host, stream).await?)
+        tls.connect(&url.host, stream).await
     }
 }
 

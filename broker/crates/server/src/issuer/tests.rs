@@ -12,8 +12,8 @@ use super::*;
 const DOCUMENT: IssuerRequest<'_> = IssuerRequest::Document { token: Some("hunter2") };
 const FORM: IssuerRequest<'_> = IssuerRequest::Form { authorization: "Basic hunter2", form: "" };
 
-/// Serves `a.test`, `b.test` and `proxy.test`. The path `/final` has a document; all others
-/// redirect to `location`.
+/// Serves `a.test` and `b.test`, and the proxies `proxy.test`, `denying.test` and `silent.test`.
+/// The path `/final` has a document; all others redirect to `location`.
 #[derive(Clone, Debug)]
 struct Web {
     tls: Arc<TlsListener>,
@@ -33,6 +33,13 @@ impl Web {
     }
 
     async fn serve(self, host: String, mut stream: Box<dyn Stream>) {
+        if host == "silent.test" {
+            return std::future::pending().await;
+        }
+        if host == "denying.test" {
+            self.read_head(&host, &mut stream).await;
+            return stream.write_all(b"HTTP/1.1 403 Forbidden\r\n\r\n").await.unwrap();
+        }
         if host == "proxy.test" {
             self.read_head(&host, &mut stream).await;
             stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
@@ -144,4 +151,16 @@ async fn each_request_goes_through_the_proxy_unless_its_host_is_exempt() {
     ];
     assert_eq!(lines, expected);
     assert!(!requests[0].contains("hunter2"), "{requests:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_issuer_that_the_proxy_does_not_reach_is_reached_directly() {
+    for proxy in ["denying.test:3128", "silent.test:3128", "socks5://proxy.test:1080"] {
+        let followed = timeout(LIMIT, follow(DOCUMENT, "https://b.test/final", proxy)).await;
+        let (result, requests) = followed.unwrap();
+        assert_eq!(result.unwrap(), "{}", "{proxy}");
+        assert!(requests.iter().any(|head| head.starts_with("a.test GET /start ")), "{requests:?}");
+    }
+    let error = follow(DOCUMENT, "https://c.test/final", "denying.test:3128").await.0.unwrap_err();
+    assert!(error.contains("403") && error.contains("certificate"), "{error}");
 }
