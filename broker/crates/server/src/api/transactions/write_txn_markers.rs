@@ -12,6 +12,9 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
+/// The prefix of the client IDs of brokers.
+const BROKER_CLIENT: &str = "broker-";
+
 /// Serves the API, for brokers and for administrators that end a hanging transaction.
 pub(crate) async fn handle(
     node: &Arc<Node>,
@@ -26,16 +29,18 @@ pub(crate) async fn handle(
     }
     // Only coordinators number their markers. The leader remembers a number even if it rejects the
     // marker, and a high one would block the producer's real markers.
-    if !ctx.shows(node, Operation::ClusterAction, Resource::Cluster) {
+    let has_cluster_action = ctx.shows(node, Operation::ClusterAction, Resource::Cluster);
+    if !has_cluster_action {
         for marker in &mut request.markers {
             marker.sequence = -1;
         }
     }
     let aborts: Vec<bool> = request.markers.iter().map(|it| !it.transaction_result).collect();
     let response = node.transactions.write_markers(&node.image.load_full(), request).await;
-    // Coordinators end transactions all the time. Administrators only abort them, and come over a
-    // listener for clients.
-    if !ctx.is_among_nodes() {
+    // Coordinators end transactions all the time. Administrators only abort them, and may use the
+    // inter-broker listener with a super user's credentials.
+    let has_broker_id = ctx.client_id.as_deref().is_some_and(|id| id.starts_with(BROKER_CLIENT));
+    if !(ctx.is_among_nodes() && has_cluster_action && has_broker_id) {
         let markers = response.markers.iter().zip(aborts).filter(|(_, is_abort)| *is_abort);
         for (marker, _) in markers {
             audit_abort(node, ctx, marker);

@@ -1,6 +1,8 @@
 //! What the audit logs about changes that the broker makes itself.
 
-use barnabas_wire::ErrorCode;
+use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_server::access::Principal;
+use barnabas_server::api;
 use barnabas_wire::api::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
@@ -11,10 +13,11 @@ use barnabas_wire::api::offset_delete::{
 use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
+use barnabas_wire::{ErrorCode, encode_request};
 
 use super::broker::{Broker, TOPIC};
 use super::client::{GROUP, commit, loaded, newest};
-use crate::support::Log;
+use crate::support::{Log, connection};
 
 /// The only line of the audit: who has changed what.
 fn assert_audited(log: &Log, api: &str, what: &str) {
@@ -80,5 +83,25 @@ async fn an_aborted_transaction_is_audited_and_one_that_ends_as_usual_is_not() {
     let request = WriteTxnMarkersRequest { markers: vec![marker(7, true), marker(8, false)] };
     let answer = broker.ask(newest::<WriteTxnMarkersRequest>(), &request).await;
     assert_eq!(answer.markers[1].topics[0].partitions[0].error_code, ErrorCode::NONE);
+    assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
+}
+
+#[tokio::test]
+async fn on_the_inter_broker_listener_only_the_abort_of_an_administrator_is_audited() {
+    let broker = Broker::start().await;
+    loaded(&broker).await;
+    let session = api::service(&broker.node).connect(ConnectionContext {
+        is_internal: true,
+        ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)
+    });
+    let log = Log::start();
+    for (producer_id, client_id) in [(7, "broker-2-markers"), (8, "app")] {
+        let topic = WritableTxnMarkerTopic { name: TOPIC.into(), partition_indexes: vec![0] };
+        let marker =
+            WritableTxnMarker { producer_id, topics: vec![topic], ..WritableTxnMarker::default() };
+        let request = WriteTxnMarkersRequest { markers: vec![marker] };
+        let frame = encode_request(1, 5, Some(client_id), &request).expect("encodable");
+        session.start(frame.bytes.slice(4..)).expect("served").await.expect("answerable");
+    }
     assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
 }
