@@ -39,6 +39,9 @@ pub enum TlsError {
         /// What is wrong.
         reason: String,
     },
+    /// A store has a certificate that can be decoded, but not used.
+    #[error("{0}")]
+    Certificate(String),
     /// Certificate, key, protocols and cipher suites do not fit each other.
     #[error("the certificate or its key cannot be used: {0}")]
     Unusable(#[from] rustls::Error),

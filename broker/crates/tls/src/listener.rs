@@ -53,12 +53,20 @@ pub struct Accepted {
 }
 
 impl TlsListener {
-    /// Reads the stores.
+    /// Reads the stores. An unusable CA certificate is only a warning without `ssl.client.auth`.
     ///
     /// # Errors
     /// [`TlsError`].
     pub fn new(settings: TlsSettings) -> Result<Self, TlsError> {
-        Ok(Self { live: Live::new(settings, context)? })
+        let live = match Live::new(settings.clone(), context) {
+            Err(TlsError::Certificate(error)) if settings.client_auth == ClientAuth::None => {
+                let live = Live::new(TlsSettings { trust_store: None, ..settings }, context)?;
+                tracing::warn!(%error, "ignoring the trust store, since ssl.client.auth is none");
+                live
+            }
+            live => live?,
+        };
+        Ok(Self { live })
     }
 
     /// Takes over new settings, if there are any, and stores that were written since the last

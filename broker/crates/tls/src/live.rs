@@ -180,7 +180,7 @@ fn load_trusted(settings: &TlsSettings) -> Result<Option<Vec<CertificateDer<'sta
     let mut roots = RootCertStore::empty();
     for certificate in &certificates {
         roots.add(certificate.clone()).map_err(|error| {
-            TlsError::Settings(format!("the trust store has a malformed certificate: {error}"))
+            TlsError::Certificate(format!("the trust store has a malformed certificate: {error}"))
         })?;
     }
     Ok(Some(certificates))

@@ -155,7 +155,7 @@ fn certificates(origin: &str, text: &str) -> Result<Vec<CertificateDer<'static>>
     if blocks.iter().any(has_trust_settings) {
         let reason = "has a TRUSTED CERTIFICATE with OpenSSL's trust settings, which are not \
                       supported: remove them with `openssl x509 -in FILE`";
-        return Err(content(origin, reason));
+        return Err(TlsError::Certificate(format!("{origin}: {reason}")));
     }
     let missing = if blocks.iter().any(|block| block.label == "PKCS7") {
         "is PKCS#7: convert it with `openssl pkcs7 -print_certs`"

@@ -185,3 +185,24 @@ fn the_error_names_the_format_of_an_unusable_file() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn an_unusable_ca_is_an_error_only_for_a_listener_that_verifies_clients() {
+    let (key, certificate) = parts(&Authority::new());
+    let key = key.serialize_pem();
+    let with_settings = std::fs::read_to_string(foreign("test-trusted-certificate.pem")).unwrap();
+    let malformed = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----";
+    for trusted in [with_settings.as_str(), malformed] {
+        let settings = |client_auth| {
+            read(&[
+                ("ssl.keystore.key", key.as_str()),
+                ("ssl.keystore.certificate.chain", certificate.as_str()),
+                ("ssl.truststore.certificates", trusted),
+                ("ssl.client.auth", client_auth),
+            ])
+        };
+        let listener = TlsListener::new(settings("none")).unwrap();
+        listener.validate(&settings("required"), &["ssl.client.auth"]).unwrap_err();
+        TlsListener::new(settings("required")).unwrap_err();
+    }
+}
