@@ -27,6 +27,9 @@ const RECORD_MEMBERS: &[&str] = &[
     "timestamp",
 ];
 const HEADER_MEMBERS: &[&str] = &["name", "nameBase64", "value", "valueBase64"];
+/// Optional members, and their misspellings in lower case without punctuation.
+const NEAR_MISSES: [(&str, &[&str]); 2] =
+    [("key", &["key", "keys", "keybase64", "keyb64"]), ("headers", &["headers", "header"])];
 /// Characters of an unknown member's name that an error shows.
 const NAME_SHOWN_MAX: usize = 40;
 const OBJECT: &str = "expected an object such as {\"key\": \"a\", \"value\": \"b\"}";
@@ -59,6 +62,8 @@ pub(crate) struct Envelope<'a> {
     pub timestamp: Option<&'a str>,
     /// The member as it is written, unless it is missing or null.
     pub partition: Option<&'a str>,
+    /// Describes the first member that was ignored as unknown or redundant.
+    pub ignored: Option<String>,
 }
 
 impl Entry {
@@ -71,9 +76,9 @@ impl Entry {
 }
 
 impl<'a> Envelope<'a> {
-    /// Parses a line. Only an explicit `"value": null` is a tombstone, and unknown members are
-    /// errors: a line in another format must not delete a key. A key or value that is not a string
-    /// keeps its JSON text, without whitespace between tokens.
+    /// Parses a line. A tombstone needs an explicit null and no unknown member: a line in another
+    /// format must not delete a key. A key or value that is not a string keeps its JSON text,
+    /// without whitespace between tokens.
     pub(crate) fn parse(line: &'a [u8]) -> Result<Self, String> {
         let text = std::str::from_utf8(line).map_err(|error| {
             format!(
@@ -87,75 +92,118 @@ impl<'a> Envelope<'a> {
             format!("invalid JSON: {reason}; each line must hold one complete object")
         })?;
         let all = object.members().ok_or_else(|| format!("{OBJECT}\n{WHOLE_LINES}"))?;
-        let members = known(all, RECORD_MEMBERS).map_err(|reason| {
+        let mut ignored = None;
+        let members = known(all, RECORD_MEMBERS, &mut ignored).map_err(|reason| {
             let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
             let step = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
             format!("{reason}\n{WHOLE_LINES} {step}").trim_end().to_owned()
         })?;
-        let value = bytes(&members, "value")?;
-        if value.is_none() && !members.contains_key("value") {
+        if !has(&members, "value") {
             return Err(NO_VALUE.to_owned());
         }
-        let headers = match present(&members, "headers") {
-            None => Vec::new(),
-            Some(list) => list.items().ok_or(HEADERS)?.map(header).collect::<Result<_, _>>()?,
-        };
+        let key = bytes(&members, "key", &mut ignored)?;
+        let value = bytes(&members, "value", &mut ignored)?;
+        let mut headers = Vec::new();
+        if let Some(list) = present(&members, "headers") {
+            for item in list.items().ok_or(HEADERS)? {
+                headers.push(header(item, &mut ignored)?);
+            }
+        }
         Ok(Self {
-            entry: Entry { key: bytes(&members, "key")?, value, headers, ..Entry::default() },
+            entry: Entry { key, value, headers, ..Entry::default() },
             timestamp: present(&members, "timestamp").map(Raw::text),
             partition: present(&members, "partition").map(Raw::text),
+            ignored,
         })
     }
 }
 
-/// The members by name. Each must be one of `names`, and occur once.
+/// The members that are among `names`; the last of duplicates counts. An unknown or duplicate
+/// member is an error if it may hold the missing value, key or headers, and is `ignored` otherwise.
 fn known<'a>(
     all: impl Iterator<Item = (Raw<'a>, Raw<'a>)>,
     names: &[&'static str],
+    ignored: &mut Option<String>,
 ) -> Result<Members<'a>, String> {
     let mut members = Members::new();
+    let mut extra = None;
+    let mut misspelled = BTreeMap::new();
     for (written, value) in all {
         let name = written.string().and_then(Result::ok).unwrap_or_default();
-        let Some(name) = names.iter().copied().find(|known| *known == name) else {
+        if let Some(name) = names.iter().copied().find(|known| *known == name) {
+            if members.insert(name, value).is_some() && extra.is_none() {
+                extra = Some(format!("duplicate member {name}"));
+            }
+        } else {
             let shown: String = written.text().chars().take(NAME_SHOWN_MAX).collect();
-            return Err(format!("unknown member {shown}: expected {}", names.join(", ")));
-        };
-        if members.insert(name, value).is_some() {
-            return Err(format!("the member {name} occurs twice"));
+            extra = extra.or_else(|| Some(format!("unknown member {shown}")));
+            if let Some(meant) = near_miss(&name).filter(|meant| names.contains(meant)) {
+                misspelled.insert(meant, shown);
+            }
         }
     }
+    let Some(extra) = extra else { return Ok(members) };
+    if present(&members, "value").or_else(|| present(&members, "valueBase64")).is_none() {
+        return Err(format!("{extra} and no value: expected {}", names.join(", ")));
+    }
+    if let Some((meant, shown)) = misspelled.into_iter().find(|(meant, _)| !has(&members, meant)) {
+        return Err(format!("unknown member {shown}: write {meant}, or add \"{meant}\": null"));
+    }
+    ignored.get_or_insert(extra);
     Ok(members)
+}
+
+/// The member that an unknown name probably means.
+fn near_miss(name: &str) -> Option<&'static str> {
+    let mut plain = name.to_ascii_lowercase();
+    plain.retain(char::is_alphanumeric);
+    NEAR_MISSES.into_iter().find(|(_, forms)| forms.contains(&plain.as_str())).map(|(it, _)| it)
+}
+
+/// Whether the member `name` or its Base64 form is written, even as null.
+fn has(members: &Members<'_>, name: &str) -> bool {
+    members.keys().any(|found| found.strip_suffix(BASE64).unwrap_or(found) == name)
 }
 
 fn present<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
     members.get(name).copied().filter(|value| !value.is_null())
 }
 
-fn header(header: Raw<'_>) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
-    let members = known(header.members().ok_or(HEADERS)?, HEADER_MEMBERS);
+fn header(
+    header: Raw<'_>,
+    ignored: &mut Option<String>,
+) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
+    let members = known(header.members().ok_or(HEADERS)?, HEADER_MEMBERS, ignored);
     let members = members.map_err(|reason| format!("headers: {reason}"))?;
-    let name = bytes(&members, "name")?.ok_or(HEADERS)?;
-    Ok((name, bytes(&members, "value")?))
+    let name = bytes(&members, "name", ignored)?.ok_or(HEADERS)?;
+    Ok((name, bytes(&members, "value", ignored)?))
 }
 
-/// The content of the member `name`, or of its Base64 form.
-fn bytes(members: &Members<'_>, name: &str) -> Result<Option<Vec<u8>>, String> {
+/// The content of the member `name`, or of its Base64 form, which takes precedence.
+fn bytes(
+    members: &Members<'_>,
+    name: &str,
+    ignored: &mut Option<String>,
+) -> Result<Option<Vec<u8>>, String> {
     let encoded = format!("{name}{BASE64}");
-    match (present(members, name), present(members, &encoded)) {
-        (None, None) => Ok(None),
-        (Some(_), Some(_)) => Err(format!("it has both {name} and {encoded}: keep one")),
-        (Some(value), None) => {
-            let text = value.string().unwrap_or_else(|| Ok(value.compact()));
-            let text =
-                text.map_err(|_| format!("{name}: a \\u escape is an unpaired surrogate"))?;
-            Ok(Some(text.into_bytes()))
+    let plain = present(members, name);
+    if let Some(value) = present(members, &encoded) {
+        let text = value.string().and_then(Result::ok);
+        if let Some(text) = text {
+            if plain.is_some() && ignored.is_none() {
+                *ignored = Some(format!("{name} beside {encoded}"));
+            }
+            return STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"));
         }
-        (None, Some(value)) => {
-            let text = value.string().and_then(Result::ok);
-            let text = text.ok_or_else(|| format!("{encoded}: expected a string"))?;
-            STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"))
+        if plain.is_none() {
+            return Err(format!("{encoded}: expected a string"));
         }
+        ignored.get_or_insert_with(|| format!("{encoded}, which is not a string"));
     }
+    let Some(value) = plain else { return Ok(None) };
+    let text = value.string().unwrap_or_else(|| Ok(value.compact()));
+    let text = text.map_err(|_| format!("{name}: a \\u escape is an unpaired surrogate"))?;
+    Ok(Some(text.into_bytes()))
 }
 
 /// A record with where it is.
@@ -215,7 +263,8 @@ mod tests {
                 headers: vec![(b"a".to_vec(), Some(b"\xff".to_vec())), (b"b".to_vec(), None)],
                 ..Entry::default()
             };
-            let expected = Envelope { entry, timestamp: Some("7"), partition: Some("3") };
+            let expected =
+                Envelope { entry, timestamp: Some("7"), partition: Some("3"), ignored: None };
             assert_eq!(Envelope::parse(line.as_bytes()), Ok(expected));
         }
     }
@@ -244,21 +293,38 @@ mod tests {
     #[test]
     fn only_an_explicit_null_is_a_tombstone() {
         assert_eq!(entry(r#"{"key": "a", "value": null}"#).unwrap().value, None);
+        assert_eq!(entry(r#"{"key": "a", "valueBase64": null}"#).unwrap().value, None);
         let cases = [
             ("{}", "neither value nor valueBase64"),
             (r#"{"key": "a"}"#, "neither value nor valueBase64"),
-            (r#"{"key": "a", "valueBase64": null}"#, "neither value nor valueBase64"),
             (r#"{"key": "a", "valueBase64": 5}"#, "valueBase64: expected a string"),
             (r#"{"id": 1, "name": "Ann"}"#, "leave out --json"),
             (r#"{"key": "a", "ts": 1, "payload": "b"}"#, "kcat -J"),
             (r#"{"key": "a", "Value": "b"}"#, "unknown member \"Value\""),
             (r#"{"key": "a", "value": null, "unit": "b"}"#, "unknown member \"unit\""),
-            (r#"{"key": "a", "value": "b", "value": null}"#, "value occurs twice"),
+            (r#"{"key": "a", "value": "b", "value": null}"#, "duplicate member value"),
             (r#"{"key": "a", "value": NULL}"#, "invalid JSON: expected value at column 23"),
         ];
         for (line, cause) in cases {
             let error = entry(line).unwrap_err();
             assert!(error.contains(cause), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn extra_members_beside_a_value_are_ignored_and_reported() {
+        let cases = [
+            (r#"{"key": "a", "value": "b", "unit": 1}"#, "unknown member \"unit\""),
+            (r#"{"keyBase64": "YQ==", "valueBase64": "Yg==", "Key": 1}"#, "unknown member \"Key\""),
+            (r#"{"key": "a", "value": null, "value": "b"}"#, "duplicate member value"),
+            (r#"{"key": "a", "value": "c", "valueBase64": "Yg=="}"#, "value beside valueBase64"),
+            (r#"{"key": "a", "keyBase64": false, "value": "b"}"#, "keyBase64, which is not"),
+            (r#"{"key":"a","value":"b","headers":[{"name":"c","value":1,"x":2}]}"#, "\"x\""),
+        ];
+        for (line, cause) in cases {
+            let Envelope { entry, ignored, .. } = Envelope::parse(line.as_bytes()).unwrap();
+            assert_eq!((entry.key, entry.value), (Some(b"a".to_vec()), Some(b"b".to_vec())));
+            assert!(ignored.unwrap().contains(cause), "{line}");
         }
     }
 
@@ -272,7 +338,9 @@ mod tests {
             (r#"{"value": 1, "headers": [1]}"#, "headers: expected a list"),
             (r#"{"value": 1, "headers": [{"name": "a", "val": 1}]}"#, "headers: unknown member"),
             (r#"{"value": 1, "keyBase64": "?"}"#, "keyBase64"),
-            (r#"{"value": 1, "valueBase64": "AA=="}"#, "keep one"),
+            (r#"{"value": 1, "id": 2, "Key": "a"}"#, "\"Key\": write key"),
+            (r#"{"value": 1, "key_base64": "AA=="}"#, "write key"),
+            (r#"{"value": 1, "header": []}"#, "write headers"),
             (r#"{"value": "\ud800"}"#, "surrogate"),
         ];
         for (line, cause) in cases {

@@ -91,7 +91,7 @@ fn read(
     if is_utf16(start) {
         return Err(UTF16.to_owned());
     }
-    let mut noted = BTreeSet::new();
+    let mut noted = BTreeSet::<String>::new();
     let mut number = 0_u64;
     loop {
         number += 1;
@@ -107,7 +107,9 @@ fn read(
             continue;
         }
         let entry = rules.entry(number, without_lf.unwrap_or(&line), |text| {
-            if noted.insert(text) {
+            let kind = text.split_once(':').map_or(text, |(kind, _)| kind);
+            if !noted.contains(kind) {
+                noted.insert(kind.to_owned());
                 note(&located(text));
             }
         });

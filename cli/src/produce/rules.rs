@@ -41,12 +41,12 @@ pub(super) enum Partitions {
 
 impl Rules {
     /// The record of a line without its LF; `None` for a blank line of JSON or keyed input. `note`
-    /// gets what is valid but may be unintended.
+    /// gets what is valid but may be unintended; the text before a colon is fixed for each kind.
     pub(super) fn entry(
         &self,
         number: u64,
         mut line: &[u8],
-        mut note: impl FnMut(&'static str),
+        mut note: impl FnMut(&str),
     ) -> Result<Option<Entry>, String> {
         // Concatenated files have a byte order mark each. Plain values may be binary.
         if number == 1 || self.are_json || self.separator.is_some() {
@@ -83,8 +83,11 @@ impl Rules {
         Entry { key, value: Some(value), headers, ..Entry::default() }
     }
 
-    fn json_entry(&self, line: &[u8], mut note: impl FnMut(&'static str)) -> Result<Entry, String> {
-        let Envelope { mut entry, timestamp, partition } = Envelope::parse(line)?;
+    fn json_entry(&self, line: &[u8], mut note: impl FnMut(&str)) -> Result<Entry, String> {
+        let Envelope { mut entry, timestamp, partition, ignored } = Envelope::parse(line)?;
+        if let Some(member) = ignored {
+            note(&format!("extra members are ignored: {member}"));
+        }
         entry.headers.extend(self.headers.iter().cloned());
         match timestamp {
             Some(text) if self.keeps_timestamps => entry.timestamp_ms = timestamp_ms(text)?,

@@ -129,6 +129,14 @@ fn timestamps_and_partitions_are_kept_or_reported() {
 }
 
 #[test]
+fn unknown_members_give_one_note() {
+    let input = b"{\"value\": 1, \"id\": 1}\n{\"value\": 2, \"unit\": 2}\n";
+    let (entries, notes) = outcome(input, &json()).unwrap();
+    assert_eq!(entries.len(), 2);
+    assert_eq!(notes, ["line 1: extra members are ignored: unknown member \"id\""]);
+}
+
+#[test]
 fn skipped_lines_count_but_are_not_parsed() {
     let rules = Rules { skipped_lines: 2, ..keyed(",") };
     assert_eq!(records("title\n1,a\n2,b\n", &rules), ["2=b"]);
