@@ -7,13 +7,14 @@ use crate::text::unescape;
 pub(super) struct Separator(Vec<u8>);
 
 impl Separator {
-    /// Resolves the escapes that `consume --format` knows. Any other backslash is literal.
+    /// Resolves `\t`, `\r` and `\xNN`. Any other backslash is literal.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let mut bytes = Vec::new();
         let mut rest = text.chars();
         while let Some(next) = rest.next() {
             let mut after = rest.clone();
             if next == '\\'
+                && rest.as_str().starts_with(['t', 'r', 'x'])
                 && let Ok(byte) = unescape(&mut after)
             {
                 bytes.push(byte);
@@ -45,7 +46,9 @@ mod tests {
             (r"\t", "\t"),
             ("\t", "\t"),
             (r"\x1f", "\x1f"),
-            (r"\\t", r"\t"),
+            (r"\x5ct", r"\t"),
+            (r"\\", r"\\"),
+            (r"\n", r"\n"),
             (r"\", r"\"),
             (r"\|", r"\|"),
             ("§", "§"),
@@ -53,7 +56,7 @@ mod tests {
         for (text, expected) in cases {
             assert_eq!(Separator::parse(text), Ok(Separator(expected.into())), "{text}");
         }
-        for wrong in ["", r"\n"] {
+        for wrong in ["", "\n", r"\x0a"] {
             assert!(Separator::parse(wrong).is_err(), "{wrong}");
         }
     }
