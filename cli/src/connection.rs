@@ -189,21 +189,22 @@ impl ConnectionArguments {
     }
 
     fn properties_file(&self) -> Result<Properties> {
+        let read = |path: &Path| Properties::read(path, !self.bootstrap.is_empty());
         if let Some(path) = &self.properties {
-            return Properties::read(&file(path));
+            return read(&file(path));
         }
         let folder = profiles(|name| std::env::var_os(name).map(PathBuf::from));
         if let Some(name) = &self.profile {
             let folder = folder.ok_or_else(|| {
                 Error::Usage("HOME is not set: name the file with --properties".to_owned())
             })?;
-            return Properties::read(&profile(&folder, name)?);
+            return read(&profile(&folder, name)?);
         }
         // Another cluster must not get the password of the default one.
         let default = folder.filter(|_| self.bootstrap.is_empty());
         let default = default.map(|folder| folder.join(format!("{DEFAULT}.properties")));
         match default.filter(|path| path.exists()) {
-            Some(path) => Properties::read(&path),
+            Some(path) => read(&path),
             None => Ok(Properties::default()),
         }
     }

@@ -131,15 +131,11 @@ impl Properties {
         };
         let user = option("username")?.reveal().to_owned();
         let login = Login { mechanism, user, password: option("password")? };
-        let token_auth = module.options.get("tokenauth").map(|it| it.reveal().to_ascii_lowercase());
-        match (token_auth.as_deref(), mechanism) {
-            (None | Some("false"), _) => Ok(Credentials::Fixed(login)),
-            (Some("true"), Mechanism::Scram(_)) => Ok(Credentials::DelegationToken(login)),
-            (Some(_), _) => {
-                let text = "tokenauth must be \"false\", or \"true\" with a SCRAM sasl.mechanism";
-                Err(Error::Usage(format!("sasl.jaas.config: {text}")))
-            }
-        }
+        // As in Java, only SCRAM reads the option, and any other value is false.
+        let token_auth = module.options.get("tokenauth");
+        let is_token = matches!(mechanism, Mechanism::Scram(_))
+            && token_auth.is_some_and(|value| value.reveal().eq_ignore_ascii_case("true"));
+        Ok(if is_token { Credentials::DelegationToken(login) } else { Credentials::Fixed(login) })
     }
 
     /// Whether these configs are for a user. A certificate or a token counts for any user: the name
@@ -282,9 +278,10 @@ mod tests {
                 Ok(Credentials::DelegationToken(_))
             ));
         }
-        assert!(matches!(credentials("PLAIN", "false"), Ok(Credentials::Fixed(_))));
-        for (mechanism, value) in [("PLAIN", "true"), ("SCRAM-SHA-256", "yes")] {
-            assert!(credentials(mechanism, value).unwrap_err().to_string().contains("tokenauth"));
+        for (mechanism, value) in
+            [("PLAIN", "true"), ("SCRAM-SHA-256", "false"), ("SCRAM-SHA-256", "no")]
+        {
+            assert!(matches!(credentials(mechanism, value), Ok(Credentials::Fixed(_))));
         }
     }
 

@@ -25,18 +25,20 @@ const CRITICAL: [(&str, &[&str]); 2] = [
 ];
 
 impl Properties {
-    /// Reads a file in UTF-8, UTF-16 or ISO 8859-1.
-    pub(crate) fn read(path: &Path) -> Result<Self> {
+    /// Reads a file in UTF-8, UTF-16 or ISO 8859-1. `has_brokers` is whether `--bootstrap` is set.
+    pub(crate) fn read(path: &Path, has_brokers: bool) -> Result<Self> {
         let shown = path.display();
         let bytes = content(path).map_err(|reason| {
             Error::Usage(format!("cannot read the client properties {shown}: {reason}"))
         })?;
-        Self::from_bytes(&bytes).map_err(|reason| Error::Usage(format!("{shown}: {reason}")))
+        let failed = |reason: String| Error::Usage(format!("{shown}: {reason}"));
+        let properties = Self::from_bytes(&bytes).map_err(failed)?;
+        properties.check_names(has_brokers).map_err(failed)?;
+        Ok(properties)
     }
 
     fn from_bytes(bytes: &[u8]) -> std::result::Result<Self, String> {
         let mut properties = Self::parse(&decode(bytes).map_err(|error| error.to_string())?)?;
-        properties.check_names()?;
         let as_java = decode_as_java(bytes).ok().and_then(|text| Self::parse(&text).ok());
         let as_java = as_java.and_then(|mut other| other.configs.remove(JAAS_CONFIG));
         properties.java_jaas_config =
@@ -44,10 +46,20 @@ impl Properties {
         Ok(properties)
     }
 
-    /// Unknown configs are ignored, as in Java, except near misses of a missing critical one.
-    fn check_names(&self) -> std::result::Result<(), String> {
+    /// Unknown configs are ignored, as in Java, except near misses of a missing critical one that
+    /// would have changed the connection.
+    fn check_names(&self, has_brokers: bool) -> std::result::Result<(), String> {
         for (expected, misspellings) in CRITICAL {
-            let is_near_miss = |name: &&String| misspellings.contains(&letters(name).as_str());
+            let has_effect = |value: &str| match expected {
+                "bootstrap.servers" => {
+                    !has_brokers && !matches!(value, "localhost:9092" | "127.0.0.1:9092")
+                }
+                _ => !value.eq_ignore_ascii_case("PLAINTEXT"),
+            };
+            let is_near_miss = |name: &&String| {
+                misspellings.contains(&letters(name).as_str())
+                    && self.get(name).is_some_and(has_effect)
+            };
             if !self.configs.contains_key(expected)
                 && let Some(found) = self.configs.keys().find(is_near_miss)
             {
@@ -159,10 +171,16 @@ mod tests {
             ("SECURITY_PROTOCOL=SSL", "security.protocol"),
         ];
         for (text, expected) in cases {
-            let error = Properties::from_bytes(text.as_bytes()).err().unwrap();
+            let error = Properties::parse(text).unwrap().check_names(false).unwrap_err();
             assert!(error.ends_with(&format!("write {expected}")), "{error}");
         }
-        assert!(Properties::from_bytes(b"bootstrap.servers=b:1\nmetadata.broker.list=b:1").is_ok());
+        let check =
+            |text: &str, has_brokers| Properties::parse(text).unwrap().check_names(has_brokers);
+        assert_eq!(check("bootstrap.servers=b:1\nmetadata.broker.list=b:1", false), Ok(()));
+        assert_eq!(check("metadata.broker.list=b:1", true), Ok(()));
+        assert_eq!(check("metadata.broker.list=localhost:9092", false), Ok(()));
+        assert_eq!(check("kafka.security.protocol=PLAINTEXT", false), Ok(()));
+        assert!(check("kafka.security.protocol=SSL", true).is_err());
     }
 
     #[test]
