@@ -120,6 +120,9 @@ fn words(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bool) 
     if let Some(works) = condition("Reconciling") {
         lines.push(format!("The operator is working on it ({}).", text(works, "reason")));
     }
+    if let Some(warning) = condition("Warning").filter(|it| it["status"] == "True") {
+        lines.push(format!("Warning ({}): {}", text(warning, "reason"), text(warning, "message")));
+    }
     if object.metadata.deletion_timestamp.is_some() {
         lines.push("It is being deleted.".to_owned());
     }
@@ -241,6 +244,18 @@ mod tests {
         assert!(words("t", &object("True", &Value::Null), now).1);
         let new = serde_json::from_value(json!({"metadata": {"name": "new"}})).unwrap();
         assert!(words("t", &new, now).0.starts_with("No operator has looked at t yet"));
+    }
+
+    #[test]
+    fn a_warning_is_printed_and_is_no_failure() {
+        let shown = |status: &str| {
+            let warning =
+                json!({"type": "Warning", "status": status, "reason": "All", "message": "wide"});
+            words("t", &object("True", &warning), Timestamp::UNIX_EPOCH)
+        };
+        let (text, is_ready) = shown("True");
+        assert!(is_ready && text.ends_with("\nWarning (All): wide\n"), "{text}");
+        assert!(!shown("False").0.contains("Warning"));
     }
 
     #[test]
