@@ -97,6 +97,30 @@ mod tests {
     use super::*;
 
     #[test]
+    fn limits_come_from_the_effective_grant() {
+        let tenant: DynamicObject = serde_json::from_value(json!({
+            "metadata": {"name": "teams"},
+            "spec": {"limits": {"partitions": 8, "storageBytes": "1Ki"}},
+            "status": {
+                "effectiveGrant": {"limits": {
+                    "topics": "unlimited", "partitions": 4, "storageBytes": 1024,
+                    "producerByteRate": "unlimited",
+                }},
+                "namespaces": [{"name": "shop", "topics": 1, "partitions": 3, "storageBytes": 512}],
+            },
+        }))
+        .unwrap();
+        let found = uses(&tenant);
+        let shown: Vec<_> = found.iter().map(|it| (it.amount, it.limit, it.percent())).collect();
+        let expected = [
+            ("topics", None, None),
+            ("partitions", Some(4), Some(75)),
+            ("storageBytes", Some(1024), Some(50)),
+        ];
+        assert_eq!(shown, expected);
+    }
+
+    #[test]
     fn a_namespace_is_measured_by_the_limits_of_its_tenant() {
         let tenant: DynamicObject = serde_json::from_value(json!({
             "metadata": {"name": "teams"},
