@@ -98,7 +98,7 @@ impl IssuerHost {
     ) -> Result<Self, TlsError> {
         let IssuerPolicy { allowed_urls, adds_system_roots } = policy;
         let tls = if adds_system_roots {
-            tracing::info!(
+            tracing::warn!(
                 %url,
                 "trusting the system's CAs and the listener's trust store for this issuer; to \
                  trust only one store, set ssl.truststore.location in the login module's options"
