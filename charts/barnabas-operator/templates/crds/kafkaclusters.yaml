@@ -125,8 +125,8 @@ spec:
                   messageExpression: ([[['log.local.retention.bytes','-2'],['log.local.retention.ms','-2']].filter(p, p[0] in self && int(self[p[0]]) != int(p[1]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
                   rule: (![['log.local.retention.bytes','-2'],['log.local.retention.ms','-2']].exists(p, p[0] in self && int(self[p[0]]) != int(p[1])))
                 - message: 'a config must keep its default: no other value is supported'
-                  messageExpression: ([[['group.coordinator.rebalance.protocols','classic,consumer,streams'],['group.share.assignors','simple'],['log.preallocate','false'],['max.connections.per.ip.overrides',''],['transaction.two.phase.commit.enable','false']].filter(p, p[0] in self && !(self[p[0]] in [p[1]]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
-                  rule: (![['group.coordinator.rebalance.protocols','classic,consumer,streams'],['group.share.assignors','simple'],['log.preallocate','false'],['max.connections.per.ip.overrides',''],['transaction.two.phase.commit.enable','false']].exists(p, p[0] in self && !(self[p[0]] in [p[1]])))
+                  messageExpression: ([[['group.share.assignors','simple'],['max.connections.per.ip.overrides','']].filter(p, p[0] in self && !(self[p[0]] in [p[1]]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
+                  rule: (![['group.share.assignors','simple'],['max.connections.per.ip.overrides','']].exists(p, p[0] in self && !(self[p[0]] in [p[1]])))
                 - message: a config must be a whole number within its bounds
                   messageExpression: ([[['compression.zstd.level','-131072','22'],['group.coordinator.append.linger.ms','-1','2147483647'],['share.coordinator.append.linger.ms','-1','2147483647'],['socket.receive.buffer.bytes','-1','2147483647'],['socket.send.buffer.bytes','-1','2147483647'],['share.coordinator.snapshot.update.records.per.snapshot','0','500'],['compression.lz4.level','1','17'],['group.share.max.size','1','1000'],['default.replication.factor','1','32767'],['offsets.topic.replication.factor','1','32767'],['share.coordinator.state.topic.min.isr','1','32767'],['share.coordinator.state.topic.replication.factor','1','32767'],['transaction.state.log.replication.factor','1','32767'],['group.share.min.delivery.count.limit','2','5'],['group.share.delivery.count.limit','2','10'],['log.index.size.max.bytes','4','2147483647'],['group.share.max.delivery.count.limit','5','25'],['group.share.min.partition.max.record.locks','100','2000'],['group.share.partition.max.record.locks','100','10000'],['group.share.min.record.lock.duration.ms','1000','30000'],['group.share.record.lock.duration.ms','1000','3600000'],['fetch.max.bytes','1024','2147483647'],['group.share.max.partition.max.record.locks','2000','10000'],['group.share.max.record.lock.duration.ms','30000','3600000'],['group.coordinator.cached.buffer.max.bytes','524288','2147483647'],['share.coordinator.cached.buffer.max.bytes','524288','2147483647'],['log.segment.bytes','1048576','2147483647'],['metadata.log.segment.bytes','8388608','2147483647']].filter(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2])))[0]].map(p, p[0] + ' must be a whole number from ' + p[1] + ' to ' + p[2])[0])
                   rule: (![['compression.zstd.level','-131072','22'],['group.coordinator.append.linger.ms','-1','2147483647'],['share.coordinator.append.linger.ms','-1','2147483647'],['socket.receive.buffer.bytes','-1','2147483647'],['socket.send.buffer.bytes','-1','2147483647'],['share.coordinator.snapshot.update.records.per.snapshot','0','500'],['compression.lz4.level','1','17'],['group.share.max.size','1','1000'],['default.replication.factor','1','32767'],['offsets.topic.replication.factor','1','32767'],['share.coordinator.state.topic.min.isr','1','32767'],['share.coordinator.state.topic.replication.factor','1','32767'],['transaction.state.log.replication.factor','1','32767'],['group.share.min.delivery.count.limit','2','5'],['group.share.delivery.count.limit','2','10'],['log.index.size.max.bytes','4','2147483647'],['group.share.max.delivery.count.limit','5','25'],['group.share.min.partition.max.record.locks','100','2000'],['group.share.partition.max.record.locks','100','10000'],['group.share.min.record.lock.duration.ms','1000','30000'],['group.share.record.lock.duration.ms','1000','3600000'],['fetch.max.bytes','1024','2147483647'],['group.share.max.partition.max.record.locks','2000','10000'],['group.share.max.record.lock.duration.ms','30000','3600000'],['group.coordinator.cached.buffer.max.bytes','524288','2147483647'],['share.coordinator.cached.buffer.max.bytes','524288','2147483647'],['log.segment.bytes','1048576','2147483647'],['metadata.log.segment.bytes','8388608','2147483647']].exists(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))))
@@ -156,14 +156,16 @@ spec:
                 - message: log.cleaner.min.cleanable.ratio must be a decimal number from 0 to 1, quoted
                   rule: '!(''log.cleaner.min.cleanable.ratio'' in self) || (double(self[''log.cleaner.min.cleanable.ratio'']) >= 0.0 && double(self[''log.cleaner.min.cleanable.ratio'']) <= 1.0)'
                 - message: a config must be the word 'true' or 'false', quoted
-                  messageExpression: self.filter(k, !(!(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','transaction.partition.verification.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false'])))[0] + (' must be the word \'true\' or \'false\', quoted')
-                  rule: self.all(k, !(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','transaction.partition.verification.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false']))
+                  messageExpression: self.filter(k, !(!(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','log.preallocate','transaction.partition.verification.enable','transaction.two.phase.commit.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false'])))[0] + (' must be the word \'true\' or \'false\', quoted')
+                  rule: self.all(k, !(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','log.preallocate','transaction.partition.verification.enable','transaction.two.phase.commit.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false']))
                 - message: 'log.message.timestamp.type must be one of: CreateTime | LogAppendTime'
                   rule: '!(''log.message.timestamp.type'' in self) || (self[''log.message.timestamp.type''] in [''CreateTime'',''LogAppendTime''])'
                 - message: 'ssl.enabled.protocols must be one of: TLSv1.3 | TLSv1.2 | TLSv1.2,TLSv1.3 | TLSv1.3,TLSv1.2'
                   rule: '!(''ssl.enabled.protocols'' in self) || (self[''ssl.enabled.protocols''] in [''TLSv1.3'',''TLSv1.2'',''TLSv1.2,TLSv1.3'',''TLSv1.3,TLSv1.2'',''TLSv1.2, TLSv1.3'',''TLSv1.3, TLSv1.2''])'
                 - message: 'group.consumer.migration.policy must be one of: bidirectional | upgrade | downgrade | disabled'
                   rule: '!(''group.consumer.migration.policy'' in self) || (self[''group.consumer.migration.policy''] in [''bidirectional'',''upgrade'',''downgrade'',''disabled''])'
+                - message: 'group.coordinator.rebalance.protocols must be one of: classic | classic,consumer | consumer,classic | classic,consumer,share | classic,consumer,streams | classic,consumer,share,streams | classic,consumer,streams,share'
+                  rule: '!(''group.coordinator.rebalance.protocols'' in self) || (self[''group.coordinator.rebalance.protocols''] in [''classic'',''classic,consumer'',''consumer,classic'',''classic,consumer,share'',''classic,consumer,streams'',''classic,consumer,share,streams'',''classic,consumer,streams,share''])'
                 - message: 'log.cleanup.policy must be one of: delete | compact | compact,delete | delete,compact'
                   rule: '!(''log.cleanup.policy'' in self) || (self[''log.cleanup.policy''] in [''delete'',''compact'',''compact,delete'',''delete,compact'',''compact, delete'',''delete, compact'',''''])'
                 - message: 'replica.selector.class must be one of: org.apache.kafka.common.replica.LeaderSelector | org.apache.kafka.common.replica.RackAwareReplicaSelector'
@@ -307,7 +309,7 @@ spec:
                       type: array
                       x-kubernetes-validations:
                       - message: 'loadBalancerSourceRanges is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
-                        rule: 'false'
+                        rule: size(self) == 0
                     name:
                       description: Name of the listener, unique in the cluster; upper-cased it is Kafka's listener name.
                       maxLength: 15
@@ -320,7 +322,7 @@ spec:
                       type: array
                       x-kubernetes-validations:
                       - message: 'networkPolicies is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
-                        rule: 'false'
+                        rule: size(self) == 0
                     networkPolicy:
                       description: Namespaces and IP ranges that may connect, such as `shop` and `10.0.0.0/8`, by default all.
                       items:
@@ -337,7 +339,7 @@ spec:
                       type: array
                       x-kubernetes-validations:
                       - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
-                        rule: 'false'
+                        rule: size(self) == 0
                     port:
                       description: TCP port, unique in the cluster, above 1023.
                       maximum: 65535.0
@@ -355,7 +357,7 @@ spec:
                       type: boolean
                       x-kubernetes-validations:
                       - message: 'ssl is not supported here: set tls: true on the listener'
-                        rule: 'false'
+                        rule: self == false
                     tls:
                       description: Whether connections are encrypted, by default not. The certificate of the brokers is signed by an authority of the cluster, which each KafkaUser's Secret has as `ca.crt`.
                       type: boolean
@@ -421,7 +423,7 @@ spec:
                 type: array
                 x-kubernetes-validations:
                 - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
-                  rule: 'false'
+                  rule: size(self) == 0
               nodePools:
                 description: Groups of nodes that share roles, storage, resources and scheduling. Of all nodes, 1, 3 or 5 are controllers; controllers and brokers can be added and removed.
                 items:
@@ -1094,7 +1096,7 @@ spec:
                 type: boolean
                 x-kubernetes-validations:
                 - message: 'tls is not supported here: set tls: true on the listener'
-                  rule: 'false'
+                  rule: self == false
             required:
             - listeners
             - nodePools
@@ -1150,7 +1152,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Ready, Reconciling or Stalled.
+                      description: Ready, Reconciling, Stalled or Warning.
                       maxLength: 316
                       type: string
                   required:

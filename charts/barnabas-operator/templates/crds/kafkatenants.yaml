@@ -220,7 +220,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Ready, Reconciling or Stalled.
+                      description: Ready, Reconciling, Stalled or Warning.
                       maxLength: 316
                       type: string
                   required:

@@ -23,7 +23,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   annotations:
-    kafka.barnabas.dev/applied: 567e5bdcd34c1c55
+    kafka.barnabas.dev/applied: 257a81ec70dca242
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: events
