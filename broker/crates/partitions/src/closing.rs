@@ -61,7 +61,10 @@ fn close(partitions: &Partitions, dir: &Arc<LogDir>, broker_epoch: i64) -> Resul
         return Ok(());
     }
     if dir.is_marked() {
-        // No log was touched.
+        // No log was touched. The controller takes an older epoch for an unclean shutdown.
+        if broker_epoch >= 0 {
+            CleanShutdown::store(dir.disk.as_ref(), &dir.path, broker_epoch)?;
+        }
         return Ok(());
     }
     // Asked before the logs are listed: one that is opened meanwhile was not recovered before.
@@ -160,6 +163,8 @@ mod tests {
         assert_eq!(marker(&disk), Some(5), "it was killed");
         start(&disk).close(-1).await.unwrap();
         assert_eq!(marker(&disk), Some(5), "it was stopped");
+        start(&disk).close(8).await.unwrap();
+        assert_eq!(marker(&disk), Some(8), "it was stopped after its registration");
     }
 
     #[tokio::test]
