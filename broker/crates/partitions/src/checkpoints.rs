@@ -112,6 +112,22 @@ impl Checkpoints {
         }
     }
 
+    /// Whether any checkpoint has an offset of the partition.
+    pub(super) fn lists(&self, partition: &TopicPartition) -> bool {
+        let mut held = self.held();
+        KINDS.into_iter().any(|kind| held.of_mut(kind).offsets.contains_key(partition))
+    }
+
+    /// The partitions that have an offset in any checkpoint.
+    pub(super) fn partitions(&self) -> BTreeSet<TopicPartition> {
+        let mut held = self.held();
+        let mut partitions = BTreeSet::new();
+        for kind in KINDS {
+            partitions.extend(held.of_mut(kind).offsets.keys().cloned());
+        }
+        partitions
+    }
+
     /// To be called before offsets are collected for [`Checkpoints::store`].
     pub(super) fn begin(&self) -> Revision {
         Revision(self.held().revision)
@@ -173,6 +189,24 @@ impl Checkpoints {
                 content.stale.insert(partition.clone());
             }
         }
+    }
+
+    /// Whether a file still lists a removed partition.
+    pub(super) fn has_stale(&self) -> bool {
+        let mut held = self.held();
+        KINDS.into_iter().any(|kind| !held.of_mut(kind).stale.is_empty())
+    }
+
+    /// Writes the files that still list removed partitions; durable on return.
+    pub(super) fn purge(&self) -> Result<(), DiskError> {
+        let mut held = self.held();
+        for kind in KINDS {
+            let content = held.of_mut(kind);
+            if !content.stale.is_empty() {
+                self.write(kind, content)?;
+            }
+        }
+        Ok(())
     }
 
     /// Makes sure that no file has the partition, before a new log takes the place of one that is

@@ -2,6 +2,7 @@
 
 mod loss;
 mod open;
+mod removal;
 mod resolve;
 mod unopened;
 
@@ -20,7 +21,6 @@ use barnabas_replication::{
     Config, LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState, RoleChange,
 };
 use barnabas_runtime::{Clock, Unpoisoned, machine};
-use barnabas_storage::directory::TopicPartition;
 use barnabas_wire::Uuid;
 use tokio::sync::Notify;
 
@@ -29,6 +29,7 @@ use crate::{
     Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey, Replica,
     Settings, Waiters,
 };
+use removal::{Removal, purge_checkpoints};
 use resolve::Resolver;
 use unopened::Unopened;
 
@@ -60,7 +61,7 @@ pub struct Partitions {
     unopened: Unopened,
     /// All that was in the log directories at the start is open or known to be of no use.
     has_started: AtomicBool,
-    /// Held while logs are opened.
+    /// Held while logs are opened or removed.
     pub(super) opening: tokio::sync::Mutex<()>,
     /// The broker stops: no more logs are opened.
     pub(super) closing: AtomicBool,
@@ -198,10 +199,10 @@ impl Partitions {
         self.assigns_directories.store(assigns, Ordering::Relaxed);
         let mut resolver = Resolver::new(image, self.node_id, &self.properties);
         self.apply_configs(image, changes, &mut resolver);
-        let mut opening = Vec::new();
+        let (mut opening, mut removals) = (Vec::new(), Vec::new());
         for change in changes.topics.values() {
             if let TopicChange::Removed(topic) = change {
-                self.remove_topic(topic);
+                removals.extend(self.retire_topic(topic));
             }
         }
         for (id, change) in &changes.topics {
@@ -210,10 +211,15 @@ impl Partitions {
             for number in partitions {
                 if let Some(partition) = topic.partition(*number) {
                     let key = PartitionKey { topic: topic.id, partition: *number };
-                    self.apply_partition(topic, key, partition, &mut resolver, &mut opening);
+                    if partition.replicas.contains(&self.node_id) {
+                        self.apply_partition(topic, key, partition, &mut resolver, &mut opening);
+                    } else {
+                        removals.extend(self.retire(&key));
+                    }
                 }
             }
         }
+        self.remove_all(removals).await;
         self.open_all(opening).await;
         if !changes.brokers.is_empty() {
             self.brokers_changed(&ImageBrokers(image));
@@ -250,6 +256,7 @@ impl Partitions {
     /// Sets directories aside that the metadata does not place here. To be called once, after
     /// [`Partitions::set_started`].
     pub async fn remove_strays(&self) {
+        self.prune_checkpoints().await;
         // In a directory that is absent there may be logs that were being moved.
         let are_all_here = self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
         for dir in &self.dirs {
@@ -262,8 +269,12 @@ impl Partitions {
                     tracing::error!(%error, "cannot remove the unfinished copy of a partition");
                 }
             }
-            for (partition, path) in dir.unclaimed() {
-                dir.checkpoints.remove(&partition);
+            let strays = dir.unclaimed();
+            for partition in strays.keys() {
+                dir.checkpoints.remove(partition);
+            }
+            purge_checkpoints(dir).await;
+            for (partition, path) in strays {
                 let target = dir.path.join(partition.stray_directory(machine::random()));
                 let disk = Arc::clone(&dir.disk);
                 let moved = dir.threads.run(move || disk.rename(&path, &target)).await;
@@ -321,14 +332,6 @@ impl Partitions {
         opening: &mut Vec<open::Opening>,
     ) {
         self.unopened.retry(&key);
-        if !partition.replicas.contains(&self.node_id) {
-            self.unopened.forget(&key);
-            if let Some(replica) = self.take(&key) {
-                self.discard(&replica);
-            }
-            self.remove_claimed(&topic.name, key.partition);
-            return;
-        }
         match self.get(&key) {
             Some(replica) => {
                 // The log was opened while the report of an earlier failure was in flight.
@@ -404,22 +407,10 @@ impl Partitions {
         Arc::clone(self.shared().get_or_insert_with(|| Arc::new(resolver.resolve(topic))))
     }
 
-    fn remove_topic(&self, topic: &TopicImage) {
+    fn retire_topic(&self, topic: &TopicImage) -> Vec<Removal> {
         self.metrics.topics.forget(&topic.name);
-        for partition in topic.partitions.keys() {
-            let key = PartitionKey { topic: topic.id, partition: *partition };
-            self.unopened.forget(&key);
-            if let Some(replica) = self.take(&key) {
-                self.discard(&replica);
-            }
-            self.remove_claimed(&topic.name, *partition);
-        }
-    }
-
-    /// Removes what could not be opened of a partition that is not this broker's any more.
-    fn remove_claimed(&self, topic: &Arc<str>, partition: i32) {
-        let partition = TopicPartition { topic: Arc::clone(topic), partition };
-        self.dirs.iter().for_each(|dir| dir.remove_claimed(&partition));
+        let key = |partition: &i32| PartitionKey { topic: topic.id, partition: *partition };
+        topic.partitions.keys().filter_map(|partition| self.retire(&key(partition))).collect()
     }
 
     /// In this order: an append that has begun would wait for followers that fetch elsewhere.
@@ -428,11 +419,8 @@ impl Partitions {
         self.waiters.interrupted(&replica.key);
     }
 
-    /// Deletes a replica's log. Requests that still hold it fail or read what is open.
-    fn discard(&self, replica: &Arc<Replica>) {
-        self.give_up_leading(replica);
-        self.moves.cancel(&replica.key);
-        // A move that is about to end ends first, or not any more.
+    /// Deletes a retired replica's log. Requests that still hold it fail or read what is open.
+    fn discard(replica: &Arc<Replica>) {
         let appending = replica.appending.lock().unpoisoned();
         let dir = replica.dir();
         if dir.is_offline() {
@@ -440,6 +428,7 @@ impl Partitions {
         }
         let target = dir.path.join(replica.log.partition().deleted_directory(machine::random()));
         let key = replica.key;
+        // The cleaner may have added an entry since the replica was retired.
         dir.checkpoints.remove(replica.log.partition());
         // Renamed at once: the topic may be created anew before the threads come to it.
         if let Err(error) = replica.log.set_aside(&target) {

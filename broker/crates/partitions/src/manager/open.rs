@@ -87,6 +87,7 @@ impl Partitions {
         let _opening = self.opening.lock().await;
         let mut load = self.load_of_dirs();
         let open = |opening: Opening| {
+            self.unopened.note_pending(opening.key, opening.partition());
             let (choice, dir) = self.choose(&opening, &mut load)?;
             Some(self.open_one(opening, choice, dir))
         };
@@ -136,6 +137,13 @@ impl Partitions {
         self.insert(key, Arc::clone(&replica));
         self.waiters.lags(&replica);
         here.release(&job.partition);
+        self.unopened.take_pending(&key);
+        // A crash after a move leaves entries in the source directory's checkpoints.
+        for other in self.dirs.iter().filter(|other| !Arc::ptr_eq(other, &here)) {
+            if !other.has(&job.partition) && other.checkpoints.lists(&job.partition) {
+                other.checkpoints.remove(&job.partition);
+            }
+        }
         let gave_way = self.unopened.take_gave_way(&key);
         if (gave_way || directory != Some(here.id)) && self.assigns_directories() {
             self.assignments.note(key, here.id);
@@ -447,6 +455,8 @@ fn settle(job: &OpenJob, wanted: &Path) -> Result<Option<Claim>, DiskError> {
     let metadata = PartitionMetadata::load(disk, found)?;
     if metadata.is_some_and(|metadata| metadata.topic_id != job.key.topic) {
         tracing::warn!(partition = %job.key, "set aside the log of an earlier topic of this name");
+        // First: after a crash, entries without a directory would prove a loss.
+        job.dir.checkpoints.forget(&job.partition)?;
         disk.rename(found, &job.dir.path.join(job.partition.stray_directory(machine::random())))?;
         job.dir.release(&job.partition);
         return Ok(None);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 
 use barnabas_runtime::Unpoisoned;
+use barnabas_storage::directory::TopicPartition;
 
 use super::loss::Loss;
 use crate::PartitionKey;
@@ -11,6 +12,8 @@ use crate::PartitionKey;
 /// Why there is no log.
 #[derive(Debug, Default)]
 pub(super) struct Unopened {
+    /// Every replica without an open log, with its name in checkpoints.
+    pending: Mutex<BTreeMap<PartitionKey, TopicPartition>>,
     /// It could not be opened, which may pass: the volume was full.
     failed: Mutex<BTreeSet<PartitionKey>>,
     /// An earlier process may have had a log: it is in an offline directory, or incomplete.
@@ -22,6 +25,18 @@ pub(super) struct Unopened {
 }
 
 impl Unopened {
+    pub(super) fn note_pending(&self, key: PartitionKey, partition: TopicPartition) {
+        self.pending.lock().unpoisoned().insert(key, partition);
+    }
+
+    pub(super) fn take_pending(&self, key: &PartitionKey) -> Option<TopicPartition> {
+        self.pending.lock().unpoisoned().remove(key)
+    }
+
+    pub(super) fn pending(&self) -> BTreeSet<TopicPartition> {
+        self.pending.lock().unpoisoned().values().cloned().collect()
+    }
+
     pub(super) fn note_failed(&self, key: PartitionKey) {
         lock(&self.failed).insert(key);
     }

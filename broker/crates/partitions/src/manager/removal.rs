@@ -1,0 +1,94 @@
+//! Removing replicas that are no longer assigned to this broker.
+//!
+//! Checkpoint entries name a topic but not its id, and an entry without a partition directory
+//! proves a loss. So the entries are removed durably before the directory is renamed. Otherwise a
+//! crash would make a later replica of the same name look lost.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_runtime::Unpoisoned;
+use barnabas_storage::directory::TopicPartition;
+
+use super::Partitions;
+use crate::{LogDir, PartitionKey, Replica};
+
+/// A replica that no longer serves requests, but whose files are still there.
+pub(super) struct Removal {
+    partition: TopicPartition,
+    /// `None` if the log was not opened.
+    replica: Option<Arc<Replica>>,
+}
+
+impl Partitions {
+    /// Stops a replica. Returns `None` if the partition was not assigned to this broker.
+    pub(super) fn retire(&self, key: &PartitionKey) -> Option<Removal> {
+        let pending = self.unopened.take_pending(key);
+        self.unopened.forget(key);
+        let Some(replica) = self.take(key) else {
+            return pending.map(|partition| Removal { partition, replica: None });
+        };
+        self.give_up_leading(&replica);
+        self.moves.cancel(key);
+        // A move that is about to end writes its checkpoints first.
+        drop(replica.appending.lock().unpoisoned());
+        Some(Removal { partition: replica.log.partition().clone(), replica: Some(replica) })
+    }
+
+    /// Deletes the files of retired replicas. Each checkpoint file is written at most once.
+    pub(super) async fn remove_all(&self, removals: Vec<Removal>) {
+        if removals.is_empty() {
+            return;
+        }
+        // A shutdown does not close these logs, so it waits for their removal.
+        let _opening = self.opening.lock().await;
+        for dir in &self.dirs {
+            for removal in &removals {
+                dir.checkpoints.remove(&removal.partition);
+            }
+            purge_checkpoints(dir).await;
+        }
+        for Removal { partition, replica } in removals {
+            if let Some(replica) = replica {
+                Self::discard(&replica);
+            }
+            self.dirs.iter().for_each(|dir| dir.remove_claimed(&partition));
+        }
+    }
+
+    /// Durably removes the checkpoint entries of partitions that are not assigned to this broker.
+    /// The metadata must be current.
+    pub(super) async fn prune_checkpoints(&self) {
+        let _opening = self.opening.lock().await;
+        let mut assigned: BTreeSet<TopicPartition> = self.unopened.pending();
+        assigned.extend(self.all().iter().map(|replica| replica.log.partition().clone()));
+        for dir in &self.dirs {
+            for partition in dir.checkpoints.partitions().difference(&assigned) {
+                dir.checkpoints.remove(partition);
+            }
+            purge_checkpoints(dir).await;
+        }
+    }
+}
+
+/// Writes the checkpoint files that still list removed partitions. After a failure the periodic
+/// checkpoint retries: deleting a topic must free space on a full volume.
+pub(super) async fn purge_checkpoints(dir: &Arc<LogDir>) {
+    if dir.is_offline() || !dir.checkpoints.has_stale() {
+        return;
+    }
+    let at = Arc::clone(dir);
+    match dir.threads.run(move || at.checkpoints.purge()).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => {
+            tracing::error!(dir = %dir.path.display(), %error, "cannot write checkpoints");
+            dir.judge(&error);
+        }
+        Err(error) => {
+            tracing::warn!(dir = %dir.path.display(), %error, "checkpoints are written later");
+        }
+    }
+}
