@@ -174,6 +174,12 @@ impl History {
         state.check(partition, |log| log.acked(values, offset, promise));
     }
 
+    /// Whether the partition has acknowledged a record. If it never does, that is a violation.
+    #[must_use]
+    pub fn has_acked(&self, partition: &Partition) -> bool {
+        self.state().partitions.get(partition).is_some_and(PartitionHistory::has_acked)
+    }
+
     /// A batch was given up; `uncertain`: it may be there all the same.
     pub fn gave_up(&self, partition: &Partition, values: &[Value], uncertain: bool) {
         let mut state = self.state();

@@ -84,18 +84,19 @@ enum Verdict {
 }
 
 impl Producer {
-    /// Runs until stopped; what is in flight then is still finished or given up.
+    /// Runs until stopped; what is in flight then is still finished or given up. If the faults
+    /// kept the partition from acknowledging anything, the producer continues until it does.
     pub async fn run(mut self) {
         let mut next_value = 0;
         let mut window: VecDeque<Batch> = VecDeque::new();
         let mut session: Option<Session> = None;
         loop {
             let stopping = *self.stop.borrow();
-            if stopping && window.is_empty() {
+            if stopping && window.is_empty() && self.history.has_acked(&self.partition) {
                 return;
             }
             let Some(fields) = self.session(&mut session).await else { continue };
-            if let Some(session) = session.as_mut().filter(|_| !stopping) {
+            if let Some(session) = session.as_mut().filter(|_| !stopping || window.is_empty()) {
                 self.fill(&mut window, session, &mut next_value);
             }
             match self.round(&mut window, fields).await {

@@ -62,6 +62,10 @@ impl PartitionHistory {
         findings
     }
 
+    pub(super) fn has_acked(&self) -> bool {
+        self.values.values().any(|sent| sent.outcome == Outcome::Acked)
+    }
+
     pub(super) fn gave_up(&mut self, values: &[Value], uncertain: bool) {
         for value in values {
             if let Some(sent) = self.values.get_mut(value) {
@@ -184,8 +188,7 @@ impl PartitionHistory {
             }
         }
         findings.extend(self.order(reads));
-        let idle = !self.values.values().any(|sent| sent.outcome == Outcome::Acked);
-        if idle {
+        if !self.has_acked() {
             findings.push((Kind::Unavailable, "nothing was ever acknowledged".to_owned()));
         }
         let end = reads.last().map_or(self.start, |read| read.offset + 1);

@@ -181,6 +181,17 @@ fn a_partition_that_acknowledges_nothing_is_not_available() {
 }
 
 #[test]
+fn producers_learn_whether_a_partition_still_lacks_an_acknowledgement() {
+    let has_acked = |story: &Story| story.history.has_acked(&story.partition);
+    assert!(!has_acked(&Story::durable()));
+    let story = Story::durable().gave_up(0, true).read(0, &reads(0, &[0]));
+    assert!(!has_acked(&story));
+    let story = story.acked(ALL, &[(1, 1)]);
+    assert!(has_acked(&story));
+    story.finally(&reads(0, &[0, 1])).is_accepted();
+}
+
+#[test]
 fn a_producer_keeps_its_sequence() {
     let lost = |durable, guarantee| {
         let story = Story::begin(durable);
