@@ -5,6 +5,8 @@ mod damage;
 mod lasting;
 mod links;
 mod split_votes;
+#[cfg(test)]
+mod tests;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -215,8 +217,8 @@ impl Nemesis {
                 let _ = cluster.world().network.coordinator();
                 self.is_lurking = true;
             }
-            Act::Restart if host.is_running() => host.terminate(),
-            Act::Absence if host.is_running() => {
+            Act::Restart if self.may_stop(host) => host.terminate(),
+            Act::Absence if self.may_stop(host) => {
                 host.terminate();
                 self.later(10_000..40_000, Relief::Start(index));
             }
@@ -278,7 +280,7 @@ impl Nemesis {
     fn lag_for_long(&self, cluster: &mut Cluster) {
         links::withhold_metadata(cluster, self.victim, self.random.millis(12_000..25_000));
         let other = self.random.index(cluster.hosts.len());
-        if other != self.victim && self.random.chance(0.7) && cluster.hosts[other].is_running() {
+        if other != self.victim && self.random.chance(0.7) && self.may_stop(&cluster.hosts[other]) {
             cluster.hosts[other].terminate();
         }
     }
@@ -327,6 +329,14 @@ impl Nemesis {
         };
         let aimed = cluster.hosts.iter().position(|host| Some(host.id) == id);
         aimed.filter(|_| self.random.chance(0.8)).unwrap_or(any)
+    }
+
+    /// Whether a host may be asked to stop. A broker that is still starting may have a registration
+    /// in flight. If that commits, the stop counts as unclean: see [`Self::target`].
+    fn may_stop(&self, host: &Host) -> bool {
+        let is_starting_broker = host.clients().is_some() && host.node().is_none();
+        let must_stay_clean = self.has_lossy_victim() && host.id != self.scenario.victim;
+        host.is_running() && !(is_starting_broker && must_stay_clean)
     }
 
     fn has_lossy_victim(&self) -> bool {

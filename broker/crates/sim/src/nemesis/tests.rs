@@ -1,0 +1,51 @@
+//! Stops of a broker that is still starting.
+
+use super::*;
+use crate::host::World;
+use crate::network::SimNetwork;
+use crate::scenario::{Member, Scale};
+use crate::trace::Trace;
+
+/// Simulated time within which a node starts or stops.
+const TIMEOUT: Duration = Duration::from_secs(90);
+
+/// A cluster that was just started and whose victim loses data, and the index of another broker,
+/// which is not a controller.
+fn start() -> (Cluster, Nemesis, usize) {
+    let with_bystander = |seed| {
+        let scenario = Scenario::new(seed, Scale::default());
+        let is_bystander = |it: &Member| !it.controller && it.id != scenario.victim;
+        let index = scenario.members.iter().position(is_bystander)?;
+        scenario.faults.data_loss.then_some((scenario, index))
+    };
+    let (scenario, index) = (0..1_000).find_map(with_bystander).unwrap();
+    let (trace, random) = (Trace::new(false), Random::new(scenario.seed));
+    let history = Arc::new(History::new(trace.clone(), scenario.promise));
+    let nemesis = Nemesis::new(random.fork(), &scenario, history);
+    let network = SimNetwork::new(random.fork(), trace.clone());
+    let world = World { network, trace, random, start: Instant::now() };
+    let mut cluster = Cluster::new(&world, &scenario).unwrap();
+    cluster.start();
+    (cluster, nemesis, index)
+}
+
+async fn until(condition: impl Fn() -> bool) {
+    let deadline = Instant::now() + TIMEOUT;
+    while !condition() {
+        assert!(Instant::now() < deadline, "timed out");
+        tokio::time::sleep(STEP).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn where_the_victim_loses_data_no_other_broker_is_stopped_while_it_starts() {
+    let (mut cluster, mut nemesis, index) = start();
+    assert!(!nemesis.may_stop(&cluster.hosts[index]));
+    assert!(nemesis.may_stop(&cluster.hosts[nemesis.victim]));
+    let faults = std::mem::take(&mut nemesis.scenario.faults);
+    assert!(nemesis.may_stop(&cluster.hosts[index]), "no data is lost");
+    nemesis.scenario.faults = faults;
+    until(|| cluster.hosts[index].node().is_some()).await;
+    assert!(nemesis.may_stop(&cluster.hosts[index]));
+    cluster.stop(TIMEOUT).await;
+}
