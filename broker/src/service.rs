@@ -4,6 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, SaslDialer};
@@ -248,7 +249,7 @@ async fn begin_tokens(chores: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTok
 /// Closes the logs of a node that does not get to serve: the next start need not recover them.
 async fn abandon(node: &Arc<Node>) {
     node.groups.stop();
-    let epoch = *node.broker_epoch.borrow();
+    let epoch = node.registered_epoch.load(Ordering::Acquire);
     if let Err(error) = node.partitions.close(epoch).await {
         tracing::error!(%error, "cannot close the logs: the next start recovers them");
     }

@@ -135,7 +135,7 @@ pub async fn start(
         );
         machine::spawn(failure_detector);
     }
-    let epoch = Arc::new(AtomicI64::new(-1));
+    let epoch = Arc::clone(&node.registered_epoch);
     let lifecycle = Lifecycle {
         node: Arc::clone(&node),
         link,

@@ -6,6 +6,7 @@ mod tally;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -122,6 +123,8 @@ pub struct Node {
     pub replication: ReplicaSettings,
     /// The epoch of this process's registration; -1 before that is in the image.
     pub broker_epoch: watch::Sender<i64>,
+    /// The same epoch, but set as soon as the controller has responded to the registration.
+    pub registered_epoch: Arc<AtomicI64>,
     /// The way to the active controller.
     pub controller: ControllerHandle,
 }
@@ -158,7 +161,6 @@ impl Node {
         let bounds = RequestBounds::new(&properties);
         let replication = ReplicaSettings::new(&properties);
         let client_id = format!("broker-{}", identity.node_id);
-        let peers = Peers::new(Arc::clone(&parts.dialer), client_id.clone());
         let throttles = Throttles::new(Arc::clone(&clock));
         let partitions = Partitions::new(
             Config {
@@ -212,13 +214,14 @@ impl Node {
             loggers: Arc::default(),
             bounds,
             controller_dialer: Arc::clone(&parts.dialer),
+            peers: Peers::new(Arc::clone(&parts.dialer), client_id),
             dialer: parts.dialer,
             tls: Arc::default(),
             fetchers: Fetchers::new(&replication),
-            peers,
             throttles,
             replication,
             broker_epoch: watch::Sender::new(-1),
+            registered_epoch: Arc::new(AtomicI64::new(-1)),
             controller: ControllerHandle::default(),
         }
     }

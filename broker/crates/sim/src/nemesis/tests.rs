@@ -1,5 +1,7 @@
 //! Stops of a broker that is still starting.
 
+use barnabas_storage::directory::CleanShutdown;
+
 use super::*;
 use crate::host::World;
 use crate::network::SimNetwork;
@@ -47,5 +49,27 @@ async fn where_the_victim_loses_data_no_other_broker_is_stopped_while_it_starts(
     nemesis.scenario.faults = faults;
     until(|| cluster.hosts[index].node().is_some()).await;
     assert!(nemesis.may_stop(&cluster.hosts[index]));
+    cluster.stop(TIMEOUT).await;
+}
+
+/// Stops a broker, and returns the epoch in its clean-shutdown file.
+async fn stop(host: &mut Host) -> i64 {
+    host.terminate();
+    until(|| !host.is_running()).await;
+    host.reap().await.unwrap();
+    let dir = Path::new(host.layout().log_dirs[0]);
+    CleanShutdown::load(&host.disk, dir).unwrap().unwrap().broker_epoch.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_broker_that_is_stopped_while_it_catches_up_records_its_new_epoch() {
+    let (mut cluster, _, index) = start();
+    until(|| cluster.hosts.iter().all(|host| host.node().is_some())).await;
+    let first = stop(&mut cluster.hosts[index]).await;
+    links::withhold_metadata(&cluster, index, TIMEOUT);
+    cluster.hosts[index].start();
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    assert!(cluster.hosts[index].node().is_none(), "it cannot catch up");
+    assert!(stop(&mut cluster.hosts[index]).await > first);
     cluster.stop(TIMEOUT).await;
 }
