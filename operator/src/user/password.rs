@@ -67,6 +67,14 @@ impl Password {
     }
 }
 
+/// Whether [`Password::iterations`] can return this number. If not, the operator did not create the
+/// credential. Kafka's tools and the CLI use the minimum by default.
+#[must_use]
+pub(super) fn is_marked(iterations: i32) -> bool {
+    let mark = i64::from(iterations) - i64::from(ITERATIONS_MIN) - 1;
+    u64::try_from(mark).is_ok_and(|mark| mark < MARKS)
+}
+
 /// The password in somebody's Secret.
 ///
 /// # Errors
@@ -122,6 +130,7 @@ mod tests {
         assert_ne!(iterations("first"), iterations("second"));
         let all = (0..5000).map(|number| iterations(&number.to_string()));
         assert!(all.into_iter().all(|it| (4097..=5120).contains(&it)));
+        assert_eq!([4096, 4097, 5120, 5121].map(is_marked), [false, true, true, false]);
     }
 
     #[test]

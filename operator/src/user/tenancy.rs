@@ -7,6 +7,7 @@ use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
 use super::claims::{Claim, Rival, Thing};
+use super::password::is_marked;
 use super::plan::Observed;
 use super::restriction::DENY;
 use super::step::{Change, Step};
@@ -132,9 +133,12 @@ pub(super) fn stranger(user: &User, had_access: bool, rulings: &Rulings) -> Opti
     rulings.foreign(&user.resource.uid()?).filter(|_| !had_access)
 }
 
-/// What to do about a resource whose user has rights that its namespace cannot give: somebody else
-/// has made the user. Whoever sets its password would have these rights. A tenant's resource
-/// that never `had_access` deletes no user, whatever its finalizers are.
+/// Protects an existing user from a resource that never `had_access`, whatever its finalizers are.
+///
+/// A tenant's resource deletes no such user. It cannot adopt one that has ACLs beyond the grant, or
+/// a credential that the operator did not create: `passwordFrom` does not prove that the tenant
+/// knows the current password. A resource in the cluster's namespace may adopt a user with such a
+/// credential, but does not delete it before that.
 #[must_use]
 pub(super) fn usurped(
     user: &User,
@@ -142,11 +146,25 @@ pub(super) fn usurped(
     observed: &Observed,
     rulings: &Rulings,
 ) -> Option<Step> {
-    if had_access || !user.resource.is_elsewhere() {
+    if had_access {
         return None;
+    }
+    let credentials = observed.credentials.get(&user.name);
+    let has_foreign_password =
+        credentials.is_some_and(|all| all.values().any(|it| !is_marked(*it)));
+    if !user.resource.is_elsewhere() {
+        return (user.is_leaving && has_foreign_password).then_some(Step::Release);
     }
     if user.is_leaving {
         return Some(Step::Release);
+    }
+    if has_foreign_password {
+        let message = format!(
+            "user {} exists in Kafka and has a password that the operator did not set: choose \
+             another userName, or ask the owner of the KafkaCluster to delete the password",
+            user.name
+        );
+        return Some(Step::stall("UserExists", message));
     }
     if user.is_adopted && observed.acls.is_none() {
         let message = "the cluster does not show ACLs until it controls access".to_owned();

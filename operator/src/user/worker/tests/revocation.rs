@@ -1,5 +1,7 @@
 //! Revocation waits for no Secret, listener, finalizer or cluster.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
 use super::world::{Id, LISTENERS, USERS, World};
@@ -110,19 +112,74 @@ async fn a_resource_that_the_watch_lacks_is_not_revoked() {
     }
 }
 
-#[tokio::test]
-async fn a_finalizer_that_a_tenant_wrote_takes_over_no_existing_user() {
-    let mut world = World::new().await;
+/// Creates a user as Kafka's tools do.
+fn create_by_hand(world: &World, user: &str) -> Account {
     let manual = Account { passwords: [(2, 4096)].into(), ..Account::default() };
-    world.kafka.state().users.insert("shop.app".to_owned(), manual.clone());
-    world.apply(TENANT, &reads(&["shop.a"]));
-    world.set_finalizer(TENANT, true);
+    world.kafka.state().users.insert(user.to_owned(), manual.clone());
+    manual
+}
+
+/// Creates a Secret with a password, and returns a spec that names it in `passwordFrom`.
+fn with_password_from(world: &World, namespace: &'static str) -> Value {
+    let secret = json!({"metadata": {"name": "chosen"}, "data": {"password": "bWluZQ=="}});
+    world.api.put("secrets", (namespace, "chosen"), secret);
+    let mut spec = reads(&["shop.a"]);
+    spec["authentication"] = json!({"passwordFrom": {"name": "chosen"}});
+    spec
+}
+
+#[tokio::test]
+async fn a_tenant_neither_adopts_nor_deletes_a_user_that_was_created_by_hand() {
+    for (has_finalizer, is_chosen) in [(true, false), (false, true), (true, true)] {
+        let mut world = World::new().await;
+        let manual = create_by_hand(&world, "shop.app");
+        let spec = if is_chosen { with_password_from(&world, "shop") } else { reads(&["shop.a"]) };
+        world.apply(TENANT, &spec);
+        world.set_finalizer(TENANT, has_finalizer);
+        world.settle().await;
+        assert_eq!(stalled(&world, TENANT).as_deref(), Some("UserExists"));
+        world.delete(TENANT);
+        world.settle().await;
+        assert!(world.users().is_empty());
+        assert_eq!(world.kafka.account("shop.app"), manual);
+    }
+}
+
+#[tokio::test]
+async fn a_tenant_that_is_restored_without_the_ledger_adopts_its_user() {
+    let mut users = BTreeMap::new();
+    // The second API server has nothing but the manifests.
+    for _ in 0..2 {
+        let mut world = World::new().await;
+        world.kafka.state().users = users;
+        let spec = with_password_from(&world, "shop");
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        assert_eq!(reason(&world, TENANT, "Ready").as_deref(), Some("InSync"));
+        assert_eq!(world.kafka.account("shop.app").passwords.len(), 1);
+        users = world.kafka.state().users.clone();
+    }
+}
+
+#[tokio::test]
+async fn the_owner_deletes_a_user_that_was_created_by_hand_only_after_adopting_it() {
+    let mut world = World::new().await;
+    let manual = create_by_hand(&world, "app");
+    world.apply(HOME, &json!({"authentication": {"passwordFrom": {"name": "missing"}}}));
+    world.set_finalizer(HOME, true);
     world.settle().await;
-    assert_eq!(stalled(&world, TENANT).as_deref(), Some("UserExists"));
-    world.delete(TENANT);
+    world.delete(HOME);
     world.settle().await;
     assert!(world.users().is_empty());
-    assert_eq!(world.kafka.account("shop.app"), manual);
+    assert_eq!(world.kafka.account("app"), manual);
+
+    let spec = with_password_from(&world, "kafka");
+    world.apply(HOME, &spec);
+    world.settle().await;
+    assert_eq!(topics(&world, "app"), ["shop.a"]);
+    world.delete(HOME);
+    world.settle().await;
+    assert_eq!(world.kafka.account("app"), Account::default());
 }
 
 #[tokio::test]
