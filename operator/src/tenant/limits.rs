@@ -97,8 +97,8 @@ impl ClaimState {
 
 /// What is used of limits, and which resources get nothing more, by uid. `unclaimed` is what is
 /// used without any resource. The oldest comes first. What a resource has already is never taken
-/// away for a limit. One that asks for too much counts with all that it asks for, so that nobody
-/// else takes the room meanwhile.
+/// away for a limit. A changed resource counts with all that it asks for, against older ones too:
+/// if the change is rejected, it keeps what it had.
 ///
 /// A spec that breaks a rule is not carried out, and the last one is not known any more. Until it
 /// is corrected, nobody gets more quota: only the specs show how much is used.
@@ -111,10 +111,13 @@ pub(super) fn judge(
     let (mut used, mut refused) = (unclaimed, BTreeMap::new());
     let is_unclear = |claim: &Claim| claim.state == ClaimState::Changes && claim.broken.is_some();
     let is_unclear = claims.iter().any(is_unclear);
-    let (settled, others): (Vec<_>, Vec<_>) =
-        claims.iter().partition(|claim| claim.state == ClaimState::Has);
-    for claim in settled.into_iter().chain(others) {
-        let after = used.and(claim.asks);
+    let (new, existing): (Vec<_>, Vec<_>) =
+        claims.iter().partition(|claim| claim.state == ClaimState::New);
+    for claim in &existing {
+        used = used.and(claim.asks);
+    }
+    for claim in existing.into_iter().chain(new) {
+        let after = if claim.state == ClaimState::New { used.and(claim.asks) } else { used };
         let too_much = || match claim.state {
             ClaimState::Has => None,
             ClaimState::Changes | ClaimState::New => exceeded(limits, &claim.asks, &after)
@@ -239,6 +242,10 @@ mod tests {
         let claims = [claim("a", 11, ClaimState::Changes), claim("b", 1, ClaimState::New)];
         let expected = ["a", "b"].map(|uid| (uid.to_owned(), "PartitionLimit"));
         assert_eq!(refused(TEN, &claims), (11, expected.to_vec()));
+        for older in [ClaimState::New, ClaimState::Changes] {
+            let claims = [claim("a", 10, older), claim("b", 11, ClaimState::Changes)];
+            assert_eq!(refused(TEN, &claims).1, expected, "{older:?}");
+        }
     }
 
     #[test]

@@ -16,7 +16,8 @@ const QUOTAS_MAX: usize = 1000;
 const GROUPS_MAX: usize = 500;
 
 /// Sends the requests. Answers with the users that Kafka refused something for. What is new is
-/// given before anything is taken, so that a user whose ACLs change can go on meanwhile.
+/// given before anything is taken, so that a user whose ACLs change can go on meanwhile. Quotas are
+/// set first and removed last, so that a failure in between leaves no user without them.
 ///
 /// # Errors
 /// The cluster did not answer; some requests may have been carried out.
@@ -26,17 +27,18 @@ pub(super) async fn apply(
     mut credentials: Credentials,
 ) -> Result<BTreeMap<String, Refusal>, Error> {
     let mut refusals = BTreeMap::new();
+    let (removed, set): (Vec<_>, Vec<_>) =
+        requests.quotas.into_iter().partition(|(_, change)| change.values().all(Option::is_none));
+    for changes in set.chunks(QUOTAS_MAX) {
+        let changes = changes.iter().cloned().collect();
+        collect(&mut refusals, admin.alter_quotas(&changes).await?);
+    }
     for acls in requests.given.chunks(ACLS_MAX) {
         collect(&mut refusals, admin.create_acls(acls).await?);
     }
     for users in requests.passwords.chunks(CREDENTIALS_MAX) {
         let credentials = users.iter().filter_map(|(name, _)| credentials.remove(name)).collect();
         collect(&mut refusals, admin.set_credentials(credentials).await?);
-    }
-    let changes: Vec<_> = requests.quotas.into_iter().collect();
-    for changes in changes.chunks(QUOTAS_MAX) {
-        let changes = changes.iter().cloned().collect();
-        collect(&mut refusals, admin.alter_quotas(&changes).await?);
     }
     let changes: Vec<_> = requests.groups.into_iter().collect();
     for changes in changes.chunks(GROUPS_MAX) {
@@ -54,6 +56,10 @@ pub(super) async fn apply(
     }
     for acls in requests.taken.chunks(ACLS_MAX) {
         collect(&mut refusals, admin.delete_acls(acls).await?);
+    }
+    for changes in removed.chunks(QUOTAS_MAX) {
+        let changes = changes.iter().cloned().collect();
+        collect(&mut refusals, admin.alter_quotas(&changes).await?);
     }
     Ok(refusals)
 }

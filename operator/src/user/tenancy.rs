@@ -114,16 +114,16 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
     })
 }
 
-/// What a user has, as its status says.
+/// What a user has, as its status says. A finalizer does not count, since a tenant can write it.
 #[must_use]
 pub(super) fn state(
     user: &KafkaUser,
-    is_adopted: bool,
+    had_access: bool,
     said: Option<&KafkaUserStatus>,
 ) -> ClaimState {
-    let Some(said) = said else { return ClaimState::New };
+    let Some(said) = said else { return ClaimState::new(had_access, false, &[]) };
     let is_current = said.observed_generation == user.metadata.generation;
-    ClaimState::new(is_adopted, is_current, &said.conditions)
+    ClaimState::new(had_access, is_current, &said.conditions)
 }
 
 /// How a user stands that never was one, since its namespace had no KafkaTenant. Nothing is ever

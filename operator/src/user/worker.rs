@@ -187,7 +187,7 @@ impl Worker {
     async fn rulings(&self, taken: &[Arc<KafkaUser>]) -> Rulings {
         let elsewhere = self.context.elsewhere(&self.key, taken.iter());
         let grants = self.context.grants(&self.key, &elsewhere).await;
-        let state = |user: &KafkaUser| tenancy::state(user, self.is_adopted(user), self.said(user));
+        let state = |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.said(user));
         let unclaimed = |_: &Grant| Amounts::default();
         let mut rulings = rule(&elsewhere, grants, tenancy::ask, state, unclaimed);
         self.context.tenants.note(&self.key, Kind::Users, std::mem::take(&mut rulings.used));
@@ -206,8 +206,9 @@ impl Worker {
         // Access is revoked even if this fails.
         let loaded = self.ledger.load().await;
         self.record_all(resources);
-        let rulings = self.rulings(resources).await;
+        // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
+        let rulings = self.rulings(resources).await;
         let users = self.users(resources, gone, &rulings);
         let users = users.as_slice();
         if users.is_empty() {

@@ -34,7 +34,7 @@ use crate::write;
 type Steps = BTreeMap<String, Step>;
 
 impl Worker {
-    /// Brings Kafka in line with the users, and says how each stands. Users that cannot get their
+    /// Reconciles the users in Kafka, and returns their statuses. Users that cannot get their
     /// whole spec still lose what it no longer grants, also if the API server fails or the ledger
     /// was not `loaded`.
     pub(super) async fn converge(
@@ -84,7 +84,7 @@ impl Worker {
         Ok(reports)
     }
 
-    /// How a user stands that its resource cannot give anything.
+    /// The health of a user that its resource may not change, such as one that another owns.
     fn apart(&self, user: &User, rulings: &Rulings) -> Option<Health> {
         let uid = user.resource.uid().unwrap_or_default();
         let unknown = rulings.unknown(&uid).filter(|_| !user.is_leaving);
@@ -179,11 +179,14 @@ impl Worker {
         let open = listeners.find(|listener| listener.authentication.is_none());
         let open = open.map(|listener| listener.name.as_str());
         let report = |user: &User| {
-            if let Some(health) = self.apart(user, rulings) {
+            let refusal = tenancy::refusal(user, rulings);
+            // A status that is not `Stalled` would exempt a rejected spec from the limits.
+            let apart = self.apart(user, rulings);
+            if let Some(health) = apart.filter(|it| it.stalled.is_some() || refusal.is_none()) {
                 let keeps_status = rulings.leaves(&*user.resource, user.is_known);
                 return (!keeps_status).then(|| Report::apart(user, &health, now));
             }
-            let step = tenancy::refusal(user, rulings).or_else(|| steps.get(&user.name).cloned());
+            let step = refusal.or_else(|| steps.get(&user.name).cloned());
             let mut step = step.unwrap_or(Step::Nothing);
             // The status has to name a removed ServiceAccount until its ACLs can be deleted.
             if step == Step::Release && observed.acls.is_none() && !is_deleted(&user.resource) {
@@ -228,8 +231,8 @@ impl Worker {
         users.iter().map(|user| (user.name.clone(), step(user))).collect()
     }
 
-    /// Puts the finalizer on resources before their users get anything: nobody would take it back
-    /// if the resource went first.
+    /// Adds the finalizer to resources before their users get access, so that a deletion waits for
+    /// the revocation.
     async fn adopt(&self, users: &[&User], steps: &mut BTreeMap<String, Step>) -> kube::Result<()> {
         let adopts = |user: &&User| gives(steps.get(&user.name)) && !has_finalizer(&user.resource);
         let due: Vec<&User> = users.iter().copied().filter(adopts).collect();
@@ -263,8 +266,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Has statuses say what their resources are about to get, if a later spec may not name it any
-    /// more: otherwise nobody would know of it.
+    /// Records ServiceAccounts and groups in the status before they get anything. A later spec may
+    /// omit them, and they must still be revoked.
     async fn note(
         &mut self,
         users: &[&User],
@@ -342,7 +345,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Reports users that somebody else has changed, and that are set back.
+    /// Publishes an Event for each user whose drift is about to be reverted.
     async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
         let drifted = users.iter().filter(|user| {
             let Some(Step::Change(change)) = steps.get(&user.name) else { return false };
@@ -370,7 +373,7 @@ fn is_blocked(step: Option<&Step>) -> bool {
     !gives(step) && step != Some(&Step::Release)
 }
 
-/// One user of each resource, of those that are to stay.
+/// The first user of each resource that is not being removed.
 fn firsts<'a>(users: &[&'a User]) -> Vec<&'a User> {
     let mut seen = BTreeSet::new();
     let stay = users.iter().copied().filter(|user| !user.is_leaving);

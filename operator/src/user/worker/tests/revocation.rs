@@ -64,6 +64,19 @@ async fn a_tenant_that_removes_the_finalizer_stays_within_its_grant_and_limits()
 }
 
 #[tokio::test]
+async fn a_rejected_change_frees_no_quota_for_an_older_resource() {
+    let mut world = World::new().await;
+    world.tenants.insert("shop", json!({"limits": {"producerByteRate": 100}}));
+    let younger = ("shop", "younger");
+    for (id, rate) in [(TENANT, 1), (younger, 99), (younger, 1000), (TENANT, 100)] {
+        world.apply(id, &json!({"quotas": {"producerByteRate": rate}}));
+        world.settle().await;
+    }
+    assert_eq!(stalled(&world, TENANT).as_deref(), Some("ProducerLimit"));
+    assert!(world.kafka.account("shop.app").quotas["producer_byte_rate"] < 2.0);
+}
+
+#[tokio::test]
 async fn a_resource_that_vanishes_while_the_operator_is_down_is_revoked() {
     let mut world = granted().await;
     for id in [HOME, TENANT] {
