@@ -1,6 +1,6 @@
 //! Random edits, deletions and outages never leave more access in Kafka than the resources grant.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaUser;
 use barnabas_crds::user::AuthenticationType;
@@ -17,7 +17,11 @@ use crate::user::fake::kafka::Account;
 use crate::user::restriction::DENY;
 use crate::user::validate::entries;
 
-const SEEDS: u64 = 24;
+const SEEDS: u64 = 32;
+/// From this seed on, tenants always have [`RATE_LIMIT`]. Only then does it bound their quotas: a
+/// limit that is added later takes nothing away.
+const FIRST_LIMITED_SEED: u64 = 24;
+const RATE_LIMIT: u32 = 120;
 const ROUNDS: usize = 10;
 /// Some compete for a user, and those named `manual` for one that the operator did not create.
 const RESOURCES: [Id; 8] = [
@@ -30,7 +34,6 @@ const RESOURCES: [Id; 8] = [
     ("shop", "pods-too"),
     ("web", "app"),
 ];
-const MANUAL: [&str; 2] = ["manual", "shop.manual"];
 
 #[tokio::test]
 async fn access_in_kafka_never_ends_up_wider_than_the_resources_grant() {
@@ -51,6 +54,11 @@ async fn access_in_kafka_never_ends_up_wider_than_the_resources_grant() {
 struct Run {
     world: World,
     rng: StdRng,
+    /// The users that the operator did not create.
+    manual: [(&'static str, Account); 2],
+    is_limited: bool,
+    /// The quota of each resource that was applied since the last check.
+    rates: BTreeMap<Id, Option<i64>>,
     /// What happened, for the message of a failure.
     history: Vec<String>,
 }
@@ -58,9 +66,23 @@ struct Run {
 impl Run {
     async fn new(seed: u64) -> Self {
         let (world, rng) = (World::new().await, StdRng::seed_from_u64(seed));
-        let mut run = Self { world, rng, history: vec![format!("seed {seed}")] };
-        for name in MANUAL {
-            run.world.kafka.state().users.insert(name.to_owned(), manual());
+        // Without ACLs, only its password protects a user from the tenant.
+        let topics: &[&str] = if seed < SEEDS / 2 { &["salaries"] } else { &[] };
+        let mut run = Self {
+            world,
+            rng,
+            manual: [("manual", manual(&["salaries"])), ("shop.manual", manual(topics))],
+            is_limited: seed >= FIRST_LIMITED_SEED,
+            rates: BTreeMap::new(),
+            history: vec![format!("seed {seed}")],
+        };
+        for (name, account) in run.manual.clone() {
+            run.world.kafka.state().users.insert(name.to_owned(), account);
+        }
+        if run.is_limited {
+            for spec in run.world.tenants.values_mut() {
+                spec["limits"] = json!({"producerByteRate": RATE_LIMIT});
+            }
         }
         for id in RESOURCES {
             if run.rng.random_bool(0.7) {
@@ -69,6 +91,7 @@ impl Run {
             }
         }
         run.world.settle().await;
+        run.rates.clear();
         run
     }
 
@@ -133,8 +156,14 @@ impl Run {
             }
         };
         let mut spec = json!({"acls": acls, "authentication": authentication});
-        if rng.random_bool(0.7) {
-            spec["quotas"] = json!({"producerByteRate": rng.random_range(1..100_i64)});
+        let has_quota = rng.random_bool(if self.is_limited { 0.9 } else { 0.7 });
+        let mut rate = has_quota.then(|| rng.random_range(1..100_i64));
+        if self.is_limited {
+            // Lowering and raising a quota within one outage is a known defect: see docs/limits.md.
+            rate = *self.rates.entry(id).or_insert(rate);
+        }
+        if let Some(rate) = rate {
+            spec["quotas"] = json!({"producerByteRate": rate});
         }
         self.world.apply(id, &spec);
         format!("apply {id:?} {spec}")
@@ -154,16 +183,19 @@ impl Run {
 
     fn edit_tenant(&mut self) -> String {
         let namespace = if self.rng.random_bool(0.7) { "shop" } else { "web" };
-        let spec = match self.rng.random_range(0..6_u32) {
+        let mut spec = match self.rng.random_range(0..6_u32) {
             0 => {
                 self.world.tenants.remove(namespace);
                 return format!("delete the tenant {namespace}");
             }
             1 => json!({"topicPrefixes": ["{namespace}.", "public."]}),
             2 => json!({"topicPrefixes": ["{namespace}.a"]}),
-            3 => json!({"limits": {"producerByteRate": 120}}),
+            3 => json!({"limits": {"producerByteRate": RATE_LIMIT}}),
             _ => json!({}),
         };
+        if self.is_limited {
+            spec["limits"] = json!({"producerByteRate": RATE_LIMIT});
+        }
         let event = format!("tenant {namespace} {spec}");
         self.world.tenants.insert(namespace, spec);
         event
@@ -205,12 +237,25 @@ impl Run {
             outcome = self.world.pass(None).await;
         }
         self.history.push(format!("recover, {fault:?}: {outcome:?}"));
+        self.rates.clear();
         let history = self.history.join("\n");
         assert!(outcome.is_ok() || !has_secrets, "{history}");
         let (resources, mut accounts) =
             (self.world.users(), self.world.kafka.state().users.clone());
-        for name in MANUAL {
-            assert_eq!(accounts.remove(name), Some(manual()), "{name} was changed:\n{history}");
+        for (name, account) in self.manual.clone() {
+            assert_eq!(accounts.remove(name), Some(account), "{name} was changed:\n{history}");
+        }
+        // Removing a quota reduces no access, so it may wait for the API server.
+        for (name, account) in accounts.iter().filter(|_| outcome.is_ok()) {
+            let mut live = resources.iter().filter(|it| it.metadata.deletion_timestamp.is_none());
+            let is_named = live.any(|it| it.user_names().contains(name));
+            assert!(is_named || account.quotas.is_empty(), "{name} still has quotas:\n{history}");
+        }
+        if self.is_limited {
+            for namespace in ["shop", "web"] {
+                let total = total_rate(namespace, &resources, &accounts);
+                assert!(total <= f64::from(RATE_LIMIT), "{namespace} has {total}:\n{history}");
+            }
         }
         accounts.retain(|_, account| !account.acls.is_empty() || !account.passwords.is_empty());
         for (name, account) in &accounts {
@@ -257,14 +302,38 @@ fn acls(resource: &KafkaUser) -> BTreeSet<AclEntry> {
     resource.spec.acls.iter().flat_map(entries).collect()
 }
 
+/// How fast a tenant's users may produce in total. A user with access and no quota is unlimited.
+fn total_rate(
+    namespace: &str,
+    resources: &[KafkaUser],
+    accounts: &BTreeMap<String, Account>,
+) -> f64 {
+    let prefixes = [format!("{namespace}."), format!("system:serviceaccount:{namespace}:")];
+    let home = resources.iter().filter(|it| it.metadata.namespace.as_deref() == Some("kafka"));
+    let taken_over: Vec<String> = home.flat_map(KafkaUser::user_names).collect();
+    let mut total = 0.0;
+    for (name, account) in accounts {
+        let is_own = prefixes.iter().any(|prefix| name.starts_with(prefix.as_str()));
+        let has_access = !account.passwords.is_empty()
+            || account.acls.iter().any(|acl| acl.permission_type != DENY);
+        if is_own && has_access && !taken_over.contains(name) {
+            total += account.quotas.get("producer_byte_rate").copied().unwrap_or(f64::INFINITY);
+        }
+    }
+    total
+}
+
 fn is_ready(resource: &KafkaUser) -> bool {
     let mut conditions = resource.status.iter().flat_map(|status| &status.conditions);
     conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }
 
 /// A user that an administrator created without a KafkaUser.
-fn manual() -> Account {
-    let acl = json!({"topics": ["salaries"], "operations": ["Read"]});
-    let acls = entries(&serde_json::from_value(acl).unwrap()).into_iter().collect();
+fn manual(topics: &[&str]) -> Account {
+    let mut acls = BTreeSet::new();
+    for topic in topics {
+        let acl = json!({"topics": [topic], "operations": ["Read"]});
+        acls.extend(entries(&serde_json::from_value(acl).unwrap()));
+    }
     Account { acls, passwords: [(2, 4096)].into(), ..Account::default() }
 }
