@@ -47,12 +47,12 @@ pub(super) fn certified(elsewhere: &[Arc<KafkaUser>]) -> BTreeSet<String> {
     with_certificate.map(|user| user.user_name().into_owned()).collect()
 }
 
-/// Rules on a user whose name begins with `namespace`. `is_open` says whether that namespace can
+/// Checks a user whose name begins with `namespace`. `is_open` says whether that namespace can
 /// get certificates, if known, and `is_certified` whether it has one for this name.
 ///
 /// A user that works already only gets a warning, unless the tenant has a certificate. A rejection
 /// is final, because certificates outlive the tenant's resources and its grant.
-pub(super) fn judge(
+pub(super) fn check(
     user: &KafkaUser,
     namespace: &str,
     (is_open, is_certified): (Option<bool>, bool),
@@ -136,7 +136,7 @@ mod tests {
             (&working, (None, false), [false; 4]),
         ] {
             let mut rulings = Rulings::default();
-            judge(&user("kafka", "api.partner.com", status), "api", facts, &mut rulings);
+            check(&user("kafka", "api.partner.com", status), "api", facts, &mut rulings);
             let found = [
                 rulings.refused.contains_key("1"),
                 rulings.foreign.contains("1"),

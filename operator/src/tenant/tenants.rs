@@ -209,7 +209,7 @@ impl Tenants {
         let certified = reserved::certified(elsewhere);
         for (user, namespace) in named {
             let facts = (open.get(&namespace).copied(), certified.contains(&*user.user_name()));
-            reserved::judge(user, &namespace, facts, rulings);
+            reserved::check(user, &namespace, facts, rulings);
         }
     }
 

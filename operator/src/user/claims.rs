@@ -146,8 +146,8 @@ fn kept<'a>(claims: impl Iterator<Item = (&'a Rival, &'a Claim)>) -> BTreeSet<(&
     kept.map(|(rival, claim)| (&claim.thing, rival.resource.is_elsewhere())).collect()
 }
 
-/// The uids of resources beside the KafkaCluster that take over a tenant's user. They manage it at
-/// once: otherwise no resource would, and the tenant would keep its access for good.
+/// The uids of resources in the cluster's namespace that take over a tenant's user. They manage it
+/// at once: otherwise no resource would, and the tenant would keep its access for good.
 #[must_use]
 pub(super) fn heirs<'a>(rivals: impl Iterator<Item = &'a Rival>, lost: &Lost) -> BTreeSet<String> {
     let mut all = Vec::new();

@@ -73,7 +73,7 @@ impl Entry {
         entry
     }
 
-    /// A stand-in for the deleted resource, which gives back all that it had.
+    /// A placeholder for the deleted resource, through which all of its access is revoked.
     #[must_use]
     pub(super) fn rival(&self, uid: &str, key: &Key) -> Option<Rival> {
         let resource = json!({

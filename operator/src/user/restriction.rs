@@ -12,8 +12,8 @@ pub(super) const DENY: i8 = 2;
 
 /// The change after which a user has no more access than its spec grants. It allows nothing new.
 ///
-/// `valid` has the iterations of the passwords that the user's Secret stands for; `None` if that is
-/// unknown.
+/// `valid` has the iterations of the valid passwords according to the user's Secret; `None` if
+/// they are unknown.
 #[must_use]
 pub(super) fn restriction(user: &User, observed: &Observed, valid: Option<&[i32]>) -> Change {
     let mut change = Change::default();

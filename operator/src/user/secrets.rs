@@ -244,7 +244,7 @@ impl Secrets {
     }
 }
 
-/// The iterations of the passwords that the Secret of a user stands for: none if it was deleted.
+/// The iterations of the valid passwords according to a user's Secret: none if it was deleted.
 /// `None` if it cannot be read.
 pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<i32>> {
     let resource = &*user.resource;

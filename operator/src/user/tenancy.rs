@@ -243,8 +243,8 @@ pub(super) fn admitted(
     claims
 }
 
-/// Whether a resource competes for users. One beside the cluster would outrank the tenant that has
-/// the user, so it has to be admitted first.
+/// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant
+/// that has the user, so it has to be admitted first.
 #[must_use]
 pub(super) fn competes(rival: &Rival, rulings: &Rulings) -> bool {
     let resource = &*rival.resource;

@@ -254,8 +254,8 @@ impl Worker {
                 Err(error) => {
                     let words = write::lasting(error)?;
                     let message = format!(
-                        "the resource needs a finalizer, or the user would outlive it, and \
-                         Kubernetes refuses that: {words}. Allow it"
+                        "Kubernetes rejects the finalizer, without which the user would outlive \
+                         the resource: {words}. Allow it"
                     );
                     Step::stall("FinalizerRefused", message)
                 }
@@ -307,9 +307,9 @@ impl Worker {
                 }
                 Err(error) => error,
             };
-            // The users of other resources get theirs.
+            // A rejected status blocks only its own resource.
             let words = write::lasting(error)?;
-            let message = format!("Kubernetes refuses the status of the resource: {words}");
+            let message = format!("Kubernetes rejects the status of the resource: {words}");
             let wait = Step::Wait { reason: TRYING_AGAIN, message };
             let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
             let own = own.filter(|user| !user.is_leaving);
@@ -335,7 +335,7 @@ impl Worker {
             if !matches!(step, Step::Change(_)) {
                 continue;
             }
-            // What was not refused is taken for done. The next pass over all users compares it.
+            // Accepted changes count as applied. The next full reconciliation verifies them.
             *step = match refusals.get(&user.name) {
                 Some(refusal) => plan::refused(refusal),
                 None if user.is_leaving => Step::Release,

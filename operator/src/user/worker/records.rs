@@ -41,8 +41,8 @@ impl Worker {
         self.said(resource).is_some_and(|said| said.secret_name.is_some())
     }
 
-    /// Whether a resource manages its user. After a restore from a backup, only the finalizer says
-    /// so.
+    /// Whether a resource manages its user. After a restore from a backup, the finalizer is the
+    /// only evidence.
     pub(super) fn is_adopted(&self, resource: &KafkaUser) -> bool {
         has_finalizer(resource) || self.had_access(resource)
     }
@@ -72,7 +72,7 @@ impl Worker {
         cluster.status.as_ref().filter(|status| status.serves())?.cluster_id.clone()
     }
 
-    /// Stand-ins for the resources that no longer exist and still have access.
+    /// Placeholders for the resources that no longer exist and still have access.
     pub(super) async fn find_gone(&mut self, taken: &[Arc<KafkaUser>]) -> Vec<Rival> {
         self.gone.clear();
         if !self.context.cluster_serves(&self.key) {

@@ -298,7 +298,7 @@ async fn no_namespace_blocks_the_group_configs_of_another() {
     let mut world = World::new().await;
     world.tenants.insert("web", json!({"groupPrefixes": ["shop.app"]}));
     world.tenants.remove("shop");
-    for id in [("stranger", "app"), ("web", "app"), TENANT] {
+    for id in [("ungranted", "app"), ("web", "app"), TENANT] {
         world.apply(id, &spec);
     }
     world.settle().await;
