@@ -12,7 +12,6 @@ use barnabas_quorum::{
     FetchSnapshotResponse, Initial, LogPosition, LogView, Raft, Request, Response, SnapshotRead,
     SnapshotSchedule, SyncSchedule, Token, VoterHistory, VoterSet,
 };
-use barnabas_records::{BatchError, Batches};
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendError;
 use barnabas_storage::disk::OpenMode;
@@ -21,7 +20,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use super::batch::{Content, Decoded, control_batch, metadata_batch};
-use super::log::{METADATA_DIR, MetadataLog};
+use super::log::{METADATA_DIR, MetadataLog, verify_served};
 use super::snapshot::{self, Contents, Snapshot};
 use super::transport::Outgoing;
 use super::{Loss, MetadataError, MetadataOptions, integrity, state};
@@ -549,21 +548,4 @@ fn load_batch(loader: &mut Loader, batch: &Decoded) -> Result<(), MetadataError>
 /// Where the log lies, for messages.
 pub(super) fn place(driver: &Driver) -> String {
     format!("{METADATA_DIR} in {}", driver.log.dir.display())
-}
-
-/// Checks the batches that were read for a fetch at `offset`, which may be inside the first one.
-/// The checksum does not cover a batch's offset.
-pub(super) fn verify_served(records: &Bytes, offset: i64) -> Result<(), BatchError> {
-    let mut next = None;
-    for batch in Batches::new(records.clone()) {
-        let batch = batch?;
-        batch.verify()?;
-        let base = batch.header.base_offset;
-        let continues = next.map_or(base <= offset, |next| base == next);
-        if !continues && !is_seeded(Bug::FetchMetadataTwice) {
-            return Err(BatchError::MalformedRecord("offset out of order"));
-        }
-        next = Some(batch.header.next_offset());
-    }
-    Ok(())
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::METADATA_TOPIC;
 use barnabas_quorum::{ControlRecord, Epoch, LogPosition, LogView};
-use barnabas_records::Batches;
+use barnabas_records::{BatchError, Batches};
 use barnabas_storage::directory::TopicPartition;
 use barnabas_storage::{AppendError, Disk, Log, LogConfig, OpenOptions, ReadRequest};
 use barnabas_wire::Uuid;
@@ -91,9 +91,7 @@ impl MetadataLog {
         now_ms: i64,
     ) -> Result<Vec<(i64, ControlRecord)>, MetadataError> {
         let before = self.log.end_offset();
-        if !is_seeded(Bug::FetchMetadataTwice) {
-            check_contiguous(records, before)?;
-        }
+        check_contiguous(records, before)?;
         self.log.append_as_follower(records, epoch.0, now_ms)?;
         let after = self.log.end_offset();
         let mut control = Vec::new();
@@ -326,6 +324,9 @@ fn open_options(options: &MetadataOptions, dir: &Path) -> OpenOptions {
 
 /// The metadata log has no gaps, unlike a compacted one, and no checksum covers a batch's offset.
 fn check_contiguous(records: &Bytes, mut end: i64) -> Result<(), AppendError> {
+    if is_seeded(Bug::FetchMetadataTwice) {
+        return Ok(());
+    }
     for batch in Batches::new(records.clone()) {
         let header = batch?.header;
         if header.base_offset != end {
@@ -334,6 +335,14 @@ fn check_contiguous(records: &Bytes, mut end: i64) -> Result<(), AppendError> {
         end = header.next_offset();
     }
     Ok(())
+}
+
+/// Checks the batches that were read for a fetch at `offset`, which may be inside the first one.
+pub(super) fn verify_served(records: &Bytes, offset: i64) -> Result<(), BatchError> {
+    Batches::new(records.clone()).try_for_each(|batch| batch?.verify())?;
+    let first = Batches::new(records.clone()).next().transpose()?;
+    let start = first.map_or(offset, |batch| batch.header.base_offset.min(offset));
+    check_contiguous(records, start).map_err(|_| BatchError::MalformedRecord("offset out of order"))
 }
 
 /// An empty log ends in the epoch of its newest snapshot.
