@@ -9,7 +9,7 @@ use barnabas_metadata::feature::{
 };
 use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord};
 use barnabas_server::config::BrokerConfig;
-use barnabas_server::metadata_log::{METADATA_DIR, read_bootstrap};
+use barnabas_server::metadata_log::{METADATA_DIR, check_metadata_version, read_bootstrap};
 use barnabas_storage::RealDisk;
 use barnabas_storage::directory::MetaProperties;
 
@@ -99,10 +99,11 @@ impl Bootstrap {
     }
 }
 
-/// Rejects a controller's directory that was formatted with feature levels of a later release,
-/// before any file changes. The controller would append records that it cannot replay.
+/// Rejects the metadata of a later release before any file changes: a log with its
+/// `metadata.version`, or bootstrap records that a controller would append and fail to replay.
 pub(crate) fn check_supported(config: &BrokerConfig) -> Result<(), StartError> {
     let dir = &config.metadata_log_dir;
+    check_metadata_version(&RealDisk, dir)?;
     let is_formatted = matches!(MetaProperties::load(&RealDisk, dir), Ok(Some(_)));
     // A later snapshot has the current levels, which a downgrade may have lowered.
     let files = fs::read_dir(dir.join(METADATA_DIR)).into_iter().flatten().flatten();

@@ -182,6 +182,27 @@ fn a_directory_of_a_later_release_is_rejected_and_left_unchanged() {
 }
 
 #[test]
+fn a_log_that_a_later_release_upgraded_is_rejected_and_left_unchanged() {
+    for file in [FIRST_SEGMENT, "00000000000000000005-0000000001.checkpoint"] {
+        let dir = TempDir::new().expect("a directory");
+        let data = formatted(&dir, 1);
+        let name = || "metadata.version".to_owned();
+        let levels =
+            [30, 31].map(|feature_level| FeatureLevelRecord { name: name(), feature_level });
+        // Segments and snapshots are both sequences of batches.
+        write_bootstrap(&RealDisk, &data, levels.into_iter().map(Into::into).collect())
+            .expect("writable");
+        fs::create_dir(data.join(LOG)).expect("writable");
+        fs::rename(data.join("bootstrap.checkpoint"), data.join(LOG).join(file)).expect("movable");
+        let message = start_failure(&data);
+        assert!(message.contains("metadata.version level 31"), "{message}");
+        assert!(message.contains("docs/migration.md"), "{message}");
+        let count = |dir: &Path| fs::read_dir(dir).expect("exists").count();
+        assert_eq!((count(&data), count(&data.join(LOG))), (2, 1), "no file was added");
+    }
+}
+
+#[test]
 fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
     let dir = TempDir::new().expect("a directory");
     let config = properties(dir.path(), "");

@@ -20,6 +20,7 @@ pub mod state;
 mod thread;
 mod traffic;
 mod transport;
+mod version;
 mod watermark;
 
 #[cfg(test)]
@@ -35,4 +36,5 @@ pub use log::METADATA_DIR;
 pub use options::MetadataOptions;
 pub(crate) use rpc::only;
 pub use thread::{MetadataThread, start};
+pub use version::check_metadata_version;
 pub use watermark::WATERMARK_FILE;

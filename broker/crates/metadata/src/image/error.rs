@@ -72,6 +72,12 @@ pub enum ReplayError {
         /// What was found.
         value: String,
     },
+    /// A `metadata.version` of another release. Unlike the others, it means no corruption.
+    #[error(
+        "the cluster has metadata.version level {0}, which this release does not support: it \
+         reads those of Apache Kafka 3.3 to 4.3. Run this node with the release of the controllers"
+    )]
+    UnsupportedMetadataVersion(i16),
     /// Directories that do not pair with the replicas.
     #[error(
         "partition {partition} of topic id {topic_id} has {replicas} replicas \

@@ -46,13 +46,8 @@ impl FeaturesImage {
 
     pub(super) fn replay(&mut self, record: &FeatureLevelRecord) -> Result<(), ReplayError> {
         if record.name == METADATA_VERSION {
-            let version = MetadataVersion::from_level(record.feature_level).ok_or_else(|| {
-                ReplayError::InvalidField {
-                    record: "FeatureLevelRecord",
-                    field: "metadata.version",
-                    value: record.feature_level.to_string(),
-                }
-            })?;
+            let version = MetadataVersion::from_level(record.feature_level)
+                .ok_or(ReplayError::UnsupportedMetadataVersion(record.feature_level))?;
             self.metadata_version = Some(version);
         } else if record.name == crate::feature::KRAFT_VERSION {
             // kraft.version lives in control records; one found here is ignored, as in Kafka.

@@ -11,7 +11,7 @@ use super::MetadataError;
 
 /// The most that the records of a compressed batch may become: no quorum writes more at once
 /// (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`).
-const RECORDS_MAX_BYTES: usize = 8 << 20;
+pub(super) const RECORDS_MAX_BYTES: usize = 8 << 20;
 
 /// What a batch holds.
 #[derive(Debug)]

@@ -81,6 +81,19 @@ pub enum MetadataError {
         /// Whether the node has the controller role.
         is_controller: bool,
     },
+    /// The node does not start, because its log has a `metadata.version` that it cannot read.
+    #[error(
+        "the metadata log in {} has metadata.version level {level}, which this release does not \
+         support: it reads those of Apache Kafka 3.3 to 4.3. No file was changed. Start the \
+         release that wrote the log again, and copy the data to a new cluster (docs/migration.md)",
+        dir.display()
+    )]
+    UnsupportedVersion {
+        /// The directory of the log.
+        dir: PathBuf,
+        /// The level that the log has.
+        level: i16,
+    },
     /// A snapshot that was fetched cannot be read. The node's own files are unchanged.
     #[error(
         "the snapshot fetched from the active controller is unusable: {0}. Check the file of that \

@@ -55,8 +55,7 @@ impl Segments {
     ) -> Result<Self, DiskError> {
         let mut segments = Self::default();
         for entry in disk.list(dir)? {
-            let digits = entry.name.strip_suffix(".log").filter(|digits| digits.len() == 20);
-            let Some(base) = digits.and_then(|digits| digits.parse::<i64>().ok()) else { continue };
+            let Some(base) = segment_base(&entry.name) else { continue };
             let path = dir.join(&entry.name);
             segments.bytes += entry.metadata.size;
             if segments.first.is_none() {
@@ -172,6 +171,11 @@ fn is_corruption(bytes: &Bytes, position: u64) -> bool {
     let is_unwritten =
         |sector: &[u8]| sector.len() > LEADING_ZEROS && sector.iter().all(|byte| *byte == 0);
     !is_unwritten(first) && !rest.chunks(SECTOR_BYTES as usize).any(is_unwritten)
+}
+
+/// The base offset in the file name of a segment.
+pub(super) fn segment_base(name: &str) -> Option<i64> {
+    name.strip_suffix(".log").filter(|digits| digits.len() == 20)?.parse().ok()
 }
 
 /// Reads up to `bytes` bytes; fewer only at the end of the file.
