@@ -36,8 +36,13 @@ const STORAGE: [&str; 2] = ["KAFKA_INITIAL_CONTROLLERS", "KAFKA_KRAFT_CLUSTER_ID
 /// Parts of the names of configs that control access.
 const SECURITY: [&str; 6] = ["acl", "authorizer", "listener", "sasl", "ssl", "super.users"];
 /// Configs that name listeners or their protocols.
-const LISTENERS: [&str; 4] =
-    ["controller.listener.names", "inter.broker.listener.name", PROTOCOL_MAP, "listeners"];
+const LISTENERS: [&str; 5] = [
+    "controller.listener.names",
+    "inter.broker.listener.name",
+    PROTOCOL_MAP,
+    "listeners",
+    "security.inter.broker.protocol",
+];
 
 /// A container with variables of Bitnami's image.
 pub(super) struct Bitnami<'a> {

@@ -220,6 +220,8 @@ fn bitnami_credentials_become_login_modules_and_scram_users() {
 fn bitnami_variables_that_ask_for_security_never_give_an_open_broker() {
     let sasl = |extra: &str| bitnami_node(&format!("{BITNAMI_SASL} {extra}"));
     let map = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP";
+    let protocol = "SECURITY_INTER_BROKER_PROTOCOL";
+    let conflict = format!("{APACHE} KAFKA_{protocol}=PLAINTEXT KAFKA_CFG_{protocol}=SSL");
     for (variables, expected) in [
         (words("KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN"), "process.roles"),
         (words("KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=hunter2"), "process.roles"),
@@ -228,6 +230,7 @@ fn bitnami_variables_that_ask_for_security_never_give_an_open_broker() {
         (sasl("KAFKA_CONTROLLER_PASSWORD="), "KAFKA_CONTROLLER_PASSWORD: "),
         (sasl("KAFKA_INTER_BROKER_PASSWORD="), "KAFKA_INTER_BROKER_PASSWORD: "),
         (words(&format!("{APACHE} {map}=CLIENT:SASL_SSL")), map),
+        (words(&conflict), "KAFKA_CFG_SECURITY_INTER_BROKER_PROTOCOL"),
         (bitnami_node(&format!("{map}=CLIENT:SSL")), "certs/kafka.keystore.jks"),
     ] {
         let error = start(&variables).expect_err(expected).to_string();
