@@ -41,7 +41,7 @@ pub enum GetError {
     #[error("the connection broke: {0}")]
     Connection(String),
     /// An answer without the document.
-    #[error("the answer is {0}")]
+    #[error("the response is {0}")]
     Status(StatusCode),
     /// A redirect. The caller decides whether to repeat the request there.
     #[error("the response redirects to {0}")]

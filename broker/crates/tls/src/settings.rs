@@ -103,7 +103,7 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// Reads configs by name. `get` answers with their defaults, too. All values are trimmed,
+    /// Reads configs by name. `get` also returns their defaults. All values are trimmed,
     /// passwords included (`ConfigDef.parseType`).
     ///
     /// # Errors

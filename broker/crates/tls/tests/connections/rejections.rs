@@ -83,14 +83,14 @@ async fn a_client_can_tell_which_certificate_failed() {
     authority.sign("server.pem", "server", "localhost");
     authority.sign("elsewhere.pem", "server", "elsewhere");
     let mut params = CertificateParams::new(Vec::new()).unwrap();
-    params.distinguished_name.push(DnType::CommonName, "stranger");
+    params.distinguished_name.push(DnType::CommonName, "untrusted");
     let key = KeyPair::generate().unwrap();
-    let stranger = key.serialize_pem() + &params.self_signed(&key).unwrap().pem();
-    std::fs::write(authority.path("stranger.pem"), stranger).unwrap();
+    let untrusted = key.serialize_pem() + &params.self_signed(&key).unwrap().pem();
+    std::fs::write(authority.path("untrusted.pem"), untrusted).unwrap();
     let cases = [
         ("server.pem", None, CertificateFailure::ClientMissing),
-        ("server.pem", Some("stranger.pem"), CertificateFailure::ClientUntrusted),
-        ("stranger.pem", None, CertificateFailure::ServerUntrusted),
+        ("server.pem", Some("untrusted.pem"), CertificateFailure::ClientUntrusted),
+        ("untrusted.pem", None, CertificateFailure::ServerUntrusted),
         ("elsewhere.pem", None, CertificateFailure::ServerName),
     ];
     for (server, client, expected) in cases {

@@ -101,7 +101,7 @@ async fn on_the_inter_broker_listener_only_the_abort_of_an_administrator_is_audi
             WritableTxnMarker { producer_id, topics: vec![topic], ..WritableTxnMarker::default() };
         let request = WriteTxnMarkersRequest { markers: vec![marker] };
         let frame = encode_request(1, 5, Some(client_id), &request).expect("encodable");
-        session.start(frame.bytes.slice(4..)).expect("served").await.expect("answerable");
+        session.start(frame.bytes.slice(4..)).expect("served").await.expect("a response");
     }
     assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
 }

@@ -241,11 +241,11 @@ async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
         // Less than the timeout of requests between brokers.
         let verify = tokio::time::timeout(Duration::from_secs(20), verify);
         let fail = async {
-            let unanswered = requests.next().await;
+            let pending = requests.next().await;
             broker.apply(vec![registration.into()]).await;
-            unanswered
+            pending
         };
-        let (errors, _unanswered) = tokio::join!(verify, fail);
+        let (errors, _pending) = tokio::join!(verify, fail);
         assert_eq!(errors.expect("the wait ends")[&partitions[0]], ErrorCode::NETWORK_EXCEPTION);
     }
 }

@@ -112,8 +112,8 @@ async fn is_throttled_internally(broker: &Broker, frame: Frame) -> bool {
         is_internal: true,
         ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)
     });
-    let answered = session.start(frame.bytes.slice(4..)).expect("it is served").await;
-    !answered.expect("answerable").throttle.is_zero()
+    let response = session.start(frame.bytes.slice(4..)).expect("served").await;
+    !response.expect("a response").throttle.is_zero()
 }
 
 fn fetch_as(replica_id: i32) -> Frame {
