@@ -20,9 +20,23 @@ const JAAS_SECTION: &str = "KafkaClient";
 const CRITICAL: [(&str, &[&str]); 2] = [
     (
         "bootstrap.servers",
-        &["bootstrapservers", "bootstrapserver", "metadatabrokerlist", "kafkabootstrapservers"],
+        &[
+            "bootstrapservers",
+            "bootstrapserver",
+            "metadatabrokerlist",
+            "kafkabootstrapservers",
+            "springkafkabootstrapservers",
+        ],
     ),
-    ("security.protocol", &["securityprotocol", "kafkasecurityprotocol"]),
+    (
+        "security.protocol",
+        &[
+            "securityprotocol",
+            "kafkasecurityprotocol",
+            "springkafkasecurityprotocol",
+            "springkafkapropertiessecurityprotocol",
+        ],
+    ),
 ];
 
 impl Properties {
@@ -195,7 +209,9 @@ mod tests {
             ("Bootstrap.Servers=b:1", "bootstrap.servers"),
             ("\u{200b}bootstrap.servers=b:1", "bootstrap.servers"),
             ("bootstrap-server=b:1", "bootstrap.servers"),
+            ("spring.kafka.bootstrap-servers=b:1", "bootstrap.servers"),
             ("SECURITY_PROTOCOL=SSL", "security.protocol"),
+            ("spring.kafka.properties.security.protocol=SSL", "security.protocol"),
         ];
         for (text, expected) in cases {
             let error = Properties::parse(text).unwrap().check_names(false).unwrap_err();
