@@ -37,6 +37,8 @@ use crate::text::records;
 pub(crate) const BATCH_BYTES: usize = 512 << 10;
 /// `acks=all`.
 pub(crate) const ALL_IN_SYNC: i16 = -1;
+/// Options that conflict with `--json`. clap does not enforce `requires = "json"` beside them.
+const NOT_JSON: [&str; 3] = ["key", "key_separator", "file"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Produce {
@@ -65,10 +67,10 @@ pub(crate) struct Produce {
     #[arg(long, conflicts_with_all = ["key", "key_separator"])]
     json: bool,
     /// Uses the timestamp of each JSON line instead of the current time. Retention counts from it.
-    #[arg(long, requires = "json")]
+    #[arg(long, requires = "json", conflicts_with_all = NOT_JSON)]
     keep_timestamps: bool,
     /// Uses the partition of each JSON line instead of selecting one by the key.
-    #[arg(long, requires = "json", conflicts_with = "partition")]
+    #[arg(long, requires = "json", conflicts_with = "partition", conflicts_with_all = NOT_JSON)]
     keep_partitions: bool,
     /// Keeps carriage returns at the end of a line as part of the value.
     #[arg(long, conflicts_with = "file")]
@@ -297,13 +299,29 @@ fn may_pass(topic: &str, partition: i32, error: Error) -> Error {
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
     use tokio::sync::mpsc;
 
     use super::*;
+    use crate::arguments::Arguments;
 
     fn entry(value: &str) -> Line {
         let entry = Entry { value: Some(value.as_bytes().to_vec()), ..Entry::default() };
         Line { number: 1, entry }
+    }
+
+    #[test]
+    fn options_for_json_members_are_rejected_without_json() {
+        let parses = |options: &str| {
+            let line = format!("barnabas produce t {options}");
+            Arguments::try_parse_from(line.split(' ')).is_ok()
+        };
+        for option in ["--keep-timestamps", "--keep-partitions"] {
+            assert!(parses(&format!("{option} --json")), "{option}");
+            for other in ["--dry-run", "-k a", "-K ,", "--file a"] {
+                assert!(!parses(&format!("{option} {other}")), "{option} {other}");
+            }
+        }
     }
 
     #[test]
