@@ -13,6 +13,11 @@ const NOT_UTF8: &str = "it is not UTF-8, and its bytes are sent unchanged: conve
                         8859-1 or Windows-1252 with `iconv -f WINDOWS-1252 -t UTF-8`";
 const INNER_CR: &str = "it contains a carriage return, which is sent too: only LF ends a line";
 const TRAILING_BLANKS: &str = "it has trailing blanks, which are sent as part of the value";
+const NUL: &str = "it contains NUL bytes, which are sent too: convert text in UTF-16 or UTF-32 to \
+                   UTF-8 with `iconv`";
+const QUOTED: &str = "CSV quotes are not interpreted, and are sent too: the first separator ends \
+                      the key and LF ends the value, also between quotes";
+const BLANK_KEY: &str = "its key is empty or blank: the record is sent with that key";
 
 /// The options of `produce` that describe its input.
 #[derive(Clone, Debug, Default)]
@@ -67,8 +72,18 @@ impl Rules {
             Some(None) if is_blank => return Ok(None),
             Some(None) => return Err(NO_KEY.to_owned()),
         };
+        if let Some(key) = key.as_deref().filter(|_| self.separator.is_some()) {
+            let is_unclosed = value.strip_prefix(b"\"").is_some_and(|rest| !rest.contains(&b'"'));
+            if key.starts_with(b"\"") || is_unclosed {
+                note(QUOTED);
+            } else if key.trim_ascii().is_empty() {
+                note(BLANK_KEY);
+            }
+        }
         if std::str::from_utf8(line).is_err() {
             note(NOT_UTF8);
+        } else if value.contains(&0) {
+            note(NUL);
         } else if !self.keeps_cr && line.contains(&b'\r') {
             note(INNER_CR);
         } else if value.ends_with(b" ") || value.ends_with(b"\t") {

@@ -99,11 +99,15 @@ fn other_encodings_and_line_ends_are_named() {
 
 #[test]
 fn delimited_values_keep_their_bytes_with_one_note() {
-    let cases: [(&[u8], &[u8], &str); 4] = [
+    let cases: [(&[u8], &[u8], &str); 8] = [
         (b"1,Zo\xeb\n2,Bj\xf6rn\n", b"Zo\xeb", "ISO 8859-1"),
         (b"\xff\xfe,a\x00\n", b"a\x00", "not UTF-8"),
         (b"1,a\r2,b\r\n", b"a\r2,b", "carriage return"),
         (b"1,Ann \r\n2,Bo\t\n", b"Ann ", "trailing blanks"),
+        (b"1\x00,\x00a\x00", b"\x00a\x00", "UTF-16"),
+        (b"\"a,b\",c\n", b"b\",c", "CSV quotes"),
+        (b"1,\"a\nb,c\"\n", b"\"a", "CSV quotes"),
+        (b"1,a\n,\n", b"a", "key is empty"),
     ];
     for (input, value, cause) in cases {
         let (entries, notes) = outcome(input, &keyed(",")).unwrap();
