@@ -99,6 +99,8 @@ pub(crate) enum Error {
 pub(crate) struct Context {
     /// The API server.
     pub client: Client,
+    /// The namespaces whose KafkaTopics are reconciled; empty for all.
+    pub namespaces: Vec<String>,
     /// Fills in what specs leave out.
     pub defaults: Defaults,
     /// The clusters themselves.

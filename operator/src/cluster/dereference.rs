@@ -20,6 +20,7 @@ use super::owner::is_ours;
 use super::target::Target;
 use super::validate::{Cluster, Spec};
 use super::{Context, addresses, apply, events, key_of};
+use crate::member::Member;
 
 /// The id of the cluster whose data the disks of this name hold, if there are any: they outlive
 /// the resource.
@@ -112,30 +113,35 @@ async fn dereference(
     Ok(observed)
 }
 
-/// Reads where the topics of a cluster may be, of those that have a KafkaTopic with a placement.
+/// Reads the placements of a cluster's KafkaTopics in the watched `namespaces`, or in all
+/// namespaces if that list is empty.
 ///
 /// # Errors
 /// The API server did not answer.
 pub(super) async fn placements(
     client: &Client,
     cluster: &KafkaCluster,
+    namespaces: &[String],
 ) -> kube::Result<Placements> {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+    let key = key_of(cluster);
     // As the API server has them in memory: a drain asks again and again.
     let every = ListParams::default().match_any();
-    let topics = match Api::<KafkaTopic>::all(client.clone()).list(&every).await {
-        // An operator for some namespaces only.
-        Err(kube::Error::Api(status)) if status.code == 403 => {
-            Api::<KafkaTopic>::namespaced(client.clone(), &namespace).list(&every).await?
+    let mut topics = Vec::new();
+    if namespaces.is_empty() {
+        topics.extend(Api::<KafkaTopic>::all(client.clone()).list(&every).await?.items);
+    }
+    for namespace in namespaces {
+        match Api::<KafkaTopic>::namespaced(client.clone(), namespace).list(&every).await {
+            // Deleting a tenant's namespace also deletes the operator's Role there.
+            Err(kube::Error::Api(status)) if status.code == 403 && *namespace != key.namespace => {}
+            listed => topics.extend(listed?.items),
         }
-        found => found?,
+    }
+    // Another namespace can name any topic, but gets its id only if a KafkaTenant allows it.
+    let is_allowed = |topic: &KafkaTopic| {
+        !topic.is_elsewhere() || topic.status.as_ref().is_some_and(|it| it.topic_id.is_some())
     };
-    let is_its = |topic: &KafkaTopic| {
-        let cluster = &topic.spec.cluster_ref;
-        let within = cluster.namespace.clone().or_else(|| topic.namespace());
-        cluster.name == name && within.as_ref() == Some(&namespace)
-    };
-    let topics = topics.items.into_iter().filter(is_its);
+    let topics = topics.into_iter().filter(|topic| topic.key() == key && is_allowed(topic));
     let placed = topics.filter_map(|topic| {
         let placement = topic.spec.placement.clone()?;
         Some((topic.topic_name().to_owned(), placement))

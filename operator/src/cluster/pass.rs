@@ -96,7 +96,8 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     }
     ask_brokers(&context.admins.of(&key_of(cluster)), spec, &mut facts).await;
     if drain::is_due(spec.cluster(), facts.live.as_ref()) {
-        facts.placements = dereference::placements(&context.client, cluster).await?;
+        facts.placements =
+            dereference::placements(&context.client, cluster, &context.namespaces).await?;
     }
     let conflict = conflict.or(certify_open(context, (cluster, spec), &mut facts).await?);
     let stalled = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());

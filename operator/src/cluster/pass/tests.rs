@@ -78,7 +78,10 @@ where
             let lists = ["statefulsets", "persistentvolumeclaims", "pods", "services"];
             let found = objects.iter().find(|(end, _)| path.ends_with(end.as_str()));
             let (code, reply) = match method {
-                Method::GET if found.is_some() => (200, found.unwrap().1.clone()),
+                Method::GET if found.is_some() => {
+                    let object = found.unwrap().1.clone();
+                    (if object["code"] == 403 { 403 } else { 200 }, object)
+                }
                 Method::GET if lists.iter().any(|kind| path.ends_with(kind)) => {
                     (200, json!({"metadata": {}, "items": []}))
                 }
@@ -97,6 +100,7 @@ where
     tokio::spawn(warp::serve(all).incoming(listener).run());
     let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();
     let context = Context {
+        namespaces: Vec::new(),
         defaults: Defaults {
             broker_image: "barnabas/broker:test".to_owned(),
             assigned_users: false,
@@ -657,4 +661,37 @@ async fn a_definition_that_is_older_than_the_operator_gets_the_status_that_it_kn
     assert_eq!(status["listeners"][0].get("openTo"), None);
     assert_eq!(status.get("certificateExpires"), None);
     assert!(status["brokers"].is_string(), "{status}");
+}
+
+#[tokio::test]
+async fn a_drain_reads_the_placements_that_tenants_are_allowed() {
+    let topic = |namespace: &str, name: &str, id: Option<&str>| {
+        json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+            "metadata": {"name": name, "namespace": namespace},
+            "spec": {
+                "clusterRef": {"name": "events", "namespace": "kafka"},
+                "placement": {"pools": [namespace]},
+            },
+            "status": {"topicId": id},
+        })
+    };
+    let own = topic("kafka", "salaries", None);
+    let allowed = topic("shop", "shop.orders", Some("id"));
+    let rejected = topic("shop", "salaries", None);
+    let list = |items: &[&Value]| json!({"metadata": {}, "items": items});
+    let lists = [
+        ("v1alpha1/kafkatopics", list(&[&own, &allowed, &rejected])),
+        ("kafka/kafkatopics", list(&[&own])),
+        ("shop/kafkatopics", list(&[&allowed, &rejected])),
+        ("deleted/kafkatopics", failure(403, "forbidden").1),
+    ];
+    let lists = BTreeMap::from(lists.map(|(path, list)| (path.to_owned(), list)));
+    let (context, _) = serve_objects(lists, written).await;
+    let (raw, watched) = (resource(), ["deleted", "kafka", "shop"].map(str::to_owned));
+    for namespaces in [&watched[..], &[]] {
+        let found = dereference::placements(&context.client, &raw, namespaces).await.unwrap();
+        assert_eq!(found["salaries"].pools, ["kafka"], "{namespaces:?}");
+        assert_eq!(found["shop.orders"].pools, ["shop"], "{namespaces:?}");
+    }
 }
