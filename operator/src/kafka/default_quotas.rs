@@ -2,15 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_wire::api::alter_client_quotas::{
-    AlterClientQuotasRequest, EntityData, EntryData, OpData,
-};
+use barnabas_wire::api::alter_client_quotas::{AlterClientQuotasRequest, EntryData};
 use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 
+use super::users::{QuotaChange, USER, quota_entry};
 use super::{Admin, Error, Refusal};
 
-/// The type of quota entities.
-const USER: &str = "user";
 /// `MATCH_TYPE_DEFAULT` of DescribeClientQuotas.
 const DEFAULT: i8 = 1;
 /// Kafka has no value for an unlimited quota. No client reaches this one.
@@ -51,9 +48,13 @@ impl Admin {
         change: &DefaultQuotaChange,
         exempt: &[String],
     ) -> Result<Result<(), Refusal>, Error> {
+        let with_rate = |rate: fn(i64) -> f64| -> QuotaChange {
+            change.iter().map(|(key, value)| (key.clone(), value.map(rate))).collect()
+        };
+        let (unlimited, limited) = (with_rate(|_| UNREACHABLE), with_rate(|value| value as f64));
         let mut entries: Vec<EntryData> =
-            exempt.iter().map(|user| entry(Some(user.clone()), change, |_| UNREACHABLE)).collect();
-        entries.push(entry(None, change, |value| value as f64));
+            exempt.iter().map(|user| quota_entry(Some(user.clone()), &unlimited)).collect();
+        entries.push(quota_entry(None, &limited));
         self.alter_entries(entries).await
     }
 
@@ -67,9 +68,9 @@ impl Admin {
         inherited: &InheritedQuotas,
     ) -> Result<Result<(), Refusal>, Error> {
         let exempt = |(user, keys): (&String, &Vec<String>)| {
-            let change: DefaultQuotaChange =
-                keys.iter().map(|key| (key.clone(), Some(0))).collect();
-            entry(Some(user.clone()), &change, |_| UNREACHABLE)
+            let change: QuotaChange =
+                keys.iter().map(|key| (key.clone(), Some(UNREACHABLE))).collect();
+            quota_entry(Some(user.clone()), &change)
         };
         self.alter_entries(inherited.iter().map(exempt).collect()).await
     }
@@ -78,18 +79,5 @@ impl Admin {
         let request = AlterClientQuotasRequest { entries, validate_only: false };
         let mut results = self.send(&request).await?.entries.into_iter();
         Ok(results.try_for_each(|it| Refusal::unless_none(it.error_code, it.error_message)))
-    }
-}
-
-/// The change for one user, or for the default user if there is no name.
-fn entry(name: Option<String>, change: &DefaultQuotaChange, rate: fn(i64) -> f64) -> EntryData {
-    let op = |(key, value): (&String, &Option<i64>)| OpData {
-        key: key.clone(),
-        value: value.map(rate).unwrap_or_default(),
-        remove: value.is_none(),
-    };
-    EntryData {
-        entity: vec![EntityData { entity_type: USER.to_owned(), entity_name: name }],
-        ops: change.iter().map(op).collect(),
     }
 }

@@ -25,7 +25,7 @@ const ANY: i8 = 1;
 /// The type of principals, with its colon.
 const PRINCIPAL: &str = "User:";
 /// The type of quota entities.
-const USER: &str = "user";
+pub(super) const USER: &str = "user";
 /// `MATCH_TYPE_EXACT` of DescribeClientQuotas.
 const EXACT: i8 = 0;
 /// `MATCH_TYPE_SPECIFIED`: any name.
@@ -249,18 +249,8 @@ impl Admin {
         &self,
         changes: &BTreeMap<String, QuotaChange>,
     ) -> Result<Answers<()>, Error> {
-        let op = |(key, value): (&String, &Option<f64>)| OpData {
-            key: key.clone(),
-            value: value.unwrap_or_default(),
-            remove: value.is_none(),
-        };
-        let entry = |(user, change): (&String, &QuotaChange)| EntryData {
-            entity: vec![EntityData {
-                entity_type: USER.to_owned(),
-                entity_name: Some(user.clone()),
-            }],
-            ops: change.iter().map(op).collect(),
-        };
+        let entry =
+            |(user, change): (&String, &QuotaChange)| quota_entry(Some(user.clone()), change);
         let entries = changes.iter().map(entry).collect();
         let request = AlterClientQuotasRequest { entries, validate_only: false };
         let answer = self.send(&request).await?.entries.into_iter().filter_map(|entry| {
@@ -268,6 +258,19 @@ impl Admin {
             Some((name, Refusal::unless_none(entry.error_code, entry.error_message)))
         });
         Ok(answer.collect())
+    }
+}
+
+/// The change for one user, or for the default user if there is no name.
+pub(super) fn quota_entry(name: Option<String>, change: &QuotaChange) -> EntryData {
+    let op = |(key, value): (&String, &Option<f64>)| OpData {
+        key: key.clone(),
+        value: value.unwrap_or_default(),
+        remove: value.is_none(),
+    };
+    EntryData {
+        entity: vec![EntityData { entity_type: USER.to_owned(), entity_name: name }],
+        ops: change.iter().map(op).collect(),
     }
 }
 
