@@ -58,7 +58,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("--dry-run", dry_runs::change_nothing),
     ("why, restart, drain, uncordon", for_kubernetes),
     ("docs/cli.md", pages::examples),
-    ("produce, from files as people save them", input::variants),
+    ("produce, with BOMs and CRLF", input::variants),
     ("produce --json, tombstones and numbers", input::json),
     ("produce, with a bad line", input::bad_line),
     ("--properties, in other encodings", input::properties),
@@ -83,7 +83,7 @@ pub fn run(program: &Path, broker: &Path) -> Tally {
     let mut tally = Tally::default();
     tally.check("README.md", || pages::begin(program, broker));
     tally.check("user config, taken by clients", || settings::are_taken(program, broker));
-    tally.check("TLS and SASL errors, new users", || logins::work(program, broker));
+    tally.check("TLS and SASL errors, new users", || logins::check(program, broker));
     for system in [System::Barnabas(broker.to_owned()), System::Apache] {
         let start = || Cluster::start(&Plan::three(&system).with(PROPERTIES));
         let started = tally.check(&format!("start of {}", system.name()), start);

@@ -28,7 +28,7 @@ const PASSES_END_MAX: Duration = Duration::from_secs(5);
 /// How long topics and users may take to be released then: tens of thousands. The chart's grace
 /// period has room for both, and a longer one would hold up the deletion of a namespace.
 const RELEASE_MAX: Duration = Duration::from_secs(12);
-/// Where Kubernetes tells a pod its namespace.
+/// The namespace of the mounted ServiceAccount.
 const NAMESPACE_FILE: &str = "/var/run/secrets/kubernetes.io/serviceaccount/namespace";
 
 /// Why the operator ended.
@@ -233,10 +233,10 @@ async fn controllers(
     join_all(rest).await;
 }
 
-/// The namespace of the operator's pods, if it is known. The kubeconfig context does not tell, and
-/// `POD_NAMESPACE` comes last because it may be set only to place the lease.
+/// The namespace of the operator's pods, if it is known. The kubeconfig's namespace may be
+/// another one. `POD_NAMESPACE` comes last because it may be set only to place the lease.
 fn pod_namespace(options: &Run) -> Option<String> {
-    let namespace = first_named([
+    let namespace = first_non_blank([
         options.pod_namespace.clone(),
         std::fs::read_to_string(NAMESPACE_FILE).ok(),
         std::env::var("POD_NAMESPACE").ok(),
@@ -250,7 +250,7 @@ fn pod_namespace(options: &Run) -> Option<String> {
     namespace
 }
 
-fn first_named(candidates: [Option<String>; 3]) -> Option<String> {
+fn first_non_blank(candidates: [Option<String>; 3]) -> Option<String> {
     let names = candidates.into_iter().flatten();
     names.map(|name| name.trim().to_owned()).find(|name| !name.is_empty())
 }

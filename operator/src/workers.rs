@@ -131,7 +131,7 @@ struct Workers<K: Member> {
     seen: BTreeMap<Name, Seen>,
     /// The clusters of which some broker serves.
     serving: BTreeSet<Key>,
-    /// Whether the resources of some scope have been listed.
+    /// Whether a watch has completed its initial list of the resources.
     is_listed: bool,
 }
 
@@ -183,7 +183,7 @@ impl<K: Member> Workers<K> {
         if deleted {
             self.retire(&key);
         } else if self.is_listed {
-            // Also without resources: users that were deleted meanwhile are still to be revoked.
+            // Even a cluster without resources needs a worker, to revoke deleted users.
             self.start(key);
         }
     }
@@ -223,7 +223,7 @@ impl<K: Member> Workers<K> {
         let _ = self.start(member.key()).send(member.full_name());
     }
 
-    /// Starts the worker of a cluster, unless it runs.
+    /// Starts the worker of a cluster unless it is running, and returns its channel.
     fn start(&mut self, key: Key) -> &mpsc::UnboundedSender<Name> {
         let (context, work, tasks) = (&self.context, self.work, &mut self.tasks);
         let (sender, _) = self.running.entry(key.clone()).or_insert_with(|| {

@@ -49,6 +49,7 @@ pub(super) fn bad_line(person: &Person<'_>) -> Result<()> {
     let output =
         person.command(produce).stdin(File::open(file.path())?).output().context(produce)?;
     let error = String::from_utf8_lossy(&output.stderr);
+    ensure!(!output.status.success(), "a file with a bad line was accepted");
     ensure!(error.contains("line 4") && error.contains("0 records"), "from a file: {error}");
     let error = person.pipes(produce, bad).err().context("a bad line was sent")?.to_string();
     ensure!(error.contains("--skip-lines 3"), "from a pipe: {error}");
@@ -58,19 +59,19 @@ pub(super) fn bad_line(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Each form of the file leads to the cluster that it names.
+/// A properties file works in UTF-16, in UTF-8 with a byte order mark, and in Latin-1.
 pub(super) fn properties(person: &Person<'_>) -> Result<()> {
     person.types("topic create named-in-file --partitions 1")?;
     let servers = format!("PLAINTEXT://{}", person.bootstrap.replace(',', ", PLAINTEXT://"));
     let text = format!("bootstrap.servers={servers} \r\nsecurity.protocol=plaintext \r\n");
     let with_bom = format!("\u{feff}{text}");
-    let forms = [
+    let encodings = [
         with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         with_bom.into_bytes(),
         [b"# Gr\xf6\xdfe\r".as_slice(), text.as_bytes()].concat(),
     ];
     let file = NamedTempFile::new()?;
-    for bytes in forms {
+    for bytes in encodings {
         fs::write(file.path(), bytes)?;
         let mut command = Command::new(person.program);
         command.arg("--properties").arg(file.path());

@@ -18,7 +18,7 @@ const PROTOCOL: &str = "SASL_SSL";
 const PASSWORD: &str = "secret";
 const LOGIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
-pub(super) fn work(program: &Path, broker: &Path) -> Result<()> {
+pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-logins-")?;
     let secured = Secured::create(folder.path(), PASSWORD)?.lines(PROTOCOL);
     let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
@@ -27,27 +27,30 @@ pub(super) fn work(program: &Path, broker: &Path) -> Result<()> {
     let login =
         |password: &str| format!("{LOGIN_MODULE} username=\"{ADMIN}\" password=\"{password}\";");
     fs::write(&jaas, format!("KafkaClient {{\n  {}\n}};\n", login(PASSWORD)))?;
-    let types = |settings: &str, line: &str| -> Result<String> {
+    let run = |settings: &str, line: &str| -> Result<String> {
         fs::write(&file, settings)?;
         let mut command = Command::new(program);
         command.env("KAFKA_OPTS", format!("-Djava.security.auth.login.config={}", jaas.display()));
         program::output(command.arg("--properties").arg(&file).args(line.split(' ')))
     };
-    let untrusting = format!(
+    let without_ca = format!(
         "bootstrap.servers={}\nsecurity.protocol={PROTOCOL}\nsasl.mechanism=PLAIN\n",
         broker.bootstrap()
     );
     let ca = folder.path().join("ca.crt");
-    let admin = format!("{untrusting}ssl.truststore.location={}\n", ca.display());
+    let admin = format!("{without_ca}ssl.truststore.location={}\n", ca.display());
     let wrong_password = format!("{admin}sasl.jaas.config={}\n", login("wrong"));
-    let cases = [(untrusting, "ssl.truststore.location"), (wrong_password, "sasl.jaas.config")];
+    let cases = [(without_ca, "ssl.truststore.location"), (wrong_password, "sasl.jaas.config")];
     for (settings, config) in cases {
-        let error = types(&settings, "topic list").err().context("it connects")?.to_string();
+        let error = run(&settings, "topic list")
+            .err()
+            .context("the bad settings were accepted")?
+            .to_string();
         ensure!(error.contains(config) && !error.contains("security.protocol"), "{error}");
     }
-    let app = types(&admin, "user create app")?;
+    let app = run(&admin, "user create app")?;
     until("the new user connects", SHOWN_MAX, || {
-        Ok(types(&app, "topic list").err().map(|error| error.to_string()))
+        Ok(run(&app, "topic list").err().map(|error| error.to_string()))
     })?;
     Ok(())
 }

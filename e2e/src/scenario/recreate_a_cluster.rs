@@ -1,6 +1,6 @@
 //! A cluster that takes its disks with it is deleted, and made again before they are gone: the new
 //! one begins with new disks, and not with what it has seen of the old ones. One that never got a
-//! disk need not be made again. One that returns on its disks revokes the users deleted meanwhile.
+//! disk need not be made again. One that is recreated on its disks revokes deleted users.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::ensure;
 use crate::failure::{Context, Result};
-use crate::scenario::stage::{READY_MAX, Stage, cluster_of, cluster_with};
+use crate::scenario::stage::{READY_MAX, Stage, cluster_of, scram_cluster};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
@@ -35,13 +35,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// A KafkaUser is deleted while there is no KafkaCluster, whose disk still has its password.
 fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
-    let listener =
-        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
-    let manifest = cluster_with("kept", listener, "  - {name: brokers, storage: {size: 1Gi}}\n");
+    let manifest = scram_cluster("kept");
     stage.apply(&manifest)?;
     let deleted = User::create(stage, ("kept", "deleted"), "scram-sha-512", "orders")?;
     let mut other = User::create(stage, ("kept", "other"), "scram-sha-512", "orders")?;
-    stage.kubernetes.until("the user is let in", READY_MAX, || deleted.is_let_in())?;
+    stage.kubernetes.until("the user authenticates", READY_MAX, || deleted.is_let_in())?;
     stage.kubectl(&["delete", "kafkacluster", "kept", "--cascade=foreground", "--timeout=120s"])?;
     stage.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
     stage.apply(&manifest)?;

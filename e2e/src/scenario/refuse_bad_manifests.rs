@@ -61,10 +61,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     ensure!(unclear.is_empty(), "refused with another message:\n{}", unclear.join("\n"));
     accepted.retain(|file| !FOR_DISKS.iter().any(|name| file.ends_with(name)));
     ensure!(accepted.is_empty(), "accepted: {accepted:#?}");
-    refuse_under_helm(&Creator { validation: "Warn", ..creator })
+    check_helm_validation(&Creator { validation: "Warn", ..creator })
 }
 
-fn refuse_under_helm(creator: &Creator<'_>) -> Result<()> {
+fn check_helm_validation(creator: &Creator<'_>) -> Result<()> {
     for name in WIDER_IF_PRUNED {
         let text = fs::read_to_string(repository().join("crds/tests/bad").join(name))?;
         ensure!(creator.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::failure::{Failure, Result};
 use crate::kubernetes::condition;
-use crate::scenario::stage::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::stage::{READY_MAX, Stage, scram_cluster, topic_of};
 use crate::scenario::user::User;
 use crate::{ensure, program};
 
@@ -12,9 +12,7 @@ const CLUSTER: &str = "shared";
 
 /// The team `shop` comes and asks for too much.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let listener =
-        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
-    stage.apply(&cluster_with(CLUSTER, listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;
+    stage.apply(&scram_cluster(CLUSTER))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
     stage.apply(&topic_of(CLUSTER, "salaries", "  partitions: 1\n"))?;
     stage.ready("kafkatopic/salaries")?;
@@ -85,7 +83,7 @@ spec:
     Ok(())
 }
 
-/// Statuses state the effective grant, and a second KafkaTenant for all namespaces gets warnings.
+/// Statuses show the effective grant, and a second KafkaTenant for all namespaces gets warnings.
 fn reports_grants(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     let tenant = stage.get("kafkatenant/shop")?;
     let limits = &tenant["status"]["effectiveGrant"]["limits"];
@@ -100,12 +98,16 @@ metadata: {{name: world}}
 spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes: [public.]}}
 "
     ))?;
-    let lost = format!("namespace {} goes to KafkaTenant shop", shop.namespace);
+    let expected = format!("namespace {} goes to KafkaTenant shop", shop.namespace);
     let warns = || -> Result<bool> {
         let tenant = stage.get("kafkatenant/world")?;
         let warning = condition(&tenant, "Warning")?;
-        let names_it = warning["message"].as_str().is_some_and(|text| text.contains(&lost));
-        ensure!(warning["reason"] == "AllNamespaces" && names_it, "the warning is {warning}");
+        let names_namespace =
+            warning["message"].as_str().is_some_and(|text| text.contains(&expected));
+        ensure!(
+            warning["reason"] == "AllNamespaces" && names_namespace,
+            "the warning is {warning}"
+        );
         Ok(true)
     };
     stage.kubernetes.until("the KafkaTenant has warnings", READY_MAX, warns)?;

@@ -255,6 +255,13 @@ spec:
     )
 }
 
+/// A cluster with one broker and a listener with TLS and SCRAM.
+pub(super) fn scram_cluster(name: &str) -> String {
+    let listener =
+        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+    cluster_with(name, listener, "  - {name: brokers, storage: {size: 1Gi}}\n")
+}
+
 /// A topic of a cluster, with more of its spec as indented lines.
 pub(super) fn topic_of(cluster: &str, name: &str, more: &str) -> String {
     format!(

@@ -7,7 +7,7 @@ use crate::deployment;
 use crate::failure::{Context, Result};
 use crate::prometheus::Prometheus;
 use crate::scenario::operator;
-use crate::scenario::stage::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::stage::{READY_MAX, Stage, scram_cluster, topic_of};
 use crate::{ensure, repository};
 
 /// The operator under the name of a later version.
@@ -63,7 +63,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     link.connection.create_topic("meanwhile", 1, &[])?;
     a_namespace_goes_with_its_operator(stage).context("an operator beside its topics")?;
     stage
-        .in_another("own", |own| stage.in_another("shop", |shop| with_a_small_role(own, shop)))
+        .in_another("own", |own| stage.in_another("shop", |shop| with_tenant_namespaces(own, shop)))
         .context("an operator with tenantNamespaces")?;
     prometheus.until_raised(DOWN)?;
 
@@ -128,7 +128,7 @@ fn an_operator_of_its_own(inner: &Stage<'_>) -> Result<()> {
 }
 
 /// An operator in `own` manages a topic and a user in `shop`, where it may not touch workloads.
-fn with_a_small_role(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+fn with_tenant_namespaces(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     let (home, tenant) = (own.namespace.as_str(), shop.namespace.as_str());
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let values =
@@ -138,9 +138,7 @@ fn with_a_small_role(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     for resource in ["statefulsets", "pods", "persistentvolumeclaims", "networkpolicies"] {
         ensure!(!rules.contains(resource), "the Role in {tenant} covers {resource}");
     }
-    let listener =
-        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
-    own.apply(&cluster_with("shared", listener, "  - {name: brokers, storage: {size: 1Gi}}\n"))?;
+    own.apply(&scram_cluster("shared"))?;
     own.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
@@ -172,7 +170,7 @@ spec:
     shop.ready("kafkatopic/shop.orders")?;
     shop.ready("kafkauser/app")?;
     shop.get("secret/app")?;
-    // The finalizers have to go before the namespace takes the Role with it.
+    // The finalizers must be removed before the Role is deleted with the namespace.
     shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
 }
 

@@ -6,7 +6,7 @@ use barnabas_crds::cluster::{Listener, ListenerAuthenticationType};
 
 use super::validate::Cluster;
 
-/// Who can log in.
+/// The clients that can authenticate to a listener.
 #[must_use]
 pub(super) fn open_to(listener: &Listener) -> String {
     let Some(authentication) = &listener.authentication else { return "everybody".to_owned() };

@@ -68,7 +68,7 @@ pub(crate) enum Unusable {
 pub(super) struct Given {
     /// The key, and the certificates for it.
     shown: sasl::Secret,
-    /// The authorities that clients know them by. Blank if the Secret has no `ca.crt`.
+    /// The CA certificates that clients verify them with. Blank if the Secret has no `ca.crt`.
     known_by: String,
     /// Whether the certificate is from a public CA that `ca.crt` does not lead to.
     has_unrelated_ca: bool,
@@ -162,7 +162,7 @@ pub(super) fn parent(found: Option<&Texts>, now: i64) -> Result<Parent, Unusable
     Ok(Parent::new(certificate, key)?)
 }
 
-/// What a certificate says that fits its key and is valid now.
+/// Parses a certificate, and checks that it matches its key and is valid now.
 fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> {
     let outline = pki::outline(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
     let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;

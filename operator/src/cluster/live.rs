@@ -22,7 +22,7 @@ pub(super) struct Live {
     pub defaults: BTreeMap<String, String>,
     /// The quotas of the default user, if the brokers report quotas.
     pub default_quotas: Option<DefaultQuotas>,
-    /// Those of them that would throttle the nodes or the operator.
+    /// The default quotas that would throttle the nodes or the operator.
     pub inherited_quotas: InheritedQuotas,
     pub quorum: Quorum,
     /// Whether the brokers are of a release without TLS.

@@ -36,7 +36,7 @@ pub(super) fn request(cluster: &Cluster, live: Option<&Live>) -> Option<Request>
     (!change.is_empty()).then_some(Request::SetDefaultQuotas { change, exempt })
 }
 
-/// The request that exempts the nodes and the operator from defaults, whoever set those. Without
+/// The request that exempts the nodes and the operator from all default quotas. Without
 /// TLS between nodes they are anonymous, like clients, and cannot be exempted.
 #[must_use]
 pub(super) fn exemption(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
@@ -140,9 +140,9 @@ mod tests {
     #[test]
     fn only_the_operators_defaults_are_removed_with_the_field() {
         let live = brokers_with(json!({"request_percentage": 50}));
-        let by_hand = with_spec(Value::Null, false);
-        assert_eq!(change(&by_hand, &live), Value::Null);
-        assert!(!status(&by_hand, Some(&live)).managed);
+        let unmanaged = with_spec(Value::Null, false);
+        assert_eq!(change(&unmanaged, &live), Value::Null);
+        assert!(!status(&unmanaged, Some(&live)).managed);
         let removed = with_spec(Value::Null, true);
         assert_eq!(change(&removed, &live), json!({"request_percentage": null}));
         assert!(status(&removed, None).managed, "an outage must not end the removal");

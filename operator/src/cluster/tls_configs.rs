@@ -1,6 +1,6 @@
 //! The TLS versions and cipher suites of `spec.config`. No I/O.
 //!
-//! They apply only to the listeners of the spec. On the ports between nodes, a change could leave
+//! Both apply only to the listeners of the spec. On the ports between nodes, a change could leave
 //! restarted nodes without a version or suite in common with the others or with the operator.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub(super) const PER_LISTENER: [&str; 2] = [PROTOCOLS, CIPHER_SUITES];
 
 type Configs = BTreeMap<String, String>;
 
-/// Those of [`PER_LISTENER`] that the spec sets, with their values.
+/// The [`PER_LISTENER`] configs that the spec sets, with their values.
 pub(super) fn of_spec(config: &Configs) -> impl Iterator<Item = (&'static str, &String)> {
     PER_LISTENER.into_iter().filter_map(|name| Some((name, config.get(name)?)))
 }

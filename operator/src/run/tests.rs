@@ -182,7 +182,7 @@ async fn an_operator_ends_when_it_is_asked_to_while_it_waits() {
 
 #[test]
 fn a_blank_namespace_counts_as_unknown() {
-    let first = |names: [Option<&str>; 3]| first_named(names.map(|it| it.map(str::to_owned)));
+    let first = |names: [Option<&str>; 3]| first_non_blank(names.map(|it| it.map(str::to_owned)));
     assert_eq!(first([Some(""), Some("system\n"), Some("leases")]).as_deref(), Some("system"));
     assert_eq!(first([None, None, Some("")]), None);
 }

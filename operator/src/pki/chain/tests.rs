@@ -45,11 +45,11 @@ fn the_chain_has_to_lead_to_a_trusted_ca() {
     assert_eq!(error(&[&leaf], &[&root, &issuing]), None);
     assert_eq!(error(&[&leaf], &[&issuing]), None);
     assert_eq!(error(&[&leaf], &[&root]), missing("issuing"));
-    let (other, namesake) = (issue("other", None, as_ca), issue("root", None, as_ca));
+    let (other, same_name) = (issue("other", None, as_ca), issue("root", None, as_ca));
     assert_eq!(error(&[&leaf, &issuing], &[&other]), missing("root"));
     assert_eq!(error(&[&leaf, &issuing, &root], &[&other]), missing("root"));
-    assert_eq!(error(&[&leaf, &issuing], &[&namesake]), Some(ChainError::Signature));
-    assert_eq!(error(&[&leaf, &issuing], &[&namesake, &root]), None);
+    assert_eq!(error(&[&leaf, &issuing], &[&same_name]), Some(ChainError::Signature));
+    assert_eq!(error(&[&leaf, &issuing], &[&same_name, &root]), None);
 }
 
 #[test]
