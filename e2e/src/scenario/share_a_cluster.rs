@@ -1,5 +1,7 @@
 //! Another namespace has topics and users of a cluster, as far as a KafkaTenant allows it.
 
+mod tenant_cli;
+
 use serde_json::{Value, json};
 
 use crate::failure::{Failure, Result};
@@ -71,6 +73,7 @@ spec:
     };
     stage.kubernetes.until("the KafkaTenant says what is used", READY_MAX, uses)?;
     by_command_line(stage, &shop.namespace)?;
+    tenant_cli::run(stage, shop, &own)?;
     reports_grants(stage, shop)?;
     let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
