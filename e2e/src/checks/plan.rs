@@ -68,6 +68,7 @@ pub(super) const SHARDS: &[Shard] = &[
         phases: &[Phase::alone(&["build", "growth", "partitions", "hostile", "cluster"])],
     },
     Shard { name: "suites", phases: &[Phase::alone(&["suites"])] },
+    Shard { name: "rdkafka", phases: &[Phase::alone(&["rdkafka"])] },
     Shard { name: "workspace", phases: &[Phase::alone(&["workspace"])] },
 ];
 

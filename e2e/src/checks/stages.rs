@@ -85,7 +85,8 @@ pub(super) const ALL: &[Stage] = &[
     stage("growth", "Many connections, groups and topics", growth),
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("clients", "Client matrix", client_matrix),
-    stage("suites", "Test suites of librdkafka and rdkafka", client_suites),
+    stage("suites", "Test suite of librdkafka", librdkafka_suite),
+    stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
     stage("commands", "The CLI against Barnabas and Apache Kafka", command_line),
     stage("page", "The developer page in a browser", dev_page),
     stage("rights", "ACL matrix, compared with Apache Kafka", access_control),
@@ -233,13 +234,14 @@ fn client_matrix() -> Result<Tally> {
     clients::run(&Target::Binary(&checkout::broker()?), &[])
 }
 
-fn client_suites() -> Result<Tally> {
-    let broker = checkout::released_broker()?;
-    let mut tally = Tally::default();
-    for (name, suite) in [("librdkafka", Suite::Librdkafka), ("rdkafka", Suite::Rdkafka)] {
-        tally.check(name, || suites::run(suite, &broker, &[]));
-    }
-    Ok(tally)
+fn librdkafka_suite() -> Result<Tally> {
+    suites::run(Suite::Librdkafka, &checkout::released_broker()?, &[])?;
+    Ok(Tally::ONE)
+}
+
+fn rdkafka_suite() -> Result<Tally> {
+    suites::run(Suite::Rdkafka, &checkout::released_broker()?, &[])?;
+    Ok(Tally::ONE)
 }
 
 fn leader_kill() -> Result<Tally> {

@@ -1,7 +1,9 @@
 //! The brokers that the tests need: most want one without security, some another.
 
+use std::collections::VecDeque;
 use std::path::Path;
-use std::slice;
+use std::sync::Mutex;
+use std::thread;
 
 use super::distance::Distance;
 use super::runner::{Runner, Test};
@@ -9,12 +11,19 @@ use super::{certificates, users};
 use crate::broker::Broker;
 use crate::clients::security::{self, AUTHORIZER, SCRAM_LOGIN, Security, Way};
 use crate::cluster::{Cluster, Plan};
-use crate::failure::Result;
+use crate::failure::{Failure, Result};
 use crate::ports;
 use crate::system::System;
 
-/// Tests that run side by side.
-const WORKERS: usize = 2;
+/// Concurrent tests of the plaintext round. They mostly wait, so there are more than cores.
+const WORKERS: usize = 8;
+/// Concurrent tests on one cluster of three brokers.
+const CLUSTER_WORKERS: usize = 3;
+/// Tests that take a minute or more, longest first. They start first, so that none ends up last.
+const LONG: [&str; 19] = [
+    "0113", "0170", "0172", "0184", "0174", "0171", "0178", "0177", "0173", "0176", "0077", "0033",
+    "0185", "0180", "0179", "0089", "0181", "0091", "0094",
+];
 /// Tests that need more than one broker, a distant one, or clients with security.
 const DEMANDING: [&str; 6] = ["0081", "0097", "0103", "0115", "0135", "0142"];
 /// Tests whose consumers use a group, as its members or for offsets alone. They run with both group
@@ -44,53 +53,114 @@ const PROPERTIES: &[&str] = &[
     "allow.everyone.if.no.acl.found=true",
 ];
 
-/// Runs the tests with these numbers.
+/// Runs the tests with these numbers. The rounds share no broker, so they run concurrently.
 pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Result<()> {
-    let security = Security::create(&runner.folder.join("security"))?;
-    one_broker(runner, binary, numbers, &security)?;
-    far_away(runner, binary)?;
-    without_auto_create(runner, binary)?;
-    replicated(runner, binary, &security)
+    let mut cases = cases(numbers);
+    cases.retain(|case| runner.wants(&case.test("")));
+    let workers = WORKERS.min(cases.len());
+    let queue = &Mutex::new(VecDeque::from(cases));
+    thread::scope(|scope| {
+        let mut rounds = Vec::new();
+        for worker in 0..workers {
+            rounds.push(scope.spawn(move || plaintext(runner, binary, worker, queue)));
+        }
+        for way in PASSWORDS {
+            rounds.push(scope.spawn(move || admin(runner, binary, way, |test| test)));
+        }
+        rounds.push(
+            scope.spawn(move || admin(runner, binary, Way::Plain, Test::with_consumer_protocol)),
+        );
+        rounds.push(scope.spawn(move || replicated(runner, binary)));
+        rounds.push(scope.spawn(move || {
+            without_auto_create(runner, binary)?;
+            far_away(runner, binary)?;
+            with_certificates(runner, binary)
+        }));
+        rounds.into_iter().try_for_each(|round| {
+            round.join().unwrap_or_else(|_| Err(Failure::new("a round panicked")))
+        })
+    })
 }
 
-fn one_broker(
-    runner: &Runner<'_>,
-    binary: &Path,
-    numbers: &[String],
-    security: &Security,
-) -> Result<()> {
+/// A test that can run on the broker of any worker.
+struct Case<'a> {
+    number: &'a str,
+    has_consumer_protocol: bool,
+}
+
+impl Case<'_> {
+    fn test(&self, bootstrap: &str) -> Test {
+        let test = Test::plaintext(self.number, bootstrap);
+        if self.has_consumer_protocol { test.with_consumer_protocol() } else { test }
+    }
+}
+
+/// The tests that need only a plaintext listener, longest first.
+fn cases(numbers: &[String]) -> Vec<Case<'_>> {
+    let plaintext = numbers.iter().map(String::as_str).filter(|number| !DEMANDING.contains(number));
+    let classic = plaintext.map(|number| Case { number, has_consumer_protocol: false });
+    let groups = GROUPS.map(|number| Case { number, has_consumer_protocol: true });
+    let mut cases: Vec<Case<'_>> = classic.chain(groups).collect();
+    cases.sort_by_key(|case| LONG.iter().position(|it| *it == case.number).unwrap_or(LONG.len()));
+    cases
+}
+
+/// Starts a broker with all listeners and users of `security`, in the same directory.
+fn one_broker(runner: &Runner<'_>, binary: &Path, security: &Security) -> Result<Broker> {
     let mut properties = security.properties();
     properties.extend(certificates::properties(security, runner.built)?);
     let properties: Vec<&str> =
         properties.iter().map(String::as_str).chain(PROPERTIES.iter().copied()).collect();
-    let folder = runner.folder.join("broker");
-    let mut broker = Broker::start_on(security.plaintext, binary, &folder, &properties)?;
-    let bootstrap = broker.bootstrap();
-    users::add(slice::from_ref(&bootstrap))?;
-    let plaintext = numbers.iter().filter(|number| !DEMANDING.contains(&number.as_str()));
-    let classic = plaintext.map(|number| Test::plaintext(number, &bootstrap));
-    let groups =
-        GROUPS.iter().map(|number| Test::plaintext(number, &bootstrap).with_consumer_protocol());
-    runner.run(classic.chain(groups).collect(), WORKERS);
-    let mut admins = PASSWORDS.map(|way| login("0081", way, security)).to_vec();
-    admins.push(login("0081", Way::Plain, security).with_consumer_protocol());
-    // One after the other, for 0081 changes what everybody may do with the cluster.
-    runner.run(admins, 1);
-    with_certificates(runner, security)?;
+    let folder = security.folder().join("broker");
+    let broker = Broker::start_on(security.plaintext, binary, &folder, &properties)?;
+    users::add(&[broker.bootstrap()])?;
+    Ok(broker)
+}
+
+/// Runs tests from the queue one at a time, on the worker's own broker: some tests use the same
+/// group ids.
+fn plaintext(
+    runner: &Runner<'_>,
+    binary: &Path,
+    worker: usize,
+    queue: &Mutex<VecDeque<Case<'_>>>,
+) -> Result<()> {
+    let security = Security::create(&runner.folder.join(format!("worker-{worker}")))?;
+    let mut broker = one_broker(runner, binary, &security)?;
+    let next = || queue.lock().ok().and_then(|mut queue| queue.pop_front());
+    while let Some(case) = next() {
+        runner.run(vec![case.test(&broker.bootstrap())], 1);
+    }
     broker.terminate()
 }
 
-fn with_certificates(runner: &Runner<'_>, security: &Security) -> Result<()> {
+/// Runs a variant of 0081 on its own broker, because it changes the cluster's ACLs and configs.
+fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test) -> Result<()> {
+    let folder = tempfile::tempdir_in(runner.folder)?;
+    let security = Security::create(&folder.path().join("security"))?;
+    let test = variant(login("0081", way, &security));
+    if !runner.wants(&test) {
+        return Ok(());
+    }
+    let mut broker = one_broker(runner, binary, &security)?;
+    runner.run(vec![test], 1);
+    broker.terminate()
+}
+
+fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+    let security = Security::create(&runner.folder.join("certificates"))?;
     let (requested, required) = (Distance::to(security.tls)?, Distance::to(security.mtls)?);
     let tests = vec![
-        certificates::test(security, "requested", &requested.address()),
-        certificates::test(security, "required", &required.address()),
+        certificates::test(&security, "requested", &requested.address()),
+        certificates::test(&security, "required", &required.address()),
     ];
-    if tests.iter().any(|test| runner.wants(test)) {
-        certificates::convert(security.folder())?;
-        runner.run(tests, 1);
+    if !tests.iter().any(|test| runner.wants(test)) {
+        return Ok(());
     }
-    Ok(())
+    certificates::convert(security.folder())?;
+    let mut broker = one_broker(runner, binary, &security)?;
+    runner.run(tests, 1);
+    broker.terminate()
 }
 
 /// Tests that fail if an answer comes within a millisecond or two.
@@ -140,7 +210,8 @@ fn without_auto_create(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 
 /// Tests of transactions and of passwords. The brokers speak SASL among themselves, and understand
 /// clients without it.
-fn replicated(runner: &Runner<'_>, binary: &Path, security: &Security) -> Result<()> {
+fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+    let security = Security::create(&runner.folder.join("replicated"))?;
     let plain = security::plain_users();
     let scram = format!("{SCRAM_LOGIN};");
     let (keystore, authorities) = (security.keystore(), security.authorities());
@@ -158,7 +229,7 @@ fn replicated(runner: &Runner<'_>, binary: &Path, security: &Security) -> Result
     ];
     three_brokers(runner, binary, &properties, users::add, |bootstrap| {
         let secured = |number, way| {
-            let mut test = login(number, way, security);
+            let mut test = login(number, way, &security);
             // The last of two lines counts.
             test.settings += &format!("bootstrap.servers={bootstrap}\n");
             test
@@ -193,7 +264,7 @@ fn three_brokers(
     let bootstrap = cluster.bootstrap();
     prepare(&bootstrap)?;
     for list in tests(&bootstrap.join(",")) {
-        runner.run(list, WORKERS);
+        runner.run(list, CLUSTER_WORKERS);
     }
     Ok(())
 }
@@ -205,5 +276,19 @@ fn login(number: &str, way: Way, security: &Security) -> Test {
         number: number.to_owned(),
         settings: security.settings(way, ""),
         environment: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_tests_come_first_and_none_is_lost() {
+        let numbers = ["0001", "0081", "0113", "0170"].map(str::to_owned);
+        let names: Vec<String> = cases(&numbers).iter().map(|case| case.test("").name).collect();
+        assert_eq!(names[..3], ["0113", "0113 consumer", "0170"]);
+        assert!(names.iter().any(|name| name == "0001"));
+        assert_eq!(names.len(), 3 + GROUPS.len());
     }
 }

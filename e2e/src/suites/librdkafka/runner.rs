@@ -118,7 +118,7 @@ impl Runner<'_> {
                 }
                 Ok(Outcome::Skipped(reason)) => println!("skip  {}: {reason}", test.name),
                 Err(error) => {
-                    println!("FAIL  {} ({seconds:.1} s)", test.name);
+                    println!("FAIL  {} ({seconds:.1} s): {error}", test.name);
                     verdict.failed.push(format!("{}: {error}", test.name));
                 }
             }
