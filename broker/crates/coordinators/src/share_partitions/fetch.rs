@@ -15,7 +15,7 @@ use tokio::sync::futures::Notified;
 use super::leading::Leading;
 use super::read_batches::ReadBatches;
 use super::rules::GroupRules;
-use super::{Led, SharePartitions};
+use super::{Led, SharePartitions, key};
 
 /// The most bytes that one answer holds in memory; a single larger batch is sent all the same.
 const BYTES_MAX: usize = 1 << 20;
@@ -96,17 +96,20 @@ impl SharePartitions {
         if asked.records <= 0 || asked.max_bytes == 0 {
             return partitions.iter().map(|_| Ok(Fetched::default())).collect();
         }
+        let was_loaded: Vec<bool> =
+            partitions.iter().map(|partition| self.is_loaded(asked.group_id, *partition)).collect();
         loop {
             let led: Vec<Led> =
                 partitions.iter().map(|partition| self.lead(asked.group_id, *partition)).collect();
             // From here on, no change is missed.
             let changes = led.iter().flatten().map(|leading| Box::pin(leading.changed())).collect();
             let rules = self.rules(asked.group_id);
-            let looks = self.look(asked, &rules, &led);
+            let mut looks = self.look(asked, &rules, &led);
             let is_over = self.partitions.clock().monotonic_ms() >= asked.deadline_ms;
             let bytes: usize = looks.iter().map(Look::bytes).sum();
             let is_enough = bytes as u64 >= asked.awaited_bytes();
             if is_over || is_enough || looks.iter().any(Look::is_final) {
+                defer_newly_loaded(&mut looks, &was_loaded, asked.awaited_bytes());
                 let fetched = self.take(asked, &rules, &led, looks);
                 let is_answer = |fetched: &Result<Fetched, ErrorCode>| {
                     !fetched.as_ref().is_ok_and(|fetched| fetched.acquired.is_empty())
@@ -120,6 +123,10 @@ impl SharePartitions {
             }
             self.wait(asked, &led, &looks, changes).await;
         }
+    }
+
+    fn is_loaded(&self, group_id: &str, partition: TopicPartition) -> bool {
+        self.led().get(&key(group_id, partition)).is_some_and(|leading| leading.is_active())
     }
 
     /// Finds records, without giving them to anybody yet.
@@ -258,6 +265,24 @@ impl SharePartitions {
             biased;
             () = any(changes) => {}
             () = waiters.fetch(waits.collect(), min_bytes, until_ms, progress) => {}
+        }
+    }
+}
+
+/// Leaves partitions that were loaded during this fetch to the next one, once the response has
+/// `awaited_bytes`. A fetch thus ends with the first load that satisfies it, as in Apache Kafka,
+/// even if other loads finish before its task runs. librdkafka's test 0179 relies on that.
+fn defer_newly_loaded(looks: &mut [Look], was_loaded: &[bool], awaited_bytes: u64) {
+    let loaded = looks.iter().zip(was_loaded).filter(|(_, was_loaded)| **was_loaded);
+    let mut bytes: usize = loaded.map(|(look, _)| look.bytes()).sum();
+    for (look, was_loaded) in looks.iter_mut().zip(was_loaded) {
+        if *was_loaded || look.bytes() == 0 {
+            continue;
+        }
+        if bytes as u64 >= awaited_bytes {
+            *look = Look::Nothing;
+        } else {
+            bytes += look.bytes();
         }
     }
 }

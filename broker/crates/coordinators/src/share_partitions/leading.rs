@@ -55,6 +55,11 @@ impl Leading {
         !self.replica.is_offline() && self.replica.inspect(|core| core.leads_since(since))
     }
 
+    /// Whether the state has been loaded and is still valid.
+    pub(super) fn is_active(&self) -> bool {
+        matches!(*self.state(), LeaderState::Active(_))
+    }
+
     /// Why nobody can use it any longer.
     pub(super) fn failure(&self) -> Option<ErrorCode> {
         match &*self.state() {

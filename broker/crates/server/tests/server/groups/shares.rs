@@ -344,6 +344,43 @@ async fn an_answer_leaves_records_of_many_partitions_to_the_next() {
 }
 
 #[tokio::test]
+async fn a_fetch_ends_with_the_first_loaded_partitions_that_reach_min_bytes() {
+    // Each partition has one batch of between 1,000 and 2,000 bytes.
+    for (min_bytes, expected) in [(1, 1), (2_000, 2)] {
+        let broker = start().await;
+        let (name, topic_id) = ("cold", Uuid([5; 16]));
+        broker.apply(records::topic(name, topic_id, 3, &[NODE])).await;
+        for partition in 0..3 {
+            let state = NewState { partition, state_epoch: 1, start_offset: 0 };
+            initialize_in(&broker, topic_id, state).await;
+            produce_to(&broker, (name, topic_id, partition), 100).await;
+        }
+        let asked = (0..3).map(|partition_index| FetchPartition {
+            partition_index,
+            acknowledgement_batches: Vec::new(),
+        });
+        let mut next = ShareFetchRequest {
+            min_bytes,
+            max_records: 1_000,
+            topics: vec![FetchTopic { topic_id, partitions: asked.collect() }],
+            ..request("a", 0, &[])
+        };
+        let mut counts = Vec::new();
+        while counts.iter().sum::<usize>() < 3 {
+            let response = broker.ask(newest::<ShareFetchRequest>(), &next).await;
+            assert_eq!(response.error_code, ErrorCode::NONE);
+            let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+            let count = partitions.filter(|it| !it.acquired_records.is_empty()).count();
+            assert!(count > 0, "{response:?}");
+            counts.push(count);
+            next.share_session_epoch += 1;
+            next.min_bytes = 1;
+        }
+        assert_eq!(counts[0], expected, "min_bytes {min_bytes}");
+    }
+}
+
+#[tokio::test]
 async fn only_its_member_acknowledges_a_record() {
     let broker = start().await;
     produce(&broker, 1).await;
