@@ -165,10 +165,24 @@ impl Replica {
         }
     }
 
+    /// Where to truncate so that the log agrees with a leader from which it diverges at `offset`.
+    ///
+    /// After an unclean election that can be below the cleaner checkpoint. Compaction has then
+    /// removed values that are the newest again, so the whole log is fetched anew. A member of the
+    /// ISR keeps its records: it could be elected before it has them back.
+    fn truncation_point(&self, offset: i64) -> i64 {
+        let cleaned = self.dir().checkpoints.of(self.log.partition()).cleaned;
+        if offset < cleaned.min(self.log.end_offset()) && !self.core().is_in_isr() {
+            offset.min(self.log.start_offset())
+        } else {
+            offset
+        }
+    }
+
     fn cut_at(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
         let before = self.log.end_offset();
         let high_watermark = self.high_watermark();
-        let cut = self.cut(offset, clock);
+        let cut = self.cut(self.truncation_point(offset), clock);
         // Also after a failure: it may have been cut, and only its checkpoint not written.
         let end = self.log.end_offset();
         let mut core = self.core_to_change();
@@ -255,8 +269,10 @@ impl LogEpochs for Epochs<'_> {
 #[cfg(test)]
 mod tests {
     use barnabas_records::{BatchBuilder, BatchOptions};
+    use barnabas_storage::SimDisk;
 
     use super::*;
+    use crate::fixture::{DIR_ID, KEY, apply, start};
 
     fn batch(base_offset: i64) -> Vec<u8> {
         let mut builder = BatchBuilder::new(BatchOptions::default());
@@ -273,5 +289,27 @@ mod tests {
         assert_eq!(missing(&sent, 5, 7), batch(7), "two were, and the sync failed");
         assert_eq!(missing(&sent, 5, 8), Bytes::new());
         assert_eq!(missing(&sent, 8, 8), sent, "asked for what is missing: to be refused");
+    }
+
+    /// The log end after a follower with 5 records, compacted below `cleaned`, is truncated to 3.
+    async fn truncated_end(cleaned: i64, isr: &[i32]) -> i64 {
+        let partitions = start(&SimDisk::new(0), Vec::new());
+        partitions.set_started();
+        partitions.remove_strays().await;
+        apply(&partitions, DIR_ID, isr).await;
+        let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+        let records = Bytes::from((0..5).flat_map(batch).collect::<Vec<u8>>());
+        replica.store(&records, 0, clock).unwrap();
+        replica.dir().checkpoints.cleaned(replica.log.partition(), cleaned, || false).unwrap();
+        let (_, asked) = replica.following().unwrap();
+        assert_eq!(asked.offset, 5);
+        replica.fit(asked, Fit::Cut(3), clock).unwrap().offset
+    }
+
+    #[tokio::test]
+    async fn a_follower_that_is_truncated_below_its_cleaner_checkpoint_fetches_everything_again() {
+        assert_eq!(truncated_end(4, &[2]).await, 0);
+        assert_eq!(truncated_end(3, &[2]).await, 3, "no removed record was used by a compaction");
+        assert_eq!(truncated_end(4, &[2, 1]).await, 3, "a member of the ISR keeps its records");
     }
 }

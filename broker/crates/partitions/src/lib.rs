@@ -13,6 +13,8 @@ mod deletion;
 mod directory;
 mod directory_failure;
 mod fault;
+#[cfg(test)]
+mod fixture;
 mod flushes;
 pub mod follower;
 mod follower_log;

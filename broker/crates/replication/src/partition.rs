@@ -169,6 +169,8 @@ pub struct Partition {
     min_insync_replicas: usize,
     replicas: Vec<NodeId>,
     adding: Vec<NodeId>,
+    /// Whether the metadata lists this replica in the ISR.
+    is_in_isr: bool,
     leader: Option<NodeId>,
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
@@ -189,6 +191,7 @@ impl Partition {
             min_insync_replicas,
             replicas: Vec::new(),
             adding: Vec::new(),
+            is_in_isr: false,
             leader: None,
             leader_epoch: LeaderEpoch(-1),
             partition_epoch: PartitionEpoch(-1),
@@ -216,6 +219,7 @@ impl Partition {
         self.leader = metadata.leader;
         self.replicas.clone_from(&metadata.replicas);
         self.adding.clone_from(&metadata.adding);
+        self.is_in_isr = metadata.isr.contains(&self.config.node);
         if new_epoch {
             // After an unclean election the same offsets may hold other records.
             self.leader_removal_bound = UNKNOWN_OFFSET;
@@ -455,6 +459,12 @@ impl Partition {
     #[must_use]
     pub fn isr(&self) -> Vec<NodeId> {
         self.leading.as_ref().map_or_else(Vec::new, Leader::committed)
+    }
+
+    /// Whether the last metadata lists this replica in the ISR.
+    #[must_use]
+    pub fn is_in_isr(&self) -> bool {
+        self.is_in_isr
     }
 
     /// Whether appends wait for this follower of ours, which fetches from this offset: it is in

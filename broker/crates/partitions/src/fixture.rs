@@ -1,0 +1,53 @@
+//! A broker with one replica on a simulated disk, for tests.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use barnabas_metadata::Image;
+use barnabas_metadata::image::{Delta, Provenance};
+use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord, PartitionRecord, TopicRecord};
+use barnabas_metrics::Metrics;
+use barnabas_replication::{Config, NodeId};
+use barnabas_runtime::SystemClock;
+use barnabas_storage::{Disk, SimDisk};
+use barnabas_wire::Uuid;
+
+use crate::{LogDir, PartitionKey, Partitions};
+
+pub(crate) const DIR: &str = "/data";
+pub(crate) const DIR_ID: Uuid = Uuid([7; 16]);
+pub(crate) const KEY: PartitionKey = PartitionKey { topic: Uuid([9; 16]), partition: 0 };
+
+/// Broker 1, not registered yet.
+pub(crate) fn start(disk: &SimDisk, absent: Vec<PathBuf>) -> Arc<Partitions> {
+    disk.create_dir(Path::new(DIR)).unwrap();
+    let dir = LogDir::open(Arc::new(disk.clone()), Path::new(DIR), DIR_ID, 1).unwrap();
+    let config =
+        Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
+    let (clock, metrics) = (Arc::new(SystemClock::default()), Arc::new(Metrics::new()));
+    Arc::new(Partitions::new(config, clock, Arc::default(), vec![Arc::new(dir)], absent, metrics))
+}
+
+/// Applies `t-0` on brokers 1 and 2, led by the first member of the ISR. Any other is in the ELR.
+pub(crate) async fn apply(partitions: &Arc<Partitions>, directory: Uuid, isr: &[i32]) {
+    let partition = PartitionRecord {
+        topic_id: KEY.topic,
+        partition_id: KEY.partition,
+        replicas: vec![1, 2],
+        directories: vec![directory, Uuid([8; 16])],
+        isr: isr.to_vec(),
+        eligible_leader_replicas: Some((1..=2).filter(|id| !isr.contains(id)).collect()),
+        leader: isr[0],
+        ..PartitionRecord::default()
+    };
+    let version = FeatureLevelRecord { name: "metadata.version".into(), feature_level: 23 };
+    let topic = TopicRecord { name: "t".into(), topic_id: KEY.topic };
+    let image = Image::default();
+    let mut delta = Delta::new(&image);
+    for record in [MetadataRecord::from(version), topic.into(), partition.into()] {
+        delta.replay(&record).unwrap();
+    }
+    let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
+    let (image, changes) = delta.finish(provenance);
+    partitions.apply(&image, &changes).await;
+}
