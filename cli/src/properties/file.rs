@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use barnabas_properties::{JaasFile, JavaOptions, decode, decode_as_java};
+use barnabas_properties::{JaasFile, JavaOptions, broken_continuation, decode, decode_as_java};
 use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::{LoginModule, Mechanism};
 
@@ -132,18 +132,6 @@ fn client_login(path: &Path, options: &JavaOptions) -> std::result::Result<Strin
     }
 }
 
-/// The first line, from 1, whose final backslash escapes a blank instead of the line end. Java ends
-/// the value there, and takes its rest for other configs.
-fn broken_continuation(text: &str) -> Option<usize> {
-    let is_broken = |line: &str| {
-        let trimmed = line.trim_end_matches([' ', '\t']);
-        let backslashes = trimmed.len() - trimmed.trim_end_matches('\\').len();
-        let is_comment = line.trim_start().starts_with(['#', '!']);
-        trimmed.len() < line.len() && backslashes % 2 == 1 && !is_comment
-    };
-    text.lines().position(is_broken).map(|index| index + 1)
-}
-
 /// The ASCII letters of a name, in lower case.
 fn letters(name: &str) -> String {
     name.chars().filter(char::is_ascii_alphabetic).map(|it| it.to_ascii_lowercase()).collect()
@@ -184,14 +172,6 @@ mod tests {
             assert_eq!(properties.protocol().unwrap(), SecurityProtocol::SaslSsl, "{index}");
             assert_eq!(properties.get("sasl.mechanism"), Some("SCRAM-SHA-512"), "{index}");
             assert!(properties.logs_in_as("app", "päss"), "{index}");
-        }
-    }
-
-    #[test]
-    fn blanks_after_a_continuation_backslash_are_found() {
-        assert_eq!(broken_continuation("a=1\nb=2,\\ \t\n 3\n"), Some(2));
-        for text in ["a=1,\\\n 2 \n", "a=C:\\\\ \nb=2", "# a=1,\\ \nb=2"] {
-            assert_eq!(broken_continuation(text), None, "{text:?}");
         }
     }
 

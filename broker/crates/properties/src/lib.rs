@@ -57,6 +57,18 @@ pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
     Ok(properties)
 }
 
+/// The first line, from 1, whose final backslash escapes a blank instead of the line end. Java ends
+/// the value there, and takes its rest for other configs.
+#[must_use]
+pub fn broken_continuation(text: &str) -> Option<usize> {
+    let is_broken = |line: &str| {
+        let trimmed = line.trim_end_matches(is_blank);
+        let is_comment = line.trim_start_matches(is_blank).starts_with(['#', '!']);
+        trimmed.len() < line.len() && goes_on(trimmed) && !is_comment
+    };
+    encoding::lines(text).position(is_broken).map(|index| index + 1)
+}
+
 struct Pair {
     name: String,
     value: String,
@@ -191,5 +203,13 @@ mod tests {
         let properties = parse("a=1\n\nb=\\\n2\r\nc=3\n").expect("well formed");
         let lines: Vec<_> = properties.iter().map(|p| (p.name.as_str(), p.line)).collect();
         assert_eq!(lines, [("a", 1), ("b", 3), ("c", 5)]);
+    }
+
+    #[test]
+    fn blanks_after_a_continuation_backslash_are_found() {
+        assert_eq!(broken_continuation("a=1\nb=2,\\ \t\n 3\n"), Some(2));
+        for text in ["a=1,\\\n 2 \n", "a=C:\\\\ \nb=2", "# a=1,\\ \nb=2"] {
+            assert_eq!(broken_continuation(text), None, "{text:?}");
+        }
     }
 }

@@ -61,6 +61,17 @@ pub enum SettingsError {
         /// Where and why.
         source: SyntaxError,
     },
+    /// A setting is rejected in a file with a continuation line that does not continue.
+    #[error(
+        "{source}; line {line} has blanks after its final backslash, so its value does not \
+         continue on the next line: remove them"
+    )]
+    Continuation {
+        /// The line with the backslash, from 1.
+        line: usize,
+        /// Why the setting is rejected.
+        source: Box<SettingsError>,
+    },
     /// An override has no `=`.
     #[error("--override {0}: expected name=value")]
     Override(String),

@@ -8,7 +8,7 @@ use barnabas_metadata::config::{
     ConfigError, ConfigType, Scope, Support, Value, canonical, check, definition, find, foreign,
     lookup, repeated_items,
 };
-use barnabas_properties::{JavaOptions, decode, decode_as_java};
+use barnabas_properties::{JavaOptions, broken_continuation, decode, decode_as_java};
 
 use super::error::{Origin, SettingsError};
 use super::jaas::ServerJaas;
@@ -86,7 +86,12 @@ impl Settings {
             .map_err(|source| SettingsError::Syntax { path: path.to_owned(), source })?;
         for property in properties {
             let origin = Origin::File { path: path.to_owned(), line: property.line };
-            settings.set(&property.name, &property.value, origin)?;
+            settings.set(&property.name, &property.value, origin).map_err(|error| {
+                match broken_continuation(text) {
+                    Some(line) => SettingsError::Continuation { line, source: Box::new(error) },
+                    None => error,
+                }
+            })?;
         }
         Ok(settings)
     }

@@ -146,6 +146,12 @@ fn errors_say_where_and_what_to_do() {
 }
 
 #[test]
+fn blanks_after_a_continuation_backslash_are_named_as_the_cause() {
+    let error = refusal("log.dirs=/a,\\ \n  /b\n");
+    assert!(error.contains("has blanks after its final backslash"), "{error}");
+}
+
+#[test]
 fn what_a_list_names_twice_counts_once() {
     let extra = "process.roles=broker,controller,broker\nlog.dirs=/a,/b,/a\n\
         listeners=PLAINTEXT://:9092,CONTROLLER://:9093,PLAINTEXT://:9092\n\
