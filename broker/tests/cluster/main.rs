@@ -9,6 +9,8 @@ mod groups;
 mod metadata;
 mod new_leader;
 mod nodes;
+#[path = "../support/ports.rs"]
+mod ports;
 mod quotas;
 mod tls;
 mod tokens;

@@ -1,7 +1,6 @@
 //! The processes.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -10,6 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::client::Client;
+use crate::ports::reserved_address;
 
 pub(crate) const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 /// Ids of the metadata directories, by node.
@@ -57,7 +57,7 @@ impl Nodes {
         user: Option<&'static str>,
     ) -> Self {
         let dir = TempDir::new().expect("a directory");
-        let [a, b, c, d, e, f] = free_ports();
+        let [a, b, c, d, e, f] = [(); 6].map(|()| reserved_address().port());
         let (clients, controllers) = ([a, b, c], [d, e, f]);
         let addresses = controllers.map(|port| format!("127.0.0.1:{port}"));
         let is = |id: usize, role: &str| roles[id].split(',').any(|known| known == role);
@@ -243,12 +243,6 @@ impl Drop for Nodes {
 
 fn index(id: i32) -> usize {
     usize::try_from(id).expect("an id of a node")
-}
-
-/// Ports that nobody had a moment ago: the addresses of voters must be known before they start.
-fn free_ports() -> [u16; 6] {
-    let listeners = [(); 6].map(|()| TcpListener::bind("127.0.0.1:0").expect("binds"));
-    listeners.map(|listener| listener.local_addr().expect("bound").port())
 }
 
 /// Waits until it is so.

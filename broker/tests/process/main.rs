@@ -8,6 +8,8 @@ mod container;
 mod dev;
 mod disks;
 mod metadata;
+#[path = "../support/ports.rs"]
+mod ports;
 
 use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};
@@ -104,9 +106,7 @@ fn a_broker_that_stops_while_it_waits_for_its_quorum_leaves_its_logs_clean() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("binds");
     let other = silent.local_addr().expect("bound");
     let voters = format!("controller.quorum.voters=1@127.0.0.1:0,2@{other}");
-    let free = TcpListener::bind("127.0.0.1:0").expect("binds");
-    let http = free.local_addr().expect("bound");
-    drop(free);
+    let http = ports::reserved_address();
     let child = broker(&["dev", "--port", "0", "--http", &http.to_string()])
         .args(["--dir", &data.display().to_string(), "--override", &voters])
         .spawn()

@@ -22,6 +22,7 @@ use tempfile::TempDir;
 
 use crate::configs::Client;
 use crate::dev::Dev;
+use crate::ports::reserved_address;
 use crate::{CLUSTER, broker, output, properties, refusal};
 
 const LOG: &str = "__cluster_metadata-0";
@@ -53,10 +54,6 @@ fn metadata(node: &Dev) -> MetadataResponse {
 
 fn start_failure(data: &Path) -> String {
     refusal(&["dev", "--port", "0", "--dir", &data.display().to_string()])
-}
-
-fn free_address() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("binds")
 }
 
 /// The data directory of a node of [`CLUSTER`].
@@ -224,7 +221,7 @@ fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
 
 #[test]
 fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
-    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
+    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
     let first = controller(&dir, address, address);
     let mut limited = Command::new("sh");
     let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" \"$@\"";
@@ -244,7 +241,7 @@ fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
 
 #[test]
 fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up() {
-    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
+    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
     let (proxy, is_blocking) = start_proxy(address);
     let first = controller(&dir, address, proxy);
     let mut second = second_broker(broker(&[]), &dir, proxy);
@@ -265,8 +262,8 @@ fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up
 
 #[test]
 fn a_controller_with_nobody_to_ask_says_so() {
-    let (dir, address) = (TempDir::new().expect("a directory"), free_address());
-    let http = free_address();
+    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
+    let http = reserved_address();
     let alone = format!(
         "process.roles=controller\nlisteners=CONTROLLER://{address}\ncontroller.quorum.voters=\n\
          controller.quorum.bootstrap.servers={address}\nbarnabas.http.listener={http}\n"

@@ -1,0 +1,20 @@
+//! Addresses that must be known before a node starts.
+
+use std::net::SocketAddr;
+
+use tokio::net::TcpSocket;
+
+/// A loopback address that only a node can take while the tests run.
+///
+/// A socket stays bound to it without listening. Linux then gives the port to no other socket or
+/// outgoing connection, but a node can bind it with `SO_REUSEADDR`, also after a restart.
+pub(crate) fn reserved_address() -> SocketAddr {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.set_reuseaddr(true).expect("a supported option");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("binds");
+    let address = socket.local_addr().expect("bound");
+    if cfg!(target_os = "linux") {
+        std::mem::forget(socket);
+    }
+    address
+}
