@@ -247,7 +247,8 @@ mod tests {
         let folder = tempfile::tempdir()?;
         let desk = Desk::new(folder.path(), Vec::new());
         // The shell writes the file itself: `timeout` would end another program, too.
-        let going = desk.start("trap 'echo >ended' EXIT; echo begun; sleep 1000 & wait")?;
+        // It sends SIGTERM twice, and the second one would interrupt a trap on EXIT.
+        let going = desk.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
         going.prints("begun")?;
         assert!(!folder.path().join("ended").exists());
         drop(going);
