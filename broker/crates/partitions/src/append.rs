@@ -8,7 +8,7 @@ use barnabas_records::validation::validate;
 use barnabas_records::{BatchHeader, EncodedBatch, ProducerFields, Rules};
 use barnabas_replication::{LeaderEpoch, Progress};
 use barnabas_runtime::{Clock, Unpoisoned};
-use barnabas_storage::{AppendError, AppendInfo, Appended, Origin};
+use barnabas_storage::{AppendError, AppendInfo, Appended, Origin, ProducerError};
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
@@ -120,7 +120,7 @@ impl Replica {
         let validated = validate(records, &rules, now_ms)?;
         let source = Source { origin: Origin::Client, acks_all, leader_epoch: None };
         let SilentAppend { info, leader_epoch, acknowledged, advance } =
-            self.append_quietly(&[validated.batch], source, guard, &|| true, clock)?;
+            self.append_in_sequence(validated.batch, source, guard, clock)?;
         Ok(Produced {
             info,
             leader_epoch,
@@ -129,6 +129,38 @@ impl Replica {
             required_offset: info.last_offset + 1,
             acknowledged,
             advance,
+        })
+    }
+
+    /// Appends a client's batch, unless it would overtake the rejected first batch of its producer.
+    /// Verification does the same for transactions.
+    fn append_in_sequence(
+        &self,
+        batch: EncodedBatch,
+        source: Source,
+        guard: Option<VerificationGuard>,
+        clock: &dyn Clock,
+    ) -> Result<SilentAppend, Fault> {
+        let header = batch.header();
+        let append = || self.append_quietly(&[batch], source, guard, &|| true, clock);
+        if header.producer_id < 0 || header.is_transactional() {
+            return append();
+        }
+        let (fields, now_ms) = (ProducerFields::from(&header), clock.monotonic_ms());
+        let is_unknown = || self.known(fields.id).is_none();
+        let is_held_back = self.first_batches.lock().unpoisoned().holds_back(fields, now_ms);
+        if is_held_back && is_unknown() {
+            self.may_append(source)?;
+            let (producer_id, sequence) = (fields.id, fields.base_sequence);
+            let error = ProducerError::OutOfOrderSequence { producer_id, sequence, last: -1 };
+            return Err(AppendError::from(error).into());
+        }
+        append().inspect_err(|fault| {
+            // A batch that the log itself rejects is not sent again.
+            let is_final = matches!(fault, Fault::Append(_)) && fault.disk().is_none();
+            if !is_final && is_unknown() {
+                self.first_batches.lock().unpoisoned().rejected(fields, now_ms);
+            }
         })
     }
 

@@ -13,6 +13,7 @@ mod deletion;
 mod directory;
 mod directory_failure;
 mod fault;
+mod first_batches;
 #[cfg(test)]
 mod fixture;
 mod flushes;

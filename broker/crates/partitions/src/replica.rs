@@ -12,6 +12,7 @@ use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
 use crate::deletion::Delete;
+use crate::first_batches::FirstBatches;
 use crate::verification::Verifications;
 use crate::watch::Watcher;
 use crate::{Fault, LogDir, PartitionKey, Purpose, Settings};
@@ -35,6 +36,8 @@ pub struct Replica {
     pub(super) watchers: Mutex<Vec<Watcher>>,
     /// Transactions that clients are about to write to.
     pub(super) verifications: Mutex<Verifications>,
+    /// Idempotent producers whose first batch was rejected.
+    pub(super) first_batches: Mutex<FirstBatches>,
     /// What is counted of its topic.
     pub counters: Arc<TopicCounters>,
     /// Records appended since the last sync, for `flush.messages`.
@@ -76,6 +79,7 @@ impl Replica {
             core: Mutex::new(core),
             watchers: Mutex::default(),
             verifications: Mutex::default(),
+            first_batches: Mutex::default(),
             counters,
             unflushed: AtomicI64::new(0),
             has_readers: AtomicBool::new(false),

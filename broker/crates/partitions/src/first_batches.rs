@@ -1,0 +1,113 @@
+//! Keeps the first batches of an idempotent producer in order.
+//!
+//! A log accepts any sequence from a producer that it does not know, because the producer's state
+//! may have expired. If the first batch is rejected, for example while the ISR is too small, a
+//! later one that is already in flight must not be appended before its retry.
+
+use std::collections::BTreeMap;
+
+use barnabas_records::ProducerFields;
+
+/// Producers that a partition tracks. Past it, the one with the lowest id is forgotten.
+const PRODUCERS_MAX: usize = 1_000;
+/// How long a rejection holds back later batches, ms: the default request timeout of producers.
+const HOLD_MS: i64 = 30_000;
+
+/// The lowest rejected batch of each producer that the log does not know yet.
+#[derive(Debug, Default)]
+pub(super) struct FirstBatches {
+    by_producer: BTreeMap<i64, Rejection>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Rejection {
+    epoch: i16,
+    sequence: i32,
+    expires_ms: i64,
+}
+
+impl FirstBatches {
+    /// Records that a batch was rejected with an error that its producer retries.
+    pub(super) fn rejected(&mut self, batch: ProducerFields, now_ms: i64) {
+        if self.holds_back(batch, now_ms) {
+            return;
+        }
+        let ProducerFields { id, epoch, base_sequence: sequence } = batch;
+        self.by_producer.insert(id, Rejection { epoch, sequence, expires_ms: now_ms + HOLD_MS });
+        if self.by_producer.len() > PRODUCERS_MAX {
+            self.by_producer.pop_first();
+        }
+    }
+
+    /// Whether an earlier batch of the same producer and epoch was rejected recently.
+    pub(super) fn holds_back(&mut self, batch: ProducerFields, now_ms: i64) -> bool {
+        while let Some(oldest) = self.by_producer.first_entry()
+            && oldest.get().expires_ms <= now_ms
+        {
+            oldest.remove();
+        }
+        self.by_producer.get(&batch.id).is_some_and(|first| {
+            now_ms < first.expires_ms
+                && first.epoch == batch.epoch
+                && first.sequence < batch.base_sequence
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_records::{BatchBuilder, BatchOptions};
+    use barnabas_storage::SimDisk;
+    use barnabas_wire::ErrorCode;
+
+    use super::*;
+    use crate::fixture::{DIR_ID, KEY, apply, start};
+
+    fn batch(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
+        ProducerFields { id, epoch, base_sequence }
+    }
+
+    #[test]
+    fn a_rejection_holds_back_later_batches_of_its_epoch_for_a_while() {
+        let mut first = FirstBatches::default();
+        first.rejected(batch(7, 0, 2), 0);
+        first.rejected(batch(7, 0, 3), 1);
+        assert!(first.holds_back(batch(7, 0, 3), HOLD_MS - 1));
+        for other in [batch(7, 0, 2), batch(7, 1, 3), batch(8, 0, 3)] {
+            assert!(!first.holds_back(other, 1), "{other:?}");
+        }
+        assert!(!first.holds_back(batch(7, 0, 3), HOLD_MS));
+        assert!(first.by_producer.is_empty());
+    }
+
+    #[test]
+    fn the_number_of_producers_is_limited() {
+        let mut first = FirstBatches::default();
+        (0..2_000).for_each(|id| first.rejected(batch(id, 0, 0), 0));
+        assert_eq!(first.by_producer.len(), PRODUCERS_MAX);
+        assert!(first.holds_back(batch(1_999, 0, 1), 0));
+    }
+
+    #[tokio::test]
+    async fn a_batch_does_not_overtake_a_rejected_first_batch() {
+        let partitions = start(&SimDisk::new(0), Vec::new());
+        partitions.set_started();
+        partitions.remove_strays().await;
+        apply(&partitions, DIR_ID, &[1, 2]).await;
+        let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+        let produce = |sequence| {
+            let producer = batch(7, 0, sequence);
+            let mut builder = BatchBuilder::new(BatchOptions { producer, ..Default::default() });
+            builder.append(0, None, Some(b"value"));
+            let produced = replica.produce(&builder.build().to_bytes(), true, true, clock);
+            produced.map(|produced| produced.info.first_offset).map_err(|fault| fault.code())
+        };
+        // The broker stops leading, and is elected again.
+        replica.step_down();
+        assert_eq!(produce(0), Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        assert_eq!(produce(1), Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        apply(&partitions, DIR_ID, &[1, 2]).await;
+        assert_eq!(produce(1), Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
+        assert_eq!([produce(0), produce(1)], [Ok(0), Ok(1)]);
+    }
+}
