@@ -41,8 +41,7 @@ pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
         number: "0097".to_owned(),
         // The last of two lines counts.
         settings: security.settings(Way::Mtls, "")
-            + &format!("ssl.key.password={PASSWORD}\nbootstrap.servers={bootstrap}\n")
-            + "test.timeout.multiplier=3\n",
+            + &format!("ssl.key.password={PASSWORD}\nbootstrap.servers={bootstrap}\n"),
         environment: vec![
             // Nobody is refused for want of trust, whatever the listener wants.
             ("SSL_client_auth", "requested".to_owned()),

@@ -20,6 +20,8 @@ const WHOLE: [&str; 34] = [
     "0102", "0103", "0113", "0122", "0127", "0132", "0135", "0137", "0142", "0170", "0171", "0172",
     "0173", "0174", "0175", "0176", "0177", "0178", "0179", "0180", "0181", "0185",
 ];
+/// Tests share the CPU, and Kafka's scripts take seconds to start.
+const TIMEOUTS: &str = "test.timeout.multiplier=3";
 /// What the tests take the broker for.
 const KAFKA_VERSION: &str = "4.2.0";
 
@@ -64,8 +66,7 @@ impl Test {
         Self {
             name: number.to_owned(),
             number: number.to_owned(),
-            // Kafka's scripts take seconds to start: some tests have no time for that.
-            settings: format!("bootstrap.servers={bootstrap}\ntest.timeout.multiplier=3\n"),
+            settings: format!("bootstrap.servers={bootstrap}\n"),
             environment: vec![("BROKERS", bootstrap.to_owned())],
         }
     }
@@ -128,7 +129,7 @@ impl Runner<'_> {
     fn test(&self, test: &Test) -> Result<Outcome> {
         let folder = self.folder.join(&test.name);
         fs::create_dir_all(&folder)?;
-        fs::write(folder.join("test.conf"), &test.settings)?;
+        fs::write(folder.join("test.conf"), format!("{TIMEOUTS}\n{}", test.settings))?;
         // 0097 has certificates there.
         symlink(self.built.join("tests/fixtures"), folder.join("fixtures"))?;
         let libraries = format!("{0}/src:{0}/src-cpp", self.built.display());
