@@ -226,6 +226,9 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
         ("ssl.keystore.location", keystore.as_str()),
         ("ssl.truststore.location", authorities.as_str()),
         ("connections.max.reauth.ms", SESSION_MAX),
+        // 0142 fails if librdkafka forgets its coordinator while it waits for a rejection: it
+        // closes that connection itself, and reports a transport error.
+        ("connection.failed.authentication.delay.ms", "0"),
     ];
     three_brokers(runner, binary, &properties, users::add, |bootstrap| {
         let secured = |number, way| {
