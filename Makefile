@@ -115,7 +115,7 @@ soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEED
 .PHONY: bugs
 bugs: times ## Whether the simulator finds every seeded bug; keeps the seeds that did
 	@$(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
-		--memory broker/crates/sim/found-by.json $(ARGS)
+		--memory broker/crates/testing/sim/found-by.json $(ARGS)
 
 COVERAGE = $(CARGO_TARGET_DIR)/coverage
 

@@ -280,7 +280,7 @@ fn pure_crates_have_no_runtime() {
 
 #[test]
 fn pure_crates_have_the_strict_lints() {
-    let reference = read(Path::new("broker/crates/quorum/clippy.toml"));
+    let reference = read(Path::new("broker/crates/core/quorum/clippy.toml"));
     for method in ["Instant::now", "SystemTime::now", "thread::spawn", "fs::File"] {
         assert!(reference.contains(method), "the strict lints do not ban {method}");
     }
@@ -292,7 +292,7 @@ fn pure_crates_have_the_strict_lints() {
 
 #[test]
 fn the_shell_has_the_lints_of_the_simulator() {
-    let reference = read(Path::new("broker/crates/server/clippy.toml"));
+    let reference = read(Path::new("broker/crates/node/server/clippy.toml"));
     for method in ["tokio::spawn", "spawn_blocking", "thread::spawn", "rand::random"] {
         assert!(reference.contains(method), "the lints of the shell do not ban {method}");
     }

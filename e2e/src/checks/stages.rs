@@ -204,7 +204,7 @@ fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
 /// machine or in the repository, are tried first. A bug that is not found within the budget fails.
 fn bugs() -> Result<Tally> {
     let own = checkout::target().join("found-by.json");
-    let known = crate::repository().join("broker/crates/sim/found-by.json");
+    let known = crate::repository().join("broker/crates/testing/sim/found-by.json");
     let program = checkout::optimized_simulator()?;
     let mut hunt = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
     hunt.arg("--memory").arg(own).arg("--memory").arg(known);

@@ -8,7 +8,7 @@ use crate::{program, system};
 
 const SEGMENT: &str = "00000000000000000000.log";
 /// Writes records of the formats 0, 1 and 2, plain and compressed.
-const WRITER: &str = "broker/crates/storage/tests/oracle/MessageOracle.java";
+const WRITER: &str = "broker/crates/io/storage/tests/oracle/MessageOracle.java";
 
 /// Puts them into the empty log of a partition, `topic-0`, of a node that does not run.
 pub(super) fn put(server: &Server, partition: &str) -> Result<()> {

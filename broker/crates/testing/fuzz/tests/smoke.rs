@@ -22,7 +22,7 @@ fn targets_survive_mutated_inputs() {
 
 #[test]
 fn names_are_those_of_the_fuzz_targets() {
-    let manifest = std::fs::read_to_string("../../fuzz/Cargo.toml").unwrap();
+    let manifest = std::fs::read_to_string("../../../fuzz/Cargo.toml").unwrap();
     for target in TARGETS {
         let name = target.name;
         assert!(manifest.contains(&format!("name = \"{name}\"\n")), "{name} has no binary");

@@ -8,7 +8,7 @@ use barnabas_wire::ApiKey;
 
 #[test]
 fn the_page_lists_what_is_served_and_nothing_else() {
-    let page = std::fs::read_to_string("../../../docs/protocol.md").unwrap();
+    let page = std::fs::read_to_string("../../../../docs/protocol.md").unwrap();
     let rows = rows(&page);
     let served: Vec<_> = ROUTES.iter().map(|route| route.key() as i16).collect();
     assert!(rows.keys().eq(&served), "the page has {:?}, served is {served:?}", rows.keys());

@@ -27,7 +27,7 @@ fn the_page_has_the_tables_of_the_definitions() {
 }
 
 fn page() -> PathBuf {
-    PathBuf::from("../../../docs/config-reference.md")
+    PathBuf::from("../../../../docs/config-reference.md")
 }
 
 type IsOfKind = fn(&ConfigDef) -> bool;

@@ -56,7 +56,7 @@ const ASKED_FOR: &[&str] = &[
 
 /// The metrics of nodes that the alerts and dashboards of the chart name.
 fn named_in_the_chart() -> BTreeSet<String> {
-    let chart = Path::new("../../../charts/barnabas-operator");
+    let chart = Path::new("../../../../charts/barnabas-operator");
     let dashboards = fs::read_dir(chart.join("dashboards")).unwrap();
     let mut files: Vec<_> = dashboards.map(|entry| entry.unwrap().path()).collect();
     files.push(chart.join("alerts.yaml"));
