@@ -2,7 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use super::open_files::Held;
+use barnabas_disk::Held;
+
 use super::{DiskError, OpenMode, Opened, PartitionDir};
 
 /// A file of a [`PartitionDir`], opened when it is used and it is not open.

@@ -92,17 +92,18 @@ impl OpenFiles {
 
 /// A file that may be closed by [`OpenFiles`].
 #[derive(Debug, Default)]
-pub(super) struct Held {
+pub struct Held {
     was_used: AtomicBool,
     kept: Mutex<Kept>,
 }
 
 /// A file for one use.
 #[derive(Clone, Debug)]
-pub(crate) struct Opened {
-    pub(crate) file: Arc<dyn DiskFile>,
+pub struct Opened {
+    /// The open file.
+    pub file: Arc<dyn DiskFile>,
     /// Another one when it was closed and opened again.
-    pub(crate) handle: u32,
+    pub handle: u32,
 }
 
 #[derive(Debug, Default)]
@@ -138,7 +139,7 @@ impl Drop for Open {
 
 impl Held {
     /// The file, opened by `open` if it is closed.
-    pub(super) fn open(
+    pub fn open(
         self: &Arc<Self>,
         files: &Arc<OpenFiles>,
         volume: &Arc<Volume>,
@@ -167,7 +168,7 @@ impl Held {
     }
 
     /// Drops the handle; readers that hold a clone keep the file open until they are done.
-    pub(super) fn close(&self) {
+    pub fn close(&self) {
         self.kept.lock().unpoisoned().open = None;
     }
 

@@ -38,12 +38,12 @@ impl Volume {
     }
 
     /// The time as [`Volume::covers`] counts it. To be read after a write.
-    pub(crate) fn now(&self) -> u64 {
+    pub fn now(&self) -> u64 {
         self.now.load(Ordering::SeqCst)
     }
 
     /// Whether what was written until then is durable.
-    pub(crate) fn covers(&self, time: u64) -> bool {
+    pub fn covers(&self, time: u64) -> bool {
         time <= self.covered.load(Ordering::SeqCst)
     }
 
@@ -57,7 +57,7 @@ impl Volume {
     }
 
     /// The same for what was written until then.
-    pub(crate) fn sync_until(&self, until: u64, path: &Path) -> Result<(), DiskError> {
+    pub fn sync_until(&self, until: u64, path: &Path) -> Result<(), DiskError> {
         let _syncing = self.syncing.lock().unpoisoned();
         if self.covers(until) {
             return Ok(());

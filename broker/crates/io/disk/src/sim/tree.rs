@@ -6,7 +6,7 @@ use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
 use super::inode::Inode;
-use crate::disk::{Entry, Metadata};
+use crate::{Entry, Metadata};
 
 /// `durable` becomes `live` by applying `pending` in order: a journal, of which a crash keeps a
 /// prefix and a sync of a directory commits everything up to its last change.

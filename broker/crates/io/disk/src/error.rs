@@ -40,7 +40,8 @@ pub(super) fn is_for_want_of_files(error: &io::Error) -> bool {
 }
 
 impl DiskError {
-    pub(crate) fn new(operation: &'static str, path: &Path, source: io::Error) -> Self {
+    /// Wraps the error of `operation` on `path`.
+    pub fn new(operation: &'static str, path: &Path, source: io::Error) -> Self {
         Self { operation, path: path.to_path_buf(), source }
     }
 
@@ -51,7 +52,7 @@ impl DiskError {
     }
 
     /// The file has more bytes than its reader takes.
-    pub(crate) fn is_too_large(&self) -> bool {
+    pub fn is_too_large(&self) -> bool {
         self.source.kind() == io::ErrorKind::FileTooLarge
     }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 /// Which operations fail, how and how often.
 #[derive(Clone, Debug)]
 pub struct Fault {
-    /// Operation by the verb of [`crate::disk::DiskError`]: `write`, `sync`, `read`, `open`, …
+    /// Operation by the verb of [`crate::DiskError`]: `write`, `sync`, `read`, `open`, …
     pub operation: &'static str,
     /// Part of the path, empty for every path.
     pub path: &'static str,
