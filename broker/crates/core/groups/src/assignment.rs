@@ -1,4 +1,4 @@
-//! Which partitions a member of a consumer group has, and which it is to have.
+//! Current and target assignments of consumer group members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,59 +7,59 @@ use barnabas_wire::Uuid;
 /// Partitions by topic. No topic has an empty set.
 pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
-/// Partitions by topic, each with the epoch in which the member got it. No topic has an empty map.
+/// Partitions by topic, each with its assignment epoch. No topic has an empty map.
 pub(crate) type OwnedPartitions = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
-/// Where a member is on its way to its target assignment (`MemberState` in Kafka).
+/// The reconciliation state of a member (`MemberState` in Kafka).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// It has all that it is to have in its epoch.
+    /// The member owns its full target assignment for its epoch.
     #[default]
     Stable,
-    /// It has to give up partitions first.
+    /// The member must revoke partitions first.
     UnrevokedPartitions,
-    /// It waits for partitions that others still have.
+    /// The member is waiting for other members to release partitions.
     UnreleasedPartitions,
     /// A state that a newer coordinator wrote.
     Unknown(i8),
 }
 
-/// What a member has at the moment.
+/// The current assignment of a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CurrentAssignment {
-    /// The epoch that the member has reached.
+    /// The member epoch.
     pub epoch: i32,
-    /// The one before: the answer with the present one may have been lost.
+    /// The previous epoch, kept in case the response with the current epoch was lost.
     pub previous_epoch: i32,
-    /// Where it is on its way.
+    /// The reconciliation state.
     pub state: MemberState,
-    /// What it may consume.
+    /// Partitions that the member may consume.
     pub assigned: OwnedPartitions,
-    /// What it was asked to give up.
+    /// Partitions pending revocation.
     pub revoking: OwnedPartitions,
 }
 
 impl CurrentAssignment {
-    /// Whether the member has all that the target assignment of `epoch` gives it.
+    /// Whether the member is fully reconciled to the target assignment of `epoch`.
     pub(crate) fn has_reached(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
     }
 
-    /// The member's partitions, also those that it is giving up.
+    /// The member's partitions, including those pending revocation.
     pub(crate) fn partitions(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.assigned.iter().chain(&self.revoking);
         topics
             .flat_map(|(topic, partitions)| partitions.keys().map(move |number| (*topic, *number)))
     }
 
-    /// The epoch in which the member got a partition that it still has.
+    /// The assignment epoch of a partition that the member owns.
     pub(crate) fn epoch_of(&self, topic: Uuid, partition: i32) -> Option<i32> {
         let of = |owned: &OwnedPartitions| owned.get(&topic)?.get(&partition).copied();
         of(&self.assigned).or_else(|| of(&self.revoking))
     }
 }
 
-/// The partitions with one epoch for all.
+/// Tags every partition with the assignment epoch `epoch`.
 pub(crate) fn owned_since(partitions: &Partitions, epoch: i32) -> OwnedPartitions {
     let of_topic = |(topic, numbers): (&Uuid, &BTreeSet<i32>)| {
         (*topic, numbers.iter().map(|number| (*number, epoch)).collect())

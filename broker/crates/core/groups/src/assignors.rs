@@ -1,4 +1,4 @@
-//! Server-side assignors of consumer and share groups: who gets which partitions.
+//! Server-side partition assignors for consumer and share groups.
 
 mod range;
 mod simple;
@@ -18,44 +18,45 @@ use crate::assignment::Partitions;
 /// Computes the target assignment of a consumer group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Assignor {
-    /// Each member gets as many partitions as the others, and keeps what it has.
+    /// Balanced, sticky assignment.
     Uniform,
-    /// Each member gets a range of each topic: the same one of topics with as many partitions.
+    /// Assigns each member a range of each topic. Topics with equal partition counts get equal
+    /// ranges.
     Range,
 }
 
-/// The members of a group and what they are subscribed to.
+/// The members of a group and their subscriptions.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions<'a> {
-    /// Ids and numbers of partitions, in order of the ids.
+    /// Topic ids and partition counts, sorted by id.
     pub(crate) topics: Vec<(Uuid, i32)>,
     /// Sets of topics, as ascending indexes into `topics`. Members share them.
     pub(crate) sets: Vec<Vec<usize>>,
     pub(crate) members: Vec<Subscriber<'a>>,
 }
 
-/// A member as an assignor sees it.
+/// The assignor input for one member.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Subscriber<'a> {
     pub(crate) id: &'a str,
     pub(crate) instance_id: Option<&'a str>,
-    /// Its topics, as an index into [`Subscriptions::sets`].
+    /// The subscribed topics, as an index into [`Subscriptions::sets`].
     pub(crate) set: usize,
-    /// What it was assigned before.
+    /// The previous assignment.
     pub(crate) assigned: &'a Partitions,
 }
 
-/// Topics that the same members are subscribed to, all as indexes.
-struct Audience {
+/// Topics that have the same subscribers. Topics and members are indexes.
+struct TopicGroup {
     topics: Vec<usize>,
     members: Vec<usize>,
 }
 
 impl Assignor {
-    /// All that there are.
+    /// All assignors.
     pub const ALL: [Self; 2] = [Self::Uniform, Self::Range];
 
-    /// Its name in configs and requests.
+    /// The name used in configs and requests.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -64,13 +65,13 @@ impl Assignor {
         }
     }
 
-    /// The assignor that has the name.
+    /// Looks up an assignor by name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|assignor| assignor.name() == name)
     }
 
-    /// What each member is to have, in their order.
+    /// Computes the target assignment of each member, in member order.
     pub(crate) fn assign(self, subscriptions: &Subscriptions<'_>) -> Vec<Partitions> {
         match self {
             Self::Uniform => uniform::assign(subscriptions),
@@ -80,9 +81,9 @@ impl Assignor {
 }
 
 impl Subscriptions<'_> {
-    /// The subscribed topics, by who is subscribed; the members in the given order. Few distinct
-    /// sets make few audiences, however many members and topics there are.
-    fn audiences(&self, order: &[usize]) -> Vec<Audience> {
+    /// Groups the subscribed topics by their subscribers, which are listed in `order`. The number
+    /// of results depends on the distinct subscriptions, not on the member or topic count.
+    fn topic_groups(&self, order: &[usize]) -> Vec<TopicGroup> {
         let mut sets_with = vec![Vec::new(); self.topics.len()];
         for (set, topics) in self.sets.iter().enumerate() {
             for topic in topics {
@@ -93,13 +94,13 @@ impl Subscriptions<'_> {
         for (topic, sets) in sets_with.into_iter().enumerate() {
             by_sets.entry(sets).or_default().push(topic);
         }
-        let audience = |(sets, topics): (Vec<usize>, Vec<usize>)| {
+        let topic_group = |(sets, topics): (Vec<usize>, Vec<usize>)| {
             let is_subscribed =
                 |member: &usize| sets.binary_search(&self.members[*member].set).is_ok();
             let members = order.iter().copied().filter(is_subscribed).collect();
-            Audience { topics, members }
+            TopicGroup { topics, members }
         };
-        let audiences = by_sets.into_iter().map(audience);
-        audiences.filter(|audience| !audience.members.is_empty()).collect()
+        let topic_groups = by_sets.into_iter().map(topic_group);
+        topic_groups.filter(|topic_group| !topic_group.members.is_empty()).collect()
     }
 }

@@ -1,5 +1,5 @@
-//! Classic groups (`ClassicGroup` and the classic half of `GroupMetadataManager`): members join,
-//! one of them leads and assigns, the coordinator passes the assignment on.
+//! Classic groups (`ClassicGroup` and the classic half of `GroupMetadataManager`). Members join,
+//! the leader computes the assignment, and the coordinator distributes it.
 
 mod describe;
 mod join;
@@ -17,7 +17,7 @@ mod tests;
 mod upgrade;
 
 pub(crate) use describe::GROUP_TYPE;
-pub(crate) use join::{Joining, MEMBER_ID_REQUIRED_SINCE, NAME_MAX_BYTES, check_sizes};
+pub(crate) use join::{JoinAttempt, MEMBER_ID_REQUIRED_SINCE, NAME_MAX_BYTES, check_sizes};
 pub(crate) use response::{join_error, sync_error};
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,12 +26,12 @@ use crate::committed_offset::Expiry;
 use crate::config::Config;
 use crate::error::GroupError;
 use crate::events::Events;
-use crate::step::{Reply, Step};
+use crate::output::{Reply, Step};
 use crate::timers::{Timer, Timers};
 use member::Member;
 use rebalance::InitialDelay;
 
-/// What the functions of a group need beside it.
+/// Coordinator state passed to the methods of a group.
 pub(crate) struct Context<'a> {
     pub(crate) config: &'a Config,
     pub(crate) timers: &'a mut Timers,
@@ -41,16 +41,16 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// The time that records carry.
+    /// The wall-clock time, for timestamps in records.
     pub(crate) fn wall_ms(&self) -> i64 {
         self.now_ms + self.config.wall_ahead_ms
     }
 }
 
-/// The states of a classic group. A dead one is not kept.
+/// The state of a classic group. Dead groups are removed, so there is no `Dead` state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClassicState {
-    /// No members; offsets perhaps.
+    /// No members, but possibly committed offsets.
     Empty,
     /// Waiting for members to join.
     PreparingRebalance,
@@ -76,7 +76,7 @@ pub(crate) struct Group {
     leader: Option<String>,
     members: BTreeMap<String, Member>,
     static_members: BTreeMap<String, String>,
-    /// Ids given out with MEMBER_ID_REQUIRED that have not joined yet.
+    /// Ids returned with MEMBER_ID_REQUIRED whose members have not joined yet.
     pending_joins: BTreeSet<String>,
     /// Members that have not synced in this generation yet.
     pending_syncs: BTreeSet<String>,
@@ -105,7 +105,7 @@ impl Group {
         }
     }
 
-    /// Whether an OffsetCommit with these marks is accepted.
+    /// Validates the member id, instance id and generation of an OffsetCommit.
     pub(crate) fn check_commit(
         &self,
         member_id: &str,
@@ -128,15 +128,16 @@ impl Group {
         Ok(())
     }
 
-    /// Whether a TxnOffsetCommit with these marks is accepted. Old clients send none.
+    /// Validates the member id, instance id and generation of a TxnOffsetCommit. Old clients omit
+    /// them.
     pub(crate) fn check_transactional_commit(
         &self,
         member_id: &str,
         instance_id: Option<&str>,
         generation: i32,
     ) -> Result<(), GroupError> {
-        let has_marks = generation >= 0 || !member_id.is_empty() || instance_id.is_some();
-        if !has_marks || (generation < 0 && self.state == ClassicState::Empty) {
+        let has_member_info = generation >= 0 || !member_id.is_empty() || instance_id.is_some();
+        if !has_member_info || (generation < 0 && self.state == ClassicState::Empty) {
             return Ok(());
         }
         self.check_member(member_id, instance_id)?;
@@ -175,12 +176,11 @@ impl Group {
         }
     }
 
-    /// Nobody is in the group or about to join.
+    /// Whether the group has neither members nor pending members.
     pub(crate) fn is_unused(&self) -> bool {
         self.state == ClassicState::Empty && self.pending_joins.is_empty()
     }
 
-    /// Cancels everything that would still happen to the group.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         timers.cancel(&self.join_timer());
         timers.cancel(&self.sync_timer());
@@ -189,7 +189,7 @@ impl Group {
         }
     }
 
-    /// Answers everybody who waits.
+    /// Fails all pending JoinGroup and SyncGroup requests with `error`.
     pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut Step) {
         for member in self.members.values_mut() {
             if let Some(ticket) = member.joining.take() {
@@ -218,7 +218,7 @@ impl Group {
         }
     }
 
-    /// Checks that the member is in the group, and that a static one was not replaced.
+    /// Checks that the member is in the group and, if static, has not been replaced.
     fn check_member(&self, member_id: &str, instance_id: Option<&str>) -> Result<(), GroupError> {
         if let Some(instance_id) = instance_id {
             match self.static_members.get(instance_id) {
@@ -248,8 +248,7 @@ impl Group {
         self.members.insert(member.id.clone(), member);
     }
 
-    /// Takes a member, or one that was about to join, out of the group. If it waits, the answer is
-    /// that it is unknown.
+    /// Removes a member or pending member. Its pending requests fail with UNKNOWN_MEMBER_ID.
     fn remove(&mut self, member_id: &str, context: &mut Context<'_>) {
         context.timers.cancel(&self.session_timer(member_id));
         self.pending_joins.remove(member_id);

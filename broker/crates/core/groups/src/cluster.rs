@@ -1,37 +1,37 @@
-//! What consumer groups have to know about the cluster.
+//! The cluster metadata that groups depend on.
 
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use barnabas_wire::Uuid;
 
-/// A topic, as far as assignments depend on it.
+/// The topic metadata needed for assignments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// The topic id; a topic that is created again under the same name has a new one.
+    /// The topic id. A recreated topic gets a new id.
     pub id: Uuid,
     /// The name by which members subscribe to the topic.
     pub name: Arc<str>,
-    /// How many partitions it has.
+    /// The partition count.
     pub partitions: i32,
 }
 
-/// The cluster at one time: the shell passes a new one when something has changed.
+/// A snapshot of cluster metadata. The caller supplies a new snapshot after each change.
 pub trait Cluster: Debug + Send + Sync {
-    /// The topic that has the name.
+    /// Looks up a topic by name.
     fn topic_named(&self, name: &str) -> Option<Topic>;
 
-    /// The topic that has the id.
+    /// Looks up a topic by id.
     fn topic(&self, id: Uuid) -> Option<Topic>;
 
-    /// Grows when a topic is created, deleted or extended.
+    /// Increases when a topic is created, is deleted or gains partitions.
     fn topics_version(&self) -> i64;
 
-    /// A config that an operator has set for the group, such as `consumer.session.timeout.ms`.
+    /// A per-group config override, such as `consumer.session.timeout.ms`.
     fn group_config(&self, group: &str, name: &str) -> Option<i32>;
 }
 
-/// Stands for the cluster until the shell has passed one.
+/// An empty placeholder, used until the caller supplies cluster metadata.
 #[derive(Debug)]
 pub(crate) struct NoCluster;
 

@@ -1,4 +1,4 @@
-//! An offset that a group committed, and how long it counts.
+//! Committed offsets and their expiry.
 
 use barnabas_wire::Uuid;
 
@@ -9,24 +9,24 @@ pub struct CommittedOffset {
     pub offset: i64,
     /// Leader epoch of the last consumed record, -1 when not known.
     pub leader_epoch: i32,
-    /// The client's note.
+    /// The metadata string supplied by the client.
     pub metadata: String,
-    /// When it was committed.
+    /// The commit timestamp.
     pub committed_ms: i64,
-    /// When it expires whatever the group does, if the client said so (OffsetCommit v2-4).
+    /// The explicit expiry time requested by the client (OffsetCommit v2-4).
     pub expires_ms: Option<i64>,
-    /// The topic that had the name at the time; zero when not known.
+    /// The topic id at commit time, or zero if unknown.
     pub topic_id: Uuid,
 }
 
-/// From when on the retention of a group's offsets counts.
+/// The start of the retention period for a group's offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Expiry {
-    /// From the commit of each offset.
+    /// The commit time of each offset.
     SinceCommit,
-    /// From the time at which the group became empty.
+    /// The time at which the group became empty.
     Since(i64),
-    /// Not at all.
+    /// The offsets do not expire.
     Never,
 }
 

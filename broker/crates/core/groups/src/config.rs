@@ -1,4 +1,4 @@
-//! What an operator can set, by Kafka's names.
+//! Group coordinator configs.
 
 use crate::assignors::Assignor;
 
@@ -13,11 +13,11 @@ pub struct Config {
     pub max_session_timeout_ms: i32,
     /// `group.max.size`.
     pub max_size: usize,
-    /// Those of consumer groups.
+    /// Consumer group configs.
     pub consumer: ConsumerConfig,
-    /// Those of share groups.
+    /// Share group configs.
     pub share: ShareConfig,
-    /// Those of streams groups.
+    /// Streams group configs.
     pub streams: StreamsConfig,
     /// `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: usize,
@@ -25,11 +25,11 @@ pub struct Config {
     pub offsets_retention_check_interval_ms: i64,
     /// `offsets.retention.minutes`, in milliseconds.
     pub offsets_retention_ms: i64,
-    /// The largest record that `__consumer_offsets` takes, by its `max.message.bytes`. A group
-    /// whose metadata is larger cannot become stable.
+    /// The largest record that `__consumer_offsets` accepts (`max.message.bytes`). A group with
+    /// larger metadata cannot become stable.
     pub record_max_bytes: usize,
-    /// By how much the clock on the wall is ahead of the time that calls are given, ms. That one
-    /// never jumps; what is recorded is for later processes, and has the time on the wall.
+    /// The offset of the wall clock from the monotonic `now_ms` passed to each call. Records
+    /// outlive the process, so they store wall-clock time.
     pub wall_ahead_ms: i64,
 }
 
@@ -52,7 +52,7 @@ impl Default for Config {
     }
 }
 
-/// The configs of consumer groups. Those of a single group count before the intervals here.
+/// Consumer group configs. Per-group configs override the intervals.
 #[derive(Clone, Debug)]
 pub struct ConsumerConfig {
     /// `group.consumer.session.timeout.ms`.
@@ -71,17 +71,17 @@ pub struct ConsumerConfig {
     pub migration: Migration,
 }
 
-/// Which way groups may change their protocol while they have members.
+/// The directions in which non-empty groups may migrate between protocols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Migration {
     /// From the classic to the consumer protocol.
     pub upgrades: bool,
-    /// Back.
+    /// From the consumer to the classic protocol.
     pub downgrades: bool,
 }
 
 impl ConsumerConfig {
-    /// The assignor of groups whose members do not ask for one.
+    /// The assignor used when no member requests one.
     pub(crate) fn default_assignor(&self) -> Assignor {
         self.assignors.first().copied().unwrap_or(Assignor::Uniform)
     }
@@ -101,7 +101,7 @@ impl Default for ConsumerConfig {
     }
 }
 
-/// The configs of share groups. Those of a single group count before the first three.
+/// Share group configs. Per-group configs override the first three.
 #[derive(Clone, Debug)]
 pub struct ShareConfig {
     /// `group.share.session.timeout.ms`.
@@ -128,7 +128,7 @@ impl Default for ShareConfig {
     }
 }
 
-/// The configs of streams groups. Those of a single group count before all but the size.
+/// Streams group configs. Per-group configs override all except the size.
 #[derive(Clone, Debug)]
 pub struct StreamsConfig {
     /// `group.streams.session.timeout.ms`.

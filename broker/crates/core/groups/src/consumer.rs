@@ -1,13 +1,14 @@
-//! Consumer groups (KIP-848; `ConsumerGroup` and the consumer half of `GroupMetadataManager`): the
-//! coordinator assigns the partitions, and leads each member to its assignment by heartbeats.
+//! Consumer groups (KIP-848; `ConsumerGroup` and the consumer half of `GroupMetadataManager`). The
+//! coordinator computes assignments and reconciles each member through heartbeats.
 //!
-//! * The **group epoch** grows when members, subscriptions or topics change.
-//! * The **target assignment** says what each member is to have in an epoch.
-//! * The **current assignment** of a member follows it: first the member gives up what it is not to
-//!   keep, then it gets what others have given up. Its **member epoch** shows how far it is.
+//! * The **group epoch** is bumped when members, subscriptions or topics change.
+//! * The **target assignment** is the desired assignment of each member for an epoch.
+//! * A member's **current assignment** converges on the target: the member first revokes
+//!   partitions, then receives those that other members have released. The **member epoch** tracks
+//!   this progress.
 //!
-//! An operation on a group changes nothing. It returns a [`Plan`], whose records the group takes
-//! over when all of them can be written: as it does when it reads them from the log.
+//! Operations do not mutate the group. They return a [`GroupUpdate`], whose records are applied
+//! only if all of them can be written, through the same code as log replay.
 
 mod advance;
 mod classic_member;
@@ -24,7 +25,7 @@ mod target;
 mod tests;
 
 pub(crate) use describe::GROUP_TYPE;
-pub(crate) use heartbeat::{Beat, LEAVES_FOR_NOW, check_request};
+pub(crate) use heartbeat::{HeartbeatInput, STATIC_LEAVE_EPOCH, check_request};
 pub(crate) use member::Member;
 
 use std::collections::BTreeMap;
@@ -33,51 +34,51 @@ use std::sync::Arc;
 use barnabas_wire::Uuid;
 
 use crate::assignment::{CurrentAssignment, MemberState, Partitions};
+use crate::context::GroupContext;
 use crate::counts::Counts;
 use crate::record::{ConsumerRecord, GroupEpoch, MatchedTopics, TargetEpoch};
-use crate::surroundings::Surroundings;
 use crate::timers::{Timer, Timers};
 
-/// What an operation changes.
+/// The changes that an operation produces.
 #[derive(Debug, Default)]
-pub(crate) struct Plan {
+pub(crate) struct GroupUpdate {
     pub(crate) records: Vec<ConsumerRecord>,
-    /// The topics that the epoch of the group now takes into account.
+    /// The topics version that the group epoch now reflects.
     topics_version: Option<i64>,
-    /// Patterns that the caller has to match with the names of all topics.
+    /// Patterns that the caller must resolve against all topic names.
     pub(crate) unmatched: Vec<String>,
-    /// The topics that all patterns were matched with.
+    /// The topics version against which all patterns were resolved.
     matched_version: Option<i64>,
 }
 
-/// One consumer group.
+/// A consumer group.
 ///
-/// Invariants: `static_members` maps to members; `owners` has the partitions of all members, and
-/// `topics` and `patterns` count what they are subscribed to.
+/// Invariants: `static_members` maps to members; `owners` contains the partitions of all members;
+/// `topics` and `patterns` count their subscriptions.
 #[derive(Debug)]
 pub(crate) struct Group {
     id: String,
     epoch: i32,
     metadata_hash: i64,
     target_epoch: i32,
-    /// When the target assignment was computed, by the clock on the wall.
+    /// The wall-clock time at which the target assignment was computed.
     target_since_ms: i64,
     members: BTreeMap<String, Member>,
     static_members: BTreeMap<String, String>,
     targets: BTreeMap<String, Partitions>,
     owners: BTreeMap<(Uuid, i32), Arc<str>>,
-    /// How many members name a topic, and how many patterns match it.
+    /// Reference count per topic: members subscribed by name, plus matching patterns.
     topics: Counts,
-    /// How many members are subscribed to a pattern.
+    /// Subscriber count per pattern.
     patterns: Counts,
     matched: BTreeMap<String, MatchedTopics>,
-    /// The log has a record that only older coordinators need.
+    /// Whether the log contains the legacy topic metadata record of older coordinators.
     has_topic_metadata: bool,
-    /// The topics that the epoch takes into account; not known after the log was loaded.
+    /// The topics version that the epoch reflects. `None` right after loading.
     topics_version: Option<i64>,
-    /// When the patterns were last given out to be matched.
+    /// When pattern resolution was last requested.
     matching_since_ms: Option<i64>,
-    /// When all of them were last matched, and with which topics.
+    /// The time and topics version of the last resolution of all patterns.
     matched_at: Option<(i64, i64)>,
 }
 
@@ -88,7 +89,7 @@ impl Group {
             id: id.to_owned(),
             epoch: 1,
             metadata_hash: 0,
-            // Nobody has anything in the first epoch: there is nothing to compute.
+            // The assignment of the first epoch is empty and needs no computation.
             target_epoch: 1,
             target_since_ms: 0,
             members: BTreeMap::new(),
@@ -113,22 +114,22 @@ impl Group {
         self.topics.contains(topic)
     }
 
-    /// Takes over what an operation changes.
-    pub(crate) fn execute(&mut self, plan: Plan, surroundings: Surroundings<'_>) {
-        self.topics_version = plan.topics_version.or(self.topics_version);
-        let now_ms = surroundings.now_ms;
-        if !plan.unmatched.is_empty() {
+    /// Applies the changes of an operation.
+    pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
+        self.topics_version = changes.topics_version.or(self.topics_version);
+        let now_ms = context.now_ms;
+        if !changes.unmatched.is_empty() {
             self.matching_since_ms = Some(now_ms);
         }
-        if let Some(version) = plan.matched_version {
+        if let Some(version) = changes.matched_version {
             self.matched_at = Some((now_ms, version));
         }
-        for record in plan.records {
+        for record in changes.records {
             self.apply(record);
         }
     }
 
-    /// Takes over a record, a new one or one from the log.
+    /// Applies a new or replayed record.
     pub(crate) fn apply(&mut self, record: ConsumerRecord) {
         match record {
             ConsumerRecord::Group(value) => {
@@ -162,7 +163,6 @@ impl Group {
         }
     }
 
-    /// Cancels everything that would still happen to the group.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         for member in self.members.keys() {
             timers.cancel(&self.session_timer(member));
@@ -170,36 +170,35 @@ impl Group {
         }
     }
 
-    /// The coordinator has loaded the group, or made it of a classic one: all sessions begin anew.
-    pub(crate) fn start_timers(&self, surroundings: Surroundings<'_>, timers: &mut Timers) {
+    /// Starts the timers of all members after a load or an upgrade from a classic group.
+    pub(crate) fn start_timers(&self, context: GroupContext<'_>, timers: &mut Timers) {
         for member in self.members.values() {
-            self.keep_session(member, surroundings, timers);
-            self.watch_revocation(member, surroundings, timers);
+            self.renew_session(member, context, timers);
+            self.update_rebalance_timer(member, context, timers);
         }
     }
 
-    /// A member was heard of.
-    pub(crate) fn keep_session(
+    /// Restarts the member's session timer.
+    pub(crate) fn renew_session(
         &self,
         member: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
         let timeout_ms = member.session_timeout_ms().unwrap_or_else(|| {
-            let of_group =
-                surroundings.cluster.group_config(&self.id, "consumer.session.timeout.ms");
-            of_group.unwrap_or(surroundings.config.consumer.session_timeout_ms)
+            let of_group = context.cluster.group_config(&self.id, "consumer.session.timeout.ms");
+            of_group.unwrap_or(context.config.consumer.session_timeout_ms)
         });
-        let deadline = surroundings.now_ms + i64::from(timeout_ms);
+        let deadline = context.now_ms + i64::from(timeout_ms);
         timers.schedule(self.session_timer(&member.id), deadline);
     }
 
-    /// Gives a member that has to give up partitions so much time. Those with the classic protocol
-    /// are watched when they are asked to join again.
-    pub(crate) fn watch_revocation(
+    /// Starts the rebalance timer if the member must revoke partitions, and cancels it otherwise.
+    /// The timer of a classic member starts when it is required to rejoin.
+    pub(crate) fn update_rebalance_timer(
         &self,
         member: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
         if member.is_classic() {
@@ -207,7 +206,7 @@ impl Group {
         }
         if member.current.state == MemberState::UnrevokedPartitions {
             let timeout_ms = i64::from(member.subscription.rebalance_timeout_ms.max(0));
-            let deadline = surroundings.now_ms + timeout_ms;
+            let deadline = context.now_ms + timeout_ms;
             timers.schedule(self.rebalance_timer(&member.id), deadline);
         } else {
             timers.cancel(&self.rebalance_timer(&member.id));
@@ -264,7 +263,7 @@ impl Group {
         if let Some(pattern) = member.pattern() {
             self.patterns.remove(pattern);
         }
-        // Another member may have the place of a static one by now, and its partitions.
+        // A replacement static member may already own the instance id and the partitions.
         if let Some(instance_id) = &subscription.instance_id
             && self.static_members.get(instance_id).is_some_and(|owner| owner == id)
         {

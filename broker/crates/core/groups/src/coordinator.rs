@@ -1,7 +1,6 @@
 //! The groups of one `__consumer_offsets` partition.
 
 mod admin;
-mod census;
 mod consumer;
 mod offsets;
 mod replay;
@@ -9,14 +8,15 @@ mod requests;
 mod share;
 #[cfg(test)]
 mod simulation;
+mod stats;
 mod streams;
 #[cfg(test)]
 mod tests;
 
-pub use census::{Census, Progress};
 pub use consumer::MemberHeartbeat;
 pub use offsets::GroupOffsets;
 pub use share::{InitialStates, ShareHeartbeat};
+pub use stats::{Census, Progress};
 pub use streams::StreamsHeartbeat;
 
 use std::collections::BTreeMap;
@@ -31,10 +31,11 @@ use crate::error::GroupError;
 use crate::events::Events;
 use crate::group::Group;
 use crate::offsets::Offsets;
-use crate::step::Step;
+use crate::output::Step;
 use crate::timers::{Timer, Timers};
 
-/// Groups that one coordinator keeps; a new one is refused with COORDINATOR_NOT_AVAILABLE.
+/// Maximum number of groups per coordinator. Further groups are rejected with
+/// COORDINATOR_NOT_AVAILABLE.
 pub const GROUPS_MAX: usize = 100_000;
 
 /// The state of one `__consumer_offsets` partition. First every record of the log is
@@ -63,7 +64,7 @@ impl Coordinator {
         }
     }
 
-    /// The log has been replayed: members get a whole session to be heard of again.
+    /// Starts the timers after log replay. Every member gets a full session timeout.
     pub fn loaded(&mut self, now_ms: i64, step: &mut Step) {
         self.offsets.loaded();
         self.schedule_expiry(now_ms);
@@ -77,24 +78,24 @@ impl Coordinator {
         }
     }
 
-    /// Which topics the coordinator knows of, see [`Cluster::topics_version`].
+    /// The version of the coordinator's topic metadata; see [`Cluster::topics_version`].
     #[must_use]
     pub fn topics_version(&self) -> i64 {
         self.cluster.topics_version()
     }
 
-    /// The cluster has changed, or is known for the first time.
+    /// Replaces the cluster metadata snapshot.
     pub fn set_cluster(&mut self, cluster: Arc<dyn Cluster>) {
         self.cluster = cluster;
     }
 
-    /// The records of all steps so far are in the log, which ends at `end_offset` and is committed
-    /// below `high_watermark`.
+    /// Notes that all records so far have been appended. The log ends at `end_offset` and is
+    /// committed below `high_watermark`.
     pub fn appended(&mut self, end_offset: i64, high_watermark: i64) {
         self.offsets.appended(end_offset, high_watermark);
     }
 
-    /// This broker is the coordinator no longer: waiting requests are answered.
+    /// Resigns as coordinator. Pending requests fail with NOT_COORDINATOR.
     #[must_use]
     pub fn unload(mut self) -> Step {
         let mut step = Step::default();
@@ -104,7 +105,7 @@ impl Coordinator {
         step
     }
 
-    /// When [`Self::expire`] has something to do.
+    /// The time at which [`Self::expire`] must next be called.
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         self.timers.next()
@@ -135,7 +136,7 @@ impl Coordinator {
                     self.remove_consumer_members(&group, &[member], now_ms, step);
                 }
                 Timer::Session { group, member } if self.is_share_group(&group) => {
-                    // If the member has left already, nothing is to be done.
+                    // The member may have left already.
                     let _ = self.remove_share_member(&group, &member, now_ms, step);
                 }
                 Timer::Session { group, member } => {
@@ -147,23 +148,23 @@ impl Coordinator {
         }
     }
 
-    /// The log takes records of up to `bytes`: what a group writes about itself may not be larger.
+    /// Sets the maximum size of a group's records to the log's limit.
     pub fn set_record_max_bytes(&mut self, bytes: usize) {
         self.config.record_max_bytes = bytes;
     }
 
-    /// The clock on the wall is ahead of the time that calls are given, by so much.
+    /// Sets the offset of the wall clock from the monotonic `now_ms`.
     pub fn set_wall_ahead_ms(&mut self, ahead_ms: i64) {
         self.config.wall_ahead_ms = ahead_ms;
     }
 
-    /// How many groups there are.
+    /// The number of groups.
     #[must_use]
     pub fn groups_len(&self) -> usize {
         self.groups.len()
     }
 
-    /// How many committed offsets there are.
+    /// The number of committed offsets.
     #[must_use]
     pub fn offsets_len(&self) -> usize {
         self.offsets.len()
@@ -194,7 +195,7 @@ impl Coordinator {
         self.groups.keys().cloned().collect()
     }
 
-    pub(crate) fn forget_group(&mut self, name: &str) {
+    pub(crate) fn remove_group(&mut self, name: &str) {
         self.groups.remove(name);
     }
 
@@ -214,7 +215,8 @@ impl Coordinator {
         Some((self.groups.get(name)?, &mut self.offsets))
     }
 
-    /// For the requests of members of a classic group: nobody else is a member that it knows.
+    /// Looks up a classic group for a member's request. Fails with UNKNOWN_MEMBER_ID if there is
+    /// none.
     pub(crate) fn classic_and_context<'a>(
         &'a mut self,
         name: &str,
@@ -233,14 +235,14 @@ impl Coordinator {
         Ok((group, context))
     }
 
-    /// A group for offsets without members; it lives in memory only until it has offsets.
+    /// Creates a group for offset commits without members. Only its offsets are persisted.
     pub(crate) fn create_simple_group(&mut self, name: &str) -> Result<(), GroupError> {
-        self.check_room(name)?;
+        self.check_capacity(name)?;
         self.groups.insert(name.to_owned(), Group::Classic(classic::Group::new(name)));
         Ok(())
     }
 
-    pub(crate) fn check_room(&self, name: &str) -> Result<(), GroupError> {
+    pub(crate) fn check_capacity(&self, name: &str) -> Result<(), GroupError> {
         if name.len() > classic::NAME_MAX_BYTES {
             return Err(GroupError::InvalidGroupId);
         }

@@ -1,4 +1,4 @@
-//! Names, and how many ask for each.
+//! A reference-counted set of names.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ impl Counts {
         self.0.contains_key(name)
     }
 
-    /// How many ask for the name.
+    /// The reference count of `name`.
     pub(crate) fn of(&self, name: &str) -> usize {
         self.0.get(name).copied().unwrap_or_default()
     }

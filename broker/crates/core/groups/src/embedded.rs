@@ -1,5 +1,5 @@
-//! The embedded protocol of consumers, in which members with the classic protocol say what they
-//! want, and learn what they get.
+//! The embedded consumer protocol, which carries the subscriptions and assignments of classic
+//! members.
 
 use std::collections::BTreeSet;
 
@@ -13,13 +13,13 @@ use crate::cluster::Cluster;
 
 const VERSION_MAX: i16 = 3;
 
-/// The version of a message; a newer one is read and answered in the latest that is known.
+/// Reads the message version, capped at the latest supported version.
 fn version(decoder: &mut Decoder) -> Option<i16> {
     let version = i16::from_be_bytes(decoder.array().ok()?);
     (version >= 0).then_some(version.min(VERSION_MAX))
 }
 
-/// What a member wants. Some clients leave out what follows the topics.
+/// Parses a subscription. Some clients omit the fields after the topics.
 pub(crate) fn read_subscription(metadata: &Bytes) -> Option<ConsumerProtocolSubscription> {
     let mut decoder = Decoder::new(metadata.clone());
     let version = version(&mut decoder)?;
@@ -28,7 +28,7 @@ pub(crate) fn read_subscription(metadata: &Bytes) -> Option<ConsumerProtocolSubs
     whole.or_else(|| ConsumerProtocolSubscription::decode(&mut short, 0).ok())
 }
 
-/// The partitions that a member says it has. Topics that are gone are left out.
+/// The partitions that a member reports as owned, excluding deleted topics.
 pub(crate) fn owned_partitions(
     subscription: &ConsumerProtocolSubscription,
     cluster: &dyn Cluster,
@@ -43,8 +43,8 @@ pub(crate) fn owned_partitions(
     owned
 }
 
-/// What the leader of a classic group has assigned; `None` if it is of an assignor of the user's
-/// own, which means more than partitions.
+/// Parses the assignment of a classic leader. Returns `None` if it has user data from a custom
+/// assignor.
 pub(crate) fn read_assignment(bytes: &Bytes, cluster: &dyn Cluster) -> Option<Partitions> {
     if bytes.is_empty() {
         return Some(Partitions::new());
@@ -63,7 +63,7 @@ pub(crate) fn read_assignment(bytes: &Bytes, cluster: &dyn Cluster) -> Option<Pa
     Some(topics.collect())
 }
 
-/// An assignment for a member, in the version of its subscription.
+/// Encodes an assignment in the version of the member's subscription.
 pub(crate) fn write_assignment(
     partitions: impl Iterator<Item = (Uuid, Vec<i32>)>,
     metadata: &Bytes,
@@ -79,6 +79,6 @@ pub(crate) fn write_assignment(
     let mut encoder = Encoder::new();
     encoder.put(&version.to_be_bytes());
     let written = assignment.encode(&mut encoder, version);
-    debug_assert!(written.is_ok(), "names of topics are short");
+    debug_assert!(written.is_ok(), "topic names fit in a string field");
     encoder.into_bytes()
 }

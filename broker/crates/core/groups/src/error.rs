@@ -1,19 +1,19 @@
-//! Why a group request is refused, and Kafka's code for it.
+//! Group errors and their Kafka error codes.
 
 use barnabas_wire::ErrorCode;
 
-/// A refused group request.
+/// The reason that a group request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum GroupError {
-    /// This broker has no room for another group.
+    /// The coordinator has reached its group limit.
     #[error("too many groups")]
     CoordinatorNotAvailable,
     /// Another client took over the group instance id.
-    #[error("the group instance id belongs to another member now")]
+    #[error("the group instance id was taken over by another member")]
     FencedInstanceId,
-    /// The member has to give up its partitions and join again.
-    #[error("the member has another epoch: it has to join again")]
+    /// The member must abandon its partitions and rejoin.
+    #[error("the member epoch is fenced; the member must rejoin")]
     FencedMemberEpoch,
     /// There is no such group.
     #[error("no such group")]
@@ -24,35 +24,35 @@ pub enum GroupError {
     /// The topic's offsets are in use.
     #[error("the group is subscribed to the topic")]
     GroupSubscribedToTopic,
-    /// The member is of another generation.
-    #[error("not the generation of the group")]
+    /// The member's generation is not the current generation.
+    #[error("illegal generation")]
     IllegalGeneration,
     /// The member supports no protocol that all others do.
     #[error("no protocol in common with the group")]
     InconsistentGroupProtocol,
-    /// Empty where a name is needed.
-    #[error("not a group id")]
+    /// The group id is empty or too long.
+    #[error("invalid group id")]
     InvalidGroupId,
-    /// A subscription that cannot be matched with names of topics.
-    #[error("not a regular expression for names of topics, or a too large one")]
+    /// The subscription pattern does not compile or is too large.
+    #[error("the topic regular expression is invalid or too large")]
     InvalidRegularExpression,
-    /// Not a value that the protocol allows.
+    /// A field has an invalid value.
     #[error("invalid request")]
     InvalidRequest,
-    /// A StreamsGroupHeartbeat that breaks the protocol, and how.
+    /// An invalid StreamsGroupHeartbeat, with the reason.
     #[error("{0}")]
     InvalidStreamsHeartbeat(&'static str),
-    /// An application that cannot have tasks, and why.
-    #[error("the topology of the application is not valid: {0}")]
+    /// An invalid Kafka Streams topology, with the reason.
+    #[error("invalid topology: {0}")]
     InvalidTopology(&'static str),
     /// Outside of `group.min.session.timeout.ms` and `group.max.session.timeout.ms`.
     #[error("session timeout out of bounds")]
     InvalidSessionTimeout,
-    /// The member has to join again with the id that comes with this error.
-    #[error("join again with this member id")]
+    /// The member must rejoin with the id in the response.
+    #[error("the member must rejoin with the assigned member id")]
     MemberIdRequired,
     /// The group's metadata does not fit in a record.
-    #[error("the metadata of the group is too large")]
+    #[error("the group metadata is too large")]
     MetadataTooLarge,
     /// The group still has members.
     #[error("the group has members")]
@@ -61,25 +61,25 @@ pub enum GroupError {
     #[error("not the coordinator of the group")]
     NotCoordinator,
     /// `offset.metadata.max.bytes` is exceeded.
-    #[error("the metadata of the offset is too large")]
+    #[error("the offset metadata is too large")]
     OffsetMetadataTooLarge,
-    /// The member has to join again.
+    /// The member must rejoin.
     #[error("the group is rebalancing")]
     RebalanceInProgress,
-    /// The member commits or fetches with an epoch that is not its own.
-    #[error("not the epoch of the member")]
+    /// An offset commit or fetch has the wrong member epoch.
+    #[error("stale member epoch")]
     StaleMemberEpoch,
-    /// The coordinator does not know the member.
+    /// The member is not in the group.
     #[error("no such member")]
     UnknownMemberId,
     /// The member with the group instance id has not left.
     #[error("the group instance id belongs to a member that has not left")]
     UnreleasedInstanceId,
-    /// `group.consumer.assignors` does not have it.
+    /// The assignor is not listed in `group.consumer.assignors`.
     #[error("no such assignor")]
     UnsupportedAssignor,
     /// A member with the consumer protocol needs a newer version of the API.
-    #[error("not a version for members of consumer groups")]
+    #[error("this API version is not supported for consumer group members")]
     UnsupportedVersion,
 }
 

@@ -1,16 +1,16 @@
-//! What has happened to the groups of a coordinator, in numbers.
+//! Event counters of a group coordinator.
 
-/// What has happened since the coordinator began. The numbers only grow.
+/// Monotonic counters since the coordinator was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Events {
-    /// A classic group got an assignment from its leader.
+    /// Completed classic group rebalances.
     pub classic_rebalances: u64,
-    /// A consumer group got a new epoch.
+    /// Consumer group epoch bumps.
     pub consumer_rebalances: u64,
-    /// A share group got a new epoch.
+    /// Share group epoch bumps.
     pub share_rebalances: u64,
-    /// A streams group got a new epoch.
+    /// Streams group epoch bumps.
     pub streams_rebalances: u64,
-    /// An offset was committed outside of transactions.
+    /// Non-transactional offset commits.
     pub offset_commits: u64,
 }

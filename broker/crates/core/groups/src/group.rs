@@ -1,8 +1,8 @@
-//! A group of any kind.
+//! A group of any type.
 //!
-//! The APIs for offsets and for administrators act on all groups. Those of one protocol first ask
-//! with [`Group::as_classic`], [`Group::as_consumer`], [`Group::as_share`] or
-//! [`Group::as_streams`], and have an error of their own for the other groups.
+//! Offset and admin APIs apply to all groups. Protocol-specific APIs downcast with
+//! [`Group::as_classic`], [`Group::as_consumer`], [`Group::as_share`] or [`Group::as_streams`], and
+//! return their own error for other types.
 
 use barnabas_wire::Uuid;
 use barnabas_wire::api::list_groups::ListedGroup;
@@ -11,16 +11,16 @@ use barnabas_wire::api::txn_offset_commit::TxnOffsetCommitRequest;
 
 use crate::committed_offset::Expiry;
 use crate::error::GroupError;
+use crate::output::Step;
 use crate::record::{self, Record, RecordError};
-use crate::step::Step;
 use crate::timers::Timers;
 use crate::{classic, consumer, share, streams};
 
 #[derive(Debug)]
 pub(crate) enum Group {
-    /// Members agree through a leader among them.
+    /// The group leader computes the assignment.
     Classic(classic::Group),
-    /// The coordinator assigns (KIP-848).
+    /// The coordinator computes the assignment (KIP-848).
     Consumer(consumer::Group),
     /// Members share partitions (KIP-932). Such a group has no committed offsets.
     Share(share::Group),
@@ -29,7 +29,6 @@ pub(crate) enum Group {
 }
 
 impl Group {
-    /// The group, if its members speak the classic protocol.
     pub(crate) fn as_classic(&self) -> Option<&classic::Group> {
         match self {
             Self::Classic(group) => Some(group),
@@ -37,7 +36,6 @@ impl Group {
         }
     }
 
-    /// As [`Self::as_classic`], to change it.
     pub(crate) fn as_classic_mut(&mut self) -> Option<&mut classic::Group> {
         match self {
             Self::Classic(group) => Some(group),
@@ -45,7 +43,6 @@ impl Group {
         }
     }
 
-    /// The group, if the coordinator assigns.
     pub(crate) fn as_consumer(&self) -> Option<&consumer::Group> {
         match self {
             Self::Consumer(group) => Some(group),
@@ -53,7 +50,6 @@ impl Group {
         }
     }
 
-    /// As [`Self::as_consumer`], to change it.
     pub(crate) fn as_consumer_mut(&mut self) -> Option<&mut consumer::Group> {
         match self {
             Self::Consumer(group) => Some(group),
@@ -61,7 +57,6 @@ impl Group {
         }
     }
 
-    /// The group, if its members share partitions.
     pub(crate) fn as_share(&self) -> Option<&share::Group> {
         match self {
             Self::Share(group) => Some(group),
@@ -69,7 +64,6 @@ impl Group {
         }
     }
 
-    /// As [`Self::as_share`], to change it.
     pub(crate) fn as_share_mut(&mut self) -> Option<&mut share::Group> {
         match self {
             Self::Share(group) => Some(group),
@@ -77,7 +71,6 @@ impl Group {
         }
     }
 
-    /// The group, if its members are threads of a Kafka Streams application.
     pub(crate) fn as_streams(&self) -> Option<&streams::Group> {
         match self {
             Self::Streams(group) => Some(group),
@@ -85,7 +78,6 @@ impl Group {
         }
     }
 
-    /// As [`Self::as_streams`], to change it.
     pub(crate) fn as_streams_mut(&mut self) -> Option<&mut streams::Group> {
         match self {
             Self::Streams(group) => Some(group),
@@ -102,7 +94,7 @@ impl Group {
         }
     }
 
-    /// Kafka's name of this kind of group.
+    /// Kafka's name for the group type.
     pub(crate) fn type_name(&self) -> &'static str {
         match self {
             Self::Classic(_) => classic::GROUP_TYPE,
@@ -131,7 +123,7 @@ impl Group {
         }
     }
 
-    /// Whether an OffsetCommit in `version` is accepted.
+    /// Validates the member and epoch of an OffsetCommit.
     pub(crate) fn check_commit(
         &self,
         request: &OffsetCommitRequest,
@@ -149,7 +141,7 @@ impl Group {
         }
     }
 
-    /// Whether a TxnOffsetCommit is accepted; `id_of` returns the ids of topics.
+    /// Validates a TxnOffsetCommit. `id_of` maps topic names to ids.
     pub(crate) fn check_transactional_commit(
         &self,
         request: &TxnOffsetCommitRequest,
@@ -167,7 +159,7 @@ impl Group {
         }
     }
 
-    /// Whether an OffsetFetch is answered that names a member.
+    /// Validates the member and epoch of an OffsetFetch.
     pub(crate) fn check_fetch(
         &self,
         member_id: Option<&str>,
@@ -181,11 +173,16 @@ impl Group {
         }
     }
 
-    /// A member has committed offsets, so it is alive. In the groups of other protocols only
-    /// heartbeats count.
-    pub(crate) fn keep_session_by_commit(&self, member_id: &str, now_ms: i64, timers: &mut Timers) {
+    /// Renews a classic member's session on an offset commit. In other protocols only heartbeats
+    /// renew it.
+    pub(crate) fn renew_session_on_commit(
+        &self,
+        member_id: &str,
+        now_ms: i64,
+        timers: &mut Timers,
+    ) {
         match self {
-            Self::Classic(group) => group.keep_session_by_commit(member_id, now_ms, timers),
+            Self::Classic(group) => group.renew_session_on_commit(member_id, now_ms, timers),
             Self::Consumer(_) | Self::Share(_) | Self::Streams(_) => {}
         }
     }
@@ -225,8 +222,8 @@ impl Group {
         }
     }
 
-    /// Nobody is in the group or about to join, and it has nothing to keep but offsets. A share
-    /// group stays until it is deleted, and its state with it.
+    /// Whether the group has no members, no pending members and no state other than offsets. Share
+    /// groups and their state remain until explicitly deleted.
     pub(crate) fn is_unused(&self) -> bool {
         match self {
             Self::Classic(group) => group.is_unused(),
@@ -236,7 +233,6 @@ impl Group {
         }
     }
 
-    /// Cancels everything that would still happen to the group.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         match self {
             Self::Classic(group) => group.cancel_timers(timers),
@@ -246,7 +242,7 @@ impl Group {
         }
     }
 
-    /// Answers everybody who waits: only members of classic groups do.
+    /// Fails all pending requests. Only classic groups have any.
     pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut Step) {
         match self {
             Self::Classic(group) => group.fail_waiting(error, step),
@@ -254,7 +250,7 @@ impl Group {
         }
     }
 
-    /// The records that take the group out of the log.
+    /// The tombstones that delete the group.
     pub(crate) fn tombstones(&self, name: &str) -> Result<Vec<Record>, RecordError> {
         match self {
             Self::Classic(_) => Ok(vec![record::group(name, None)?]),

@@ -1,38 +1,38 @@
-//! Group coordination: the protocols of classic, consumer, share and streams groups, and committed
+//! Group coordination: the classic, consumer, share and streams group protocols, and committed
 //! offsets.
 //!
-//! A [`Coordinator`] is the state of one `__consumer_offsets` partition. Requests and timers change
-//! it at once and yield a [`Step`]: records for the log, and replies. The shell appends the records
-//! and gives out every reply only when all that was appended so far is below the high watermark, so
-//! that no reply contains what could still be lost. A failed append is undone by rebuilding the
-//! state from the log. Each kind of groups has a module: `classic`, `consumer` (KIP-848), `share`
-//! (KIP-932) and `streams` (KIP-1071).
+//! A [`Coordinator`] is the state of one `__consumer_offsets` partition. Requests and timers update
+//! it immediately and yield a [`Step`] with records and replies. The caller appends the records and
+//! holds each reply until all earlier appends are below the high watermark, so that no reply
+//! exposes state that could be lost. After a failed append, the state is rebuilt from the log. Each
+//! group type has a module: `classic`, `consumer` (KIP-848), `share` (KIP-932) and `streams`
+//! (KIP-1071).
 
 mod assignment;
 mod assignors;
-#[cfg(test)]
-mod bench;
 mod classic;
 mod cluster;
 mod committed_offset;
 mod config;
 mod consumer;
+mod context;
 mod coordinator;
 mod counts;
 mod embedded;
 mod error;
 mod events;
+#[cfg(test)]
+mod fixture;
 mod group;
 mod member_id;
 mod offsets;
+mod output;
 mod pattern;
 mod placement;
 mod record;
 mod share;
 mod share_states;
-mod step;
 mod streams;
-mod surroundings;
 mod tasks;
 mod timers;
 mod topics_hash;
@@ -49,7 +49,7 @@ pub use coordinator::{
 pub use error::GroupError;
 pub use events::Events;
 pub use member_id::Randomness;
+pub use output::{Client, Reply, Step, Ticket};
 pub use pattern::{PatternError, TopicPattern};
 pub use placement::{Evidence, Placement};
 pub use record::{Decoded, GroupMetadata, MemberMetadata, Record, RecordError, decode};
-pub use step::{Client, Reply, Step, Ticket};

@@ -1,6 +1,6 @@
 //! Member ids: a readable prefix and a random UUID.
 
-/// Sixteen random bytes from the shell, for one member id.
+/// Sixteen random bytes, supplied by the caller to generate one member id.
 #[derive(Clone, Copy, Debug)]
 pub struct Randomness(pub [u8; 16]);
 

@@ -37,7 +37,6 @@ impl Offsets {
         self.groups.contains_key(group)
     }
 
-    /// How many offsets there are.
     pub(crate) fn len(&self) -> usize {
         self.count
     }
@@ -49,11 +48,11 @@ impl Offsets {
         partition: i32,
         committed: CommittedOffset,
     ) {
-        self.pending.overrule(group, topic, partition);
+        self.pending.supersede(group, topic, partition);
         self.insert(group, topic, partition, committed);
     }
 
-    /// Keeps an offset back until the producer's transaction ends.
+    /// Stores an offset as pending until the producer's transaction ends.
     pub(crate) fn put_pending(
         &mut self,
         producer_id: i64,
@@ -66,7 +65,7 @@ impl Offsets {
         self.pending.put(producer_id, key, committed);
     }
 
-    /// The offsets of a producer's transaction count from now on, or never.
+    /// Applies a producer's pending offsets on commit, or discards them on abort.
     pub(crate) fn end_transaction(&mut self, producer_id: i64, is_committed: bool) {
         let is_committed = is_committed || is_seeded(Bug::CommitAbortedOffsets);
         for ((group, topic, partition), committed) in self.pending.end(producer_id, is_committed) {
@@ -74,7 +73,7 @@ impl Offsets {
         }
     }
 
-    /// The partitions for which a transaction that is open has committed an offset of the group.
+    /// The partitions for which the group has pending transactional offsets.
     pub(crate) fn pending(&self, group: &str) -> Vec<(String, i32)> {
         self.pending.of_group(group).collect()
     }
@@ -89,7 +88,7 @@ impl Offsets {
     /// Removes the committed offset and those of open transactions. Returns whether there were any:
     /// the log then needs a tombstone.
     pub(crate) fn remove(&mut self, group: &str, topic: &str, partition: i32) -> bool {
-        let was_pending = self.pending.overrule(group, topic, partition);
+        let was_pending = self.pending.supersede(group, topic, partition);
         self.remove_committed(group, topic, partition) || was_pending
     }
 
@@ -111,7 +110,7 @@ impl Offsets {
         removed
     }
 
-    /// What differed from now when the log ended at the high watermark.
+    /// The values at `high_watermark` of the offsets that have changed since.
     pub(crate) fn before(
         &self,
         group: &str,
@@ -120,29 +119,29 @@ impl Offsets {
         self.uncommitted.before(group, high_watermark)
     }
 
-    /// The log has been replayed.
+    /// Marks the end of log replay.
     pub(crate) fn loaded(&mut self) {
         self.uncommitted.loaded();
     }
 
-    /// Everything so far is in the log, which ends at `end_offset`.
+    /// Notes that all changes so far have been appended, up to `end_offset`.
     pub(crate) fn appended(&mut self, end_offset: i64, high_watermark: i64) {
         self.uncommitted.appended(end_offset, high_watermark);
     }
 
-    /// Forgets the partitions of `group` for which `forget` picks a committed or a pending offset.
-    /// Returns their tombstones.
+    /// Removes the partitions of `group` with a committed or pending offset that matches
+    /// `predicate`. Returns their tombstones.
     pub(crate) fn remove_where(
         &mut self,
         group: &str,
-        mut forget: impl FnMut(&str, i32, &CommittedOffset) -> bool,
+        mut predicate: impl FnMut(&str, i32, &CommittedOffset) -> bool,
     ) -> Result<Vec<Record>, RecordError> {
         let committed = self.topics(group).flat_map(|(topic, partitions)| {
             partitions.iter().map(move |(partition, offset)| (topic, *partition, offset))
         });
         let chosen: BTreeSet<(String, i32)> = committed
             .chain(self.pending.offsets(group))
-            .filter(|(topic, partition, offset)| forget(topic, *partition, offset))
+            .filter(|(topic, partition, offset)| predicate(topic, *partition, offset))
             .map(|(topic, partition, _)| (topic.clone(), partition))
             .collect();
         let mut tombstones = Vec::with_capacity(chosen.len());

@@ -1,7 +1,7 @@
-//! Subscriptions by regular expression.
+//! Regex subscriptions.
 //!
-//! Apache Kafka matches whole names with RE2J. The engine here is of the same kind: the time of a
-//! match grows with the length of the name, never exponentially.
+//! Apache Kafka matches whole names with RE2J. Like RE2J, the `regex` crate matches in time linear
+//! in the length of the name.
 
 mod re2j;
 mod unicode;
@@ -10,52 +10,55 @@ use regex::bytes::{RegexSet, RegexSetBuilder};
 
 use re2j::Alphabet;
 
-/// The largest program that a pattern for topics may become, bytes. It bounds the time of a match.
+/// Size limit of a compiled topic pattern, which bounds the matching time.
 const PROGRAM_MAX_BYTES: usize = 64 * 1024;
-/// Bytes of a program for each byte of the text, at least. A character takes 32 bytes of a program,
-/// and up to four of the text if it is escaped or in a group.
+/// Minimum compiled bytes per byte of pattern text. A character compiles to 32 bytes and takes up
+/// to four bytes of text if escaped or grouped.
 const PROGRAM_PER_TEXT: usize = 8;
-/// The longest text for names in any language, bytes. Two bytes of it, such as `\w`, may take 6 KB,
-/// and a class in upper and lower case milliseconds, before the program has a size at all.
+/// Length limit of a Unicode pattern. Before the compiled size limit applies, `\w` alone may
+/// allocate 6 KB and a case-insensitive class may take milliseconds.
 const UNICODE_TEXT_MAX_BYTES: usize = 256;
-/// The length of `\Qa\E`. It bounds a text whose empty quotes expand to nothing.
+/// The length of `\Qa\E`. Bounds the length of patterns whose empty quotes expand to nothing.
 const QUOTED_CHAR_BYTES: usize = 5;
 
-/// A regular expression for names of topics.
+/// A regular expression for topic names.
 ///
-/// It is a set of one: a single expression also notes where its groups match, in a table that grows
-/// with the square of their number.
+/// Uses a one-element `RegexSet`, because a `Regex` tracks captures in a table that is quadratic in
+/// the number of groups.
 #[derive(Clone, Debug)]
 pub struct TopicPattern(RegexSet);
 
-/// The text is no regular expression, or a too large one.
+/// The pattern is invalid or too large.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a regular expression that can be matched")]
+#[error("the regular expression is invalid or too large")]
 pub struct PatternError;
 
 impl TopicPattern {
-    /// Reads a pattern. Names of topics are ASCII, so each byte counts as a character, and classes
-    /// have only their ASCII members.
+    /// Compiles a topic pattern. Topic names are ASCII, so matching is bytewise and classes are
+    /// restricted to ASCII.
     ///
     /// # Errors
-    /// [`PatternError`].
+    ///
+    /// Fails if the pattern is invalid or too large.
     pub fn new(text: &str) -> Result<Self, PatternError> {
         read(text, PROGRAM_MAX_BYTES / PROGRAM_PER_TEXT, PROGRAM_MAX_BYTES, false, Alphabet::Ascii)
     }
 
-    /// Reads a pattern for names in any language in which each byte counts as a character, with a
-    /// limit of its own for the program, bytes.
+    /// Compiles a pattern that matches arbitrary names bytewise, with a compiled size limit of
+    /// `program_max` bytes.
     ///
     /// # Errors
-    /// [`PatternError`].
+    ///
+    /// Fails if the pattern is invalid or too large.
     pub fn sized(text: &str, program_max: usize) -> Result<Self, PatternError> {
         read(text, program_max / PROGRAM_PER_TEXT, program_max, false, Alphabet::Any)
     }
 
-    /// Reads a short pattern for names in any language.
+    /// Compiles a short, Unicode-aware pattern.
     ///
     /// # Errors
-    /// [`PatternError`], also for a pattern that [`Self::sized`] takes.
+    ///
+    /// Fails if the pattern is invalid or too large. [`Self::sized`] may still accept it.
     pub fn unicode(text: &str, program_max: usize) -> Result<Self, PatternError> {
         read(text, UNICODE_TEXT_MAX_BYTES, program_max, true, Alphabet::Any)
     }
@@ -84,7 +87,8 @@ fn read(
         builder.build().map_err(|_| PatternError)
     };
     let whole = |text: &str| {
-        // On its own first: a parenthesis must not close the group around it.
+        // Compile unwrapped first, so that an unbalanced parenthesis cannot close the enclosing
+        // group.
         compile(text)?;
         compile(&format!(r"\A(?:{text})\z")).map(TopicPattern)
     };
@@ -95,9 +99,9 @@ fn read(
     })
 }
 
-/// Whether a group has a flag that this engine knows, and RE2J does not: `u` would let a long text
-/// have Unicode classes, and `x` could hide a `u` behind blanks. A class is no group, but nobody
-/// needs `[(?u)]`.
+/// Whether the pattern uses a flag that RE2J lacks: `u` would enable Unicode classes in a long
+/// pattern, and `x` could hide a `u` behind whitespace. The class `[(?u)]` is a harmless false
+/// positive.
 fn has_foreign_flags(text: &str) -> bool {
     // An escaped parenthesis opens no group.
     let text = text.replace(r"\\", "_").replace(r"\(", "_");
@@ -107,7 +111,7 @@ fn has_foreign_flags(text: &str) -> bool {
     })
 }
 
-/// Replaces `\Q…\E`, which Java's `Pattern.quote` makes and this engine does not know.
+/// Expands `\Q…\E`, which Java's `Pattern.quote` emits and the `regex` crate does not support.
 fn expand_quotes(text: &str) -> String {
     let mut expanded = String::with_capacity(text.len());
     let mut rest = text;
@@ -150,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_java_quotes_is_literal() {
+    fn quoted_text_is_literal() {
         assert!(matches(r"\Qa.b\E.*", "a.b-1") && !matches(r"\Qa.b\E.*", "axb-1"));
         assert!(matches(r"\Qa.b", "a.b") && matches(r"a\\\Q.\E", r"a\."));
     }
@@ -224,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_too_long_is_refused_whatever_it_becomes() {
+    fn rejects_long_pattern_regardless_of_compiled_size() {
         let class = |length| format!("[{}]", "a".repeat(length));
         let unicode = |length| TopicPattern::unicode(&class(length), PROGRAM_MAX_BYTES);
         assert!(TopicPattern::new(&class(8_000)).is_ok());
@@ -234,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_pattern_or_too_large_is_refused() {
+    fn rejects_invalid_or_oversized_patterns() {
         for text in [
             "(",
             "a)(b",

@@ -1,22 +1,22 @@
-//! Which partition of `__consumer_offsets` keeps a group.
+//! Maps groups to partitions of `__consumer_offsets`.
 
-/// How the partition of a group follows from the Java hash of its name.
+/// The scheme that maps the Java hash of a group id to a partition.
 ///
-/// The two ways differ for groups with a negative hash, about half of all. Brokers report
-/// in their registration which one their logs show, as the level of the feature
-/// [`Placement::FEATURE`]: 0 while they have seen no such group.
+/// The schemes differ for negative hashes, about half of all groups. Each broker registers the
+/// scheme found in its logs as the level of the feature [`Placement::FEATURE`], or 0 until it has
+/// seen such a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Placement {
-    /// By the absolute value, as Apache Kafka and its tools do (`Utils.abs`).
+    /// Uses the absolute value, like Apache Kafka and its tools (`Utils.abs`).
     #[default]
     Absolute,
-    /// By the hash without its sign bit, as the first releases of Barnabas did. Clusters that began
-    /// so go on so: their offsets stay where they are.
+    /// Masks the sign bit, like the first releases of Barnabas. Clusters created with this scheme
+    /// keep it, so that their offsets do not move.
     Masked,
 }
 
 impl Placement {
-    /// Names the level in a broker's registration.
+    /// The feature name in broker registrations.
     pub const FEATURE: &str = "barnabas.group.placement";
 
     /// The partition of a group.
@@ -25,8 +25,8 @@ impl Placement {
         self.place(hash(group_id), partitions)
     }
 
-    /// What all brokers go by, from the level that each has registered; none is a process of the
-    /// first releases, which do not know the feature.
+    /// Derives the cluster-wide scheme from the level that each broker registered. `None` is a
+    /// broker that predates the feature.
     #[must_use]
     pub fn agreed(levels: impl IntoIterator<Item = Option<i16>>) -> Self {
         let (mut is_known, mut is_mixed) = (false, false);
@@ -38,11 +38,11 @@ impl Placement {
                 None => is_mixed = true,
             }
         }
-        // During an upgrade, the brokers of such a release decide.
+        // During an upgrade, follow the brokers that predate the feature.
         if is_mixed && !is_known { Self::Masked } else { Self::Absolute }
     }
 
-    /// The level that stands for it.
+    /// The feature level of this scheme.
     #[must_use]
     pub const fn level(self) -> i16 {
         match self {
@@ -64,13 +64,14 @@ impl Placement {
     }
 }
 
-/// What records in `__consumer_offsets` show: the newest one counts, because a cluster may have
-/// changed hands.
+/// The scheme inferred from records in `__consumer_offsets`. The newest record wins, because the
+/// cluster may have switched implementations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Evidence(Option<(i64, Placement)>);
 
 impl Evidence {
-    /// Looks at the key of a record in one of so many partitions, and when it was written.
+    /// Infers the scheme from the key and timestamp of a record found in `partition` of
+    /// `partitions`.
     pub fn note(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
         let Some(hash) = group_of(key).map(hash) else { return };
         let fits = |placement: Placement| placement.place(hash, partitions) == partition;
@@ -82,7 +83,7 @@ impl Evidence {
         self.merge(Self(Some((written_ms, shown))));
     }
 
-    /// Adds what others have seen.
+    /// Keeps the newer of `self` and `other`.
     pub fn merge(&mut self, other: Self) {
         let newest = |evidence: &Self| evidence.0.map(|(written_ms, _)| written_ms);
         if newest(&other) > newest(self) {
@@ -103,7 +104,7 @@ impl Evidence {
     }
 }
 
-/// The group that a record is about: every type of key begins with it.
+/// Extracts the group id, which is the first field of every key type.
 fn group_of(key: &[u8]) -> Option<&str> {
     let (_record_type, rest) = key.split_first_chunk::<2>()?;
     let (length, rest) = rest.split_first_chunk::<2>()?;
@@ -127,8 +128,8 @@ mod tests {
     }
 
     #[test]
-    fn groups_are_where_apache_kafka_looks_for_them() {
-        // What `Utils.abs(name.hashCode()) % 50` gives in Apache Kafka 4.3.1.
+    fn placement_matches_apache_kafka() {
+        // Results of `Utils.abs(name.hashCode()) % 50` in Apache Kafka 4.3.1.
         let places = [("", 0), ("console-consumer-1", 24), ("simple", 26), ("exactly-once", 20)];
         for (group, place) in places {
             assert_eq!(Placement::Absolute.partition_of(group, 50), place, "{group}");
@@ -138,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn logs_show_who_placed_their_groups() {
+    fn infers_placement_from_newest_record() {
         let mut evidence = Evidence::default();
         let group = "simple";
         let note = |evidence: &mut Evidence, by: Placement, written_ms| {
@@ -155,12 +156,12 @@ mod tests {
     }
 
     #[test]
-    fn brokers_agree_on_what_their_logs_show() {
+    fn derives_placement_from_registered_levels() {
         let (none, masked, absolute) = (Some(0), Some(1), Some(2));
         let cases: &[(&[Option<i16>], Placement)] = &[
             (&[], Placement::Absolute),
             (&[none, none, none], Placement::Absolute),
-            // An upgrade from such a release, before and after the first group that shows it.
+            // An upgrade from an early release, before and after a record reveals the scheme.
             (&[none, None, None], Placement::Masked),
             (&[none, masked, None], Placement::Masked),
             (&[none, masked, none], Placement::Masked),

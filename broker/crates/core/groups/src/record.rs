@@ -1,7 +1,7 @@
-//! The records of `__consumer_offsets`: byte for byte Kafka's.
+//! The records of `__consumer_offsets`, byte-compatible with Kafka.
 //!
-//! A key is an int16 record type and the key's fields; a value is an int16 version and the value's
-//! fields; no value removes what the key names.
+//! A key is an int16 record type followed by its fields. A value is an int16 version followed by
+//! its fields. A null value is a tombstone.
 
 mod consumer;
 mod group_metadata;
@@ -45,10 +45,10 @@ pub struct Record {
     pub value: Option<Bytes>,
 }
 
-/// What a record says.
+/// A decoded record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decoded {
-    /// An offset was committed, or forgotten.
+    /// An offset commit or deletion.
     Offset {
         /// The id of the group that the offset belongs to.
         group: String,
@@ -56,38 +56,38 @@ pub enum Decoded {
         topic: String,
         /// The partition of the committed offset.
         partition: i32,
-        /// What was committed.
+        /// The offset, or `None` for a tombstone.
         committed: Option<CommittedOffset>,
     },
-    /// A classic group reached a state, or was deleted.
+    /// A classic group record.
     Group {
         /// The id of the classic group.
         group: String,
-        /// Its new state.
+        /// The group metadata, or `None` for a tombstone.
         metadata: Option<GroupMetadata>,
     },
-    /// Something about a consumer group (KIP-848).
+    /// A consumer group record (KIP-848).
     Consumer {
         /// The id of the consumer group.
         group: String,
-        /// What it says.
+        /// The record contents.
         record: ConsumerRecord,
     },
-    /// Something about a share group (KIP-932).
+    /// A share group record (KIP-932).
     Share {
         /// The id of the share group.
         group: String,
-        /// What it says.
+        /// The record contents.
         record: ShareRecord,
     },
-    /// Something about a streams group (KIP-1071).
+    /// A streams group record (KIP-1071).
     Streams {
         /// The id of the streams group.
         group: String,
-        /// What it says.
+        /// The record contents.
         record: StreamsRecord,
     },
-    /// A type or version that this broker does not know: to be skipped.
+    /// An unknown record type or version, which is skipped.
     Unknown {
         /// The record type.
         record_type: i16,
@@ -100,11 +100,11 @@ pub enum Decoded {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// The log holds bytes that are no such record.
-    #[error("not a group record: {0}")]
+    /// The bytes are not a valid record.
+    #[error("malformed group record: {0}")]
     Malformed(#[from] DecodeError),
     /// A value does not fit in the record.
-    #[error("does not fit in a group record: {0}")]
+    #[error("failed to encode group record: {0}")]
     Unwritable(#[from] EncodeError),
 }
 
@@ -117,10 +117,11 @@ const OFFSET_COMMIT_VERSION: i16 = 4;
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY: i16 = 1;
 const GROUP_METADATA_VERSION: i16 = 3;
 
-/// Reads a record.
+/// Decodes a record.
 ///
 /// # Errors
-/// [`RecordError::Malformed`].
+///
+/// Fails with [`RecordError::Malformed`] if the key or value is invalid.
 pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> {
     let mut key = Decoder::new(key);
     let record_type = i16::from_be_bytes(key.array()?);
@@ -169,7 +170,7 @@ pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> 
     }
 }
 
-/// An offset that was committed (`None`: is forgotten).
+/// Encodes an offset commit, or a tombstone for `None`.
 pub(crate) fn offset(
     group: &str,
     topic: &str,
@@ -190,7 +191,7 @@ pub(crate) fn offset(
     Ok(Record { key: encode(OFFSET_COMMIT, &key, 0)?, value })
 }
 
-/// The state of a classic group (`None`: the group is deleted).
+/// Encodes classic group metadata, or a tombstone for `None`.
 pub(crate) fn group(group: &str, metadata: Option<&GroupMetadata>) -> Result<Record, RecordError> {
     let key = GroupMetadataKey { group: group.to_owned() };
     let value = metadata
@@ -206,7 +207,7 @@ fn encode(prefix: i16, message: &impl Message, version: i16) -> Result<Bytes, Re
     Ok(encoder.into_bytes())
 }
 
-/// The value, or its version if that is not known.
+/// Decodes a value. The inner `Err` holds an unsupported version.
 fn decode_value<V: Message>(value: Option<Bytes>) -> Result<Result<Option<V>, i16>, RecordError> {
     let Some(value) = value else { return Ok(Ok(None)) };
     let mut decoder = Decoder::new(value);

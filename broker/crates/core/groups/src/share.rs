@@ -1,9 +1,9 @@
-//! Share groups (KIP-932; `ShareGroup` and the share half of `GroupMetadataManager`): members share
-//! partitions, and each record goes to one of them.
+//! Share groups (KIP-932; `ShareGroup` and the share half of `GroupMetadataManager`). Members share
+//! partitions, and each record is delivered to one member.
 //!
-//! The coordinator assigns as it does in a [consumer group](crate::consumer), with two differences.
-//! Nobody has to give up a partition before others get it, so that a member has all of its target
-//! at once. And only partitions with [state](ShareStates) are assigned.
+//! Assignment works as in a [consumer group](crate::consumer), with two differences: there is no
+//! revocation, so a member gets its full target immediately, and only partitions with initialized
+//! [state](ShareStates) are assigned.
 
 mod describe;
 mod heartbeat;
@@ -20,23 +20,23 @@ use std::collections::BTreeMap;
 
 use crate::assignment::Partitions;
 use crate::cluster::Cluster;
+use crate::context::GroupContext;
 use crate::counts::Counts;
 use crate::record::{ShareGroupEpoch, ShareRecord, TargetEpoch};
 use crate::share_states::{ShareStates, subtract};
-use crate::surroundings::Surroundings;
 use crate::timers::{Timer, Timers};
 use member::Member;
 
-/// What an operation changes.
+/// The changes that an operation produces.
 #[derive(Debug, Default)]
-pub(crate) struct Plan {
+pub(crate) struct GroupUpdate {
     pub(crate) records: Vec<ShareRecord>,
-    /// Partitions for whose state the share coordinator is to be asked.
+    /// Partitions to initialize in the share coordinator.
     pub(crate) uninitialized: Partitions,
 }
 
-impl Plan {
-    /// Only the partitions with state change.
+impl GroupUpdate {
+    /// An update that changes only the state partition metadata.
     pub(crate) fn of_states(states: ShareStates) -> Self {
         Self { records: vec![ShareRecord::States(Some(states))], ..Self::default() }
     }
@@ -49,16 +49,16 @@ pub(crate) struct Group {
     epoch: i32,
     metadata_hash: i64,
     target_epoch: i32,
-    /// When the target assignment was computed, by the clock on the wall.
+    /// The wall-clock time at which the target assignment was computed.
     target_since_ms: i64,
     members: BTreeMap<String, Member>,
     targets: BTreeMap<String, Partitions>,
-    /// How many members name a topic.
+    /// Subscriber count per topic.
     topics: Counts,
     states: ShareStates,
-    /// When the share coordinator was last asked for state; not known after the log was loaded.
+    /// When state initialization was last requested. `None` right after loading.
     initializing_since_ms: Option<i64>,
-    /// The topics with which nothing is left to do, until something changes.
+    /// The topics version at which the group was last found up to date. Cleared by any record.
     settled_with: Option<i64>,
 }
 
@@ -69,7 +69,7 @@ impl Group {
             id: id.to_owned(),
             epoch: 1,
             metadata_hash: 0,
-            // Nobody has anything in the first epoch: there is nothing to compute.
+            // The assignment of the first epoch is empty and needs no computation.
             target_epoch: 1,
             target_since_ms: 0,
             members: BTreeMap::new(),
@@ -97,21 +97,21 @@ impl Group {
         &self.states
     }
 
-    /// Takes over what an operation changes.
-    pub(crate) fn execute(&mut self, plan: Plan, surroundings: Surroundings<'_>) {
-        let is_settled = plan.records.is_empty();
-        if !plan.uninitialized.is_empty() {
-            self.initializing_since_ms = Some(surroundings.now_ms);
+    /// Applies the changes of an operation.
+    pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
+        let is_settled = changes.records.is_empty();
+        if !changes.uninitialized.is_empty() {
+            self.initializing_since_ms = Some(context.now_ms);
         }
-        for record in plan.records {
+        for record in changes.records {
             self.apply(record);
         }
         if is_settled {
-            self.settled_with = Some(surroundings.cluster.topics_version());
+            self.settled_with = Some(context.cluster.topics_version());
         }
     }
 
-    /// Takes over a record, a new one or one from the log.
+    /// Applies a new or replayed record.
     pub(crate) fn apply(&mut self, record: ShareRecord) {
         self.settled_with = None;
         match record {
@@ -150,33 +150,32 @@ impl Group {
         }
     }
 
-    /// Cancels everything that would still happen to the group.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         self.members.keys().for_each(|member| timers.cancel(&self.session_timer(member)));
     }
 
-    /// The coordinator has loaded the group: all sessions begin anew.
-    pub(crate) fn start_timers(&self, surroundings: Surroundings<'_>, timers: &mut Timers) {
-        self.members.keys().for_each(|member| self.keep_session(member, surroundings, timers));
+    /// Starts all session timers after a load.
+    pub(crate) fn start_timers(&self, context: GroupContext<'_>, timers: &mut Timers) {
+        self.members.keys().for_each(|member| self.renew_session(member, context, timers));
     }
 
-    /// A member was heard of.
-    pub(crate) fn keep_session(
+    /// Restarts the member's session timer.
+    pub(crate) fn renew_session(
         &self,
         member: &str,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
-        let of_group = surroundings.cluster.group_config(&self.id, "share.session.timeout.ms");
-        let timeout_ms = of_group.unwrap_or(surroundings.config.share.session_timeout_ms);
-        timers.schedule(self.session_timer(member), surroundings.now_ms + i64::from(timeout_ms));
+        let of_group = context.cluster.group_config(&self.id, "share.session.timeout.ms");
+        let timeout_ms = of_group.unwrap_or(context.config.share.session_timeout_ms);
+        timers.schedule(self.session_timer(member), context.now_ms + i64::from(timeout_ms));
     }
 
     pub(crate) fn session_timer(&self, member: &str) -> Timer {
         Timer::Session { group: self.id.clone(), member: member.to_owned() }
     }
 
-    /// Partitions that have state, of those topics.
+    /// The initialized partitions of `topics`.
     fn assignable(&self, topics: &Counts, cluster: &dyn Cluster) -> Partitions {
         let topics = topics.names().filter_map(|name| cluster.topic_named(name));
         let assignable = topics
@@ -184,13 +183,13 @@ impl Group {
         assignable.collect()
     }
 
-    /// Partitions of those topics that have no state, nor were asked for lately.
-    fn uninitialized(&self, topics: &Counts, surroundings: Surroundings<'_>) -> Partitions {
-        let retry_ms = surroundings.config.share.initialize_retry_interval_ms;
+    /// The uninitialized partitions of `topics`, except those requested within the retry interval.
+    fn uninitialized(&self, topics: &Counts, context: GroupContext<'_>) -> Partitions {
+        let retry_ms = context.config.share.initialize_retry_interval_ms;
         let is_waiting = self
             .initializing_since_ms
-            .is_some_and(|since_ms| surroundings.now_ms.saturating_sub(since_ms) < retry_ms);
-        let topics = topics.names().filter_map(|name| surroundings.cluster.topic_named(name));
+            .is_some_and(|since_ms| context.now_ms.saturating_sub(since_ms) < retry_ms);
+        let topics = topics.names().filter_map(|name| context.cluster.topic_named(name));
         let all = topics.map(|topic| (topic.id, (0..topic.partitions).collect()));
         let mut uninitialized: Partitions = all.collect();
         subtract(&mut uninitialized, &self.states.initialized);

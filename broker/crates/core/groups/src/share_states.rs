@@ -1,8 +1,7 @@
-//! The partitions for which the share coordinator keeps the state of a share group.
+//! Tracks the partitions for which the share coordinator stores a share group's state.
 //!
-//! A partition needs state before members get it. The group notes what it asks the share
-//! coordinator for before it asks, so that whoever deletes the group later knows of all state that
-//! there may be.
+//! A partition must be initialized before it is assigned. The group records each initialization
+//! before requesting it, so that a later group deletion finds all state that may exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +9,12 @@ use barnabas_wire::Uuid;
 
 use crate::assignment::Partitions;
 
-/// A topic is in `deleting` or in the others, not in both.
+/// Invariant: a topic in `deleting` is in neither `initializing` nor `initialized`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareStates {
     /// The names of all topics in the other fields.
     pub names: BTreeMap<Uuid, String>,
-    /// Partitions that were asked for, and may have state.
+    /// Partitions whose initialization was requested and may have succeeded.
     pub initializing: Partitions,
     /// Partitions with state.
     pub initialized: Partitions,
@@ -24,7 +23,7 @@ pub struct ShareStates {
 }
 
 impl ShareStates {
-    /// The share coordinator is about to be asked for the state of partitions of a topic.
+    /// Marks partitions as initializing.
     pub(crate) fn begin(&mut self, topic: Uuid, name: &str, partitions: &BTreeSet<i32>) {
         if partitions.is_empty() {
             return;
@@ -34,11 +33,11 @@ impl ShareStates {
         self.initializing.entry(topic).or_default().extend(partitions);
     }
 
-    /// Partitions have got their state. Those that were deleted meanwhile stay out.
+    /// Marks partitions as initialized, unless they were deleted in the meantime.
     pub(crate) fn finish(&mut self, partitions: &Partitions) {
         for (topic, numbers) in partitions {
-            let Some(asked) = self.initializing.get(topic) else { continue };
-            let finished: BTreeSet<i32> = asked.intersection(numbers).copied().collect();
+            let Some(requested) = self.initializing.get(topic) else { continue };
+            let finished: BTreeSet<i32> = requested.intersection(numbers).copied().collect();
             if !finished.is_empty() {
                 self.initialized.entry(*topic).or_default().extend(finished);
             }
@@ -46,13 +45,13 @@ impl ShareStates {
         self.abandon(partitions);
     }
 
-    /// Partitions have not got their state: others may be asked for it again.
+    /// Clears the initializing mark, so that initialization can be retried.
     pub(crate) fn abandon(&mut self, partitions: &Partitions) {
         subtract(&mut self.initializing, partitions);
-        self.forget_names();
+        self.prune_names();
     }
 
-    /// The state of topics is about to be deleted; returns the partitions that may have any.
+    /// Marks topics as deleting and returns their partitions that may have state.
     pub(crate) fn begin_deletion(&mut self, is_chosen: impl Fn(&Uuid) -> bool) -> Partitions {
         let mut chosen = Partitions::new();
         for of_kind in [&mut self.initializing, &mut self.initialized] {
@@ -64,21 +63,21 @@ impl ShareStates {
         chosen
     }
 
-    /// The state of topics is deleted.
+    /// Removes topics whose state has been deleted.
     pub(crate) fn finish_deletion(&mut self, topics: &BTreeSet<Uuid>) {
         self.deleting.retain(|topic| !topics.contains(topic));
-        self.forget_names();
+        self.prune_names();
     }
 
-    /// Topics are gone, and their state with them.
-    pub(crate) fn forget_topics(&mut self, is_gone: impl Fn(&Uuid) -> bool) {
+    /// Removes topics that no longer exist.
+    pub(crate) fn remove_topics(&mut self, is_gone: impl Fn(&Uuid) -> bool) {
         self.initializing.retain(|topic, _| !is_gone(topic));
         self.initialized.retain(|topic, _| !is_gone(topic));
         self.deleting.retain(|topic| !is_gone(topic));
-        self.forget_names();
+        self.prune_names();
     }
 
-    fn forget_names(&mut self) {
+    fn prune_names(&mut self) {
         let Self { names, initializing, initialized, deleting } = self;
         names.retain(|topic, _| {
             initializing.contains_key(topic)
@@ -88,7 +87,7 @@ impl ShareStates {
     }
 }
 
-/// Takes partitions out of others.
+/// Removes `others` from `partitions`.
 pub(crate) fn subtract(partitions: &mut Partitions, others: &Partitions) {
     partitions.retain(|topic, numbers| {
         if let Some(others) = others.get(topic) {
@@ -109,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn state_that_comes_after_the_deletion_does_not_count() {
+    fn ignores_initialization_completed_after_deletion() {
         let mut states = ShareStates::default();
         states.begin(TOPIC, "t", &[0, 1].into());
         states.finish(&partitions(&[0]));
@@ -125,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_comes_back_is_not_deleted_any_more() {
+    fn initialization_cancels_deletion() {
         let mut states = ShareStates::default();
         states.begin(TOPIC, "t", &[0].into());
         states.begin_deletion(|_| true);
@@ -136,12 +135,12 @@ mod tests {
     }
 
     #[test]
-    fn topics_that_are_gone_are_forgotten() {
+    fn removes_deleted_topics() {
         let mut states = ShareStates::default();
         states.begin(TOPIC, "t", &[0].into());
-        states.forget_topics(|topic| *topic != TOPIC);
+        states.remove_topics(|topic| *topic != TOPIC);
         assert_eq!(states.initializing, partitions(&[0]));
-        states.forget_topics(|topic| *topic == TOPIC);
+        states.remove_topics(|topic| *topic == TOPIC);
         assert_eq!(states, ShareStates::default());
     }
 }

@@ -1,15 +1,15 @@
-//! Streams groups (KIP-1071; `StreamsGroup` and the streams half of `GroupMetadataManager`): the
-//! members are threads of a Kafka Streams application. The coordinator knows what the application
-//! consists of, has its internal topics made, and assigns its tasks.
+//! Streams groups (KIP-1071; `StreamsGroup` and the streams half of `GroupMetadataManager`).
+//! Members are the threads of a Kafka Streams application. The coordinator stores the topology,
+//! requests creation of internal topics, and assigns tasks.
 //!
-//! * The **topology** comes with the first member. Its subtopologies read source topics, and each
-//!   partition of these is a task.
-//! * The **group epoch** grows when members, topics or configs change.
-//! * The **target assignment** says which tasks each member is to have in an epoch.
-//! * The **current assignment** of a member follows it, as in a consumer group.
+//! * The first member supplies the **topology**. Each subtopology has one task per partition of its
+//!   source topics.
+//! * The **group epoch** is bumped when members, topics or configs change.
+//! * The **target assignment** is the desired set of tasks of each member for an epoch.
+//! * A member's **current assignment** converges on the target, as in a consumer group.
 //!
-//! An operation on a group changes nothing. It returns a [`Plan`], whose records the group takes
-//! over when all of them can be written: as it does when it reads them from the log.
+//! Operations do not mutate the group. They return a [`GroupUpdate`], whose records are applied
+//! only if all of them can be written, through the same code as log replay.
 
 mod assignor;
 mod commit;
@@ -27,9 +27,9 @@ mod tests;
 mod topics;
 
 pub(crate) use describe::GROUP_TYPE;
-pub(crate) use heartbeat::Beat;
+pub(crate) use heartbeat::HeartbeatInput;
 pub(crate) use member::Member;
-pub(crate) use request::{LEAVES, check_request};
+pub(crate) use request::{LEAVE_EPOCH, check_request};
 pub(crate) use status::explain_missing;
 
 use std::collections::BTreeMap;
@@ -38,25 +38,25 @@ use std::sync::Arc;
 use barnabas_wire::api::create_topics::CreatableTopic;
 
 use crate::assignment::MemberState;
+use crate::context::GroupContext;
 use crate::record::{AssignmentConfig, StreamsRecord, StreamsTopology, TargetEpoch};
-use crate::surroundings::Surroundings;
 use crate::tasks::{CurrentTasks, Roles, Tasks};
 use crate::timers::{Timer, Timers};
 use topics::Topics;
 
-/// Stands for the epoch of a topology that lacks topics.
+/// The validated topology epoch while required topics are missing.
 const NOT_VALIDATED: i32 = -1;
 
-/// What an operation changes.
+/// The changes that an operation produces.
 #[derive(Debug, Default)]
-pub(crate) struct Plan {
+pub(crate) struct GroupUpdate {
     pub(crate) records: Vec<StreamsRecord>,
-    /// The topics of the application, where they were looked at again.
+    /// The application's topics, if they were resolved again.
     topics: Option<Arc<Topics>>,
-    /// The member that asks all others to stop.
+    /// The member that requested an application shutdown.
     shutdown_requested_by: Option<String>,
-    /// Other tasks are where users can ask for their state.
-    moves_endpoints: bool,
+    /// Whether the mapping of interactive query endpoints to tasks changed.
+    endpoints_changed: bool,
 }
 
 /// One streams group.
@@ -65,21 +65,21 @@ pub(crate) struct Group {
     id: String,
     epoch: i32,
     metadata_hash: i64,
-    /// The epoch of the topology, if it has all its topics; else -1.
+    /// The topology epoch if all required topics exist, otherwise -1.
     validated_topology_epoch: i32,
-    /// What the last epoch takes into account.
+    /// The assignor configs of the current epoch.
     assignment_configs: Vec<AssignmentConfig>,
     topology: Option<Arc<StreamsTopology>>,
     target_epoch: i32,
-    /// When the target assignment was computed, by the clock on the wall.
+    /// The wall-clock time at which the target assignment was computed.
     target_since_ms: i64,
     members: BTreeMap<String, Member>,
     targets: BTreeMap<String, Roles<Tasks>>,
-    /// The topics of the application; not known after the log was loaded.
+    /// The application's resolved topics. `None` right after loading.
     topics: Option<Arc<Topics>>,
-    /// The member that has asked all others to stop. Only this process knows it.
+    /// The member that requested an application shutdown. Not persisted.
     shutdown_requested_by: Option<String>,
-    /// Counts changes of the members' endpoints and of the partitions that each serves.
+    /// Bumped when the members' endpoints or the partitions that they serve change.
     endpoints_epoch: i32,
 }
 
@@ -93,7 +93,7 @@ impl Group {
             validated_topology_epoch: NOT_VALIDATED,
             assignment_configs: Vec::new(),
             topology: None,
-            // Nobody has anything in the first epoch: there is nothing to compute.
+            // The assignment of the first epoch is empty and needs no computation.
             target_epoch: 1,
             target_since_ms: 0,
             members: BTreeMap::new(),
@@ -108,27 +108,27 @@ impl Group {
         self.members.is_empty()
     }
 
-    /// Whether a member reads the topic. Nobody does in an empty group: its offsets expire.
+    /// Whether the group consumes the topic. False for an empty group, so that its offsets expire.
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
         !self.is_empty() && self.subtopology_of(topic).is_some()
     }
 
-    /// Takes over what an operation changes.
-    pub(crate) fn execute(&mut self, plan: Plan) {
-        for record in plan.records {
+    /// Applies the changes of an operation.
+    pub(crate) fn execute(&mut self, changes: GroupUpdate) {
+        for record in changes.records {
             self.apply(record);
         }
-        self.topics = plan.topics.or(self.topics.take());
-        self.endpoints_epoch += i32::from(plan.moves_endpoints);
-        // Whoever was first is named, until all have stopped.
+        self.topics = changes.topics.or(self.topics.take());
+        self.endpoints_epoch += i32::from(changes.endpoints_changed);
+        // Keep the first requester until the group is empty.
         self.shutdown_requested_by =
-            self.shutdown_requested_by.take().or(plan.shutdown_requested_by);
+            self.shutdown_requested_by.take().or(changes.shutdown_requested_by);
         if self.is_empty() {
             self.shutdown_requested_by = None;
         }
     }
 
-    /// Takes over a record, a new one or one from the log.
+    /// Applies a new or replayed record.
     pub(crate) fn apply(&mut self, record: StreamsRecord) {
         match record {
             StreamsRecord::Group(value) => {
@@ -163,7 +163,6 @@ impl Group {
         }
     }
 
-    /// Cancels everything that would still happen to the group.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         timers.cancel(&self.assign_timer());
         for member in self.members.keys() {
@@ -172,36 +171,36 @@ impl Group {
         }
     }
 
-    /// The coordinator has loaded the group: all sessions begin anew.
-    pub(crate) fn start_timers(&self, surroundings: Surroundings<'_>, timers: &mut Timers) {
+    /// Starts the timers of all members after a load.
+    pub(crate) fn start_timers(&self, context: GroupContext<'_>, timers: &mut Timers) {
         for member in self.members.values() {
-            self.keep_session(&member.id, surroundings, timers);
-            self.watch_revocation(member, surroundings, timers);
+            self.renew_session(&member.id, context, timers);
+            self.update_rebalance_timer(member, context, timers);
         }
     }
 
-    /// A member was heard of.
-    pub(crate) fn keep_session(
+    /// Restarts the member's session timer.
+    pub(crate) fn renew_session(
         &self,
         member: &str,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
-        let timeout_ms = self.config(surroundings, "streams.session.timeout.ms");
-        let timeout_ms = timeout_ms.unwrap_or(surroundings.config.streams.session_timeout_ms);
-        timers.schedule(self.session_timer(member), surroundings.now_ms + i64::from(timeout_ms));
+        let timeout_ms = self.config(context, "streams.session.timeout.ms");
+        let timeout_ms = timeout_ms.unwrap_or(context.config.streams.session_timeout_ms);
+        timers.schedule(self.session_timer(member), context.now_ms + i64::from(timeout_ms));
     }
 
-    /// Gives a member that has to give up tasks so much time.
-    pub(crate) fn watch_revocation(
+    /// Starts the rebalance timer if the member must revoke tasks, and cancels it otherwise.
+    pub(crate) fn update_rebalance_timer(
         &self,
         member: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
         if member.current.state == MemberState::UnrevokedPartitions {
             let timeout_ms = i64::from(member.description.rebalance_timeout_ms.max(0));
-            let deadline = surroundings.now_ms + timeout_ms;
+            let deadline = context.now_ms + timeout_ms;
             timers.schedule(self.rebalance_timer(&member.id), deadline);
         } else {
             timers.cancel(&self.rebalance_timer(&member.id));
@@ -209,9 +208,9 @@ impl Group {
     }
 
     /// How long the first members wait for others before tasks are assigned.
-    pub(crate) fn initial_delay_ms(&self, surroundings: Surroundings<'_>) -> i32 {
-        let delay_ms = self.config(surroundings, "streams.initial.rebalance.delay.ms");
-        delay_ms.unwrap_or(surroundings.config.streams.initial_rebalance_delay_ms)
+    pub(crate) fn initial_delay_ms(&self, context: GroupContext<'_>) -> i32 {
+        let delay_ms = self.config(context, "streams.initial.rebalance.delay.ms");
+        delay_ms.unwrap_or(context.config.streams.initial_rebalance_delay_ms)
     }
 
     pub(crate) fn member(&self, id: &str) -> Option<&Member> {
@@ -235,9 +234,9 @@ impl Group {
         Timer::Rebalance { group: self.id.clone(), member: member.to_owned() }
     }
 
-    /// A config that the group has for itself.
-    fn config(&self, surroundings: Surroundings<'_>, name: &str) -> Option<i32> {
-        surroundings.cluster.group_config(&self.id, name)
+    /// Looks up a per-group config override.
+    fn config(&self, context: GroupContext<'_>, name: &str) -> Option<i32> {
+        context.cluster.group_config(&self.id, name)
     }
 
     /// The subtopology that reads a topic.

@@ -1,5 +1,4 @@
-//! Which tasks a member of a streams group has, and which it is to have. A task is a partition of a
-//! subtopology.
+//! Task assignments of streams group members. A task is a partition of a subtopology.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,38 +9,36 @@ use crate::assignment::MemberState;
 /// Partitions by subtopology. No subtopology has an empty set.
 pub(crate) type Tasks = BTreeMap<String, BTreeSet<i32>>;
 
-/// Partitions by subtopology, each with the epoch in which the member got it. No subtopology has an
-/// empty map.
+/// Partitions by subtopology, each with its assignment epoch. No subtopology has an empty map.
 pub(crate) type OwnedTasks = BTreeMap<String, BTreeMap<i32, i32>>;
 
-/// Something for each role in which a member may have a task.
+/// One value per task role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Roles<T> {
-    /// It processes the records of the partition.
+    /// Active tasks process records.
     pub active: T,
-    /// It keeps a copy of the state, to take over quickly.
+    /// Standby tasks replicate state for fast failover.
     pub standby: T,
-    /// It fetches the state, to take over soon. Apache Kafka 4.3 assigns none.
+    /// Warm-up tasks restore state before a move. Apache Kafka 4.3 assigns none.
     pub warmup: T,
 }
 
-/// What a member has at the moment.
+/// The current assignment of a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CurrentTasks {
     /// The epoch that the member has reached.
     pub epoch: i32,
-    /// The one before: the answer with the present one may have been lost.
+    /// The previous epoch, kept in case the response with the current epoch was lost.
     pub previous_epoch: i32,
-    /// Where it is on its way.
+    /// The reconciliation state.
     pub state: MemberState,
-    /// What it may work on. Only active tasks have an epoch, the others have 0.
+    /// The assigned tasks. The epoch is 0 for all but active tasks.
     pub assigned: Roles<OwnedTasks>,
-    /// What it was asked to give up.
+    /// Tasks pending revocation.
     pub revoking: Roles<OwnedTasks>,
 }
 
 impl<T> Roles<T> {
-    /// Makes something else of each.
     pub(crate) fn map<'a, U>(&'a self, change: impl Fn(&'a T) -> U) -> Roles<U> {
         Roles {
             active: change(&self.active),
@@ -50,7 +47,7 @@ impl<T> Roles<T> {
         }
     }
 
-    /// Makes something of each and of its counterpart.
+    /// Combines two values role by role.
     pub(crate) fn zip_with<'a, 'b, U, V>(
         &'a self,
         others: &'b Roles<U>,
@@ -63,7 +60,7 @@ impl<T> Roles<T> {
         }
     }
 
-    /// One after the other.
+    /// The active, standby and warm-up values.
     pub(crate) fn each(&self) -> [&T; 3] {
         [&self.active, &self.standby, &self.warmup]
     }
@@ -76,19 +73,18 @@ impl<T> Roles<BTreeMap<String, T>> {
 }
 
 impl CurrentTasks {
-    /// Whether the member has all that the target assignment of `epoch` gives it.
+    /// Whether the member is fully reconciled to the target assignment of `epoch`.
     pub(crate) fn has_reached(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
     }
 
-    /// The epoch in which the member got an active task that it still has.
+    /// The assignment epoch of an active task that the member owns.
     pub(crate) fn epoch_of(&self, subtopology: &str, partition: i32) -> Option<i32> {
         let of = |owned: &OwnedTasks| owned.get(subtopology)?.get(&partition).copied();
         of(&self.assigned.active).or_else(|| of(&self.revoking.active))
     }
 }
 
-/// The tasks without their epochs.
 pub(crate) fn without_epochs(owned: &OwnedTasks) -> Tasks {
     let of_one = |(id, partitions): (&String, &BTreeMap<i32, i32>)| {
         (id.clone(), partitions.keys().copied().collect())
@@ -96,7 +92,6 @@ pub(crate) fn without_epochs(owned: &OwnedTasks) -> Tasks {
     owned.iter().map(of_one).collect()
 }
 
-/// Tasks as they are on the wire.
 pub(crate) fn to_wire(tasks: &Tasks) -> Vec<TaskIds> {
     let tasks = tasks.iter().map(|(id, partitions)| TaskIds {
         subtopology_id: id.clone(),
@@ -105,7 +100,6 @@ pub(crate) fn to_wire(tasks: &Tasks) -> Vec<TaskIds> {
     tasks.collect()
 }
 
-/// The other way round.
 pub(crate) fn from_wire(ids: &[TaskIds]) -> Tasks {
     let mut tasks = Tasks::new();
     for task in ids.iter().filter(|task| !task.partitions.is_empty()) {

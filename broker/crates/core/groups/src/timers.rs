@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a deadline is about.
+/// Identifies a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
-    /// The first members of a streams group get their tasks.
+    /// The initial rebalance delay of a streams group.
     Assign { group: String },
-    /// Members that have not joined by then are left behind.
+    /// The end of a classic group's join phase.
     Join { group: String },
-    /// A member of a consumer or streams group that has not done its part of a rebalance by then is
-    /// removed.
+    /// The rebalance timeout of a consumer or streams group member, which is removed on expiry.
     Rebalance { group: String, member: String },
-    /// The session of a member, or of one that was asked to join with a member id.
+    /// The session timeout of a member or pending member.
     Session { group: String, member: String },
-    /// Members that have not synced by then are removed.
+    /// The end of a classic group's sync phase. Members that have not synced are removed.
     Sync { group: String },
-    /// Offsets and empty groups are looked through.
+    /// The periodic expiry of offsets and empty groups.
     ExpireOffsets,
 }
 

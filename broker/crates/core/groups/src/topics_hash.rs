@@ -1,12 +1,12 @@
-//! A number that shows whether topics have changed, also after another broker has taken over.
+//! A hash that detects topic metadata changes, even across coordinator failovers.
 
 use twox_hash::XxHash64;
 
 use crate::cluster::Cluster;
 use crate::counts::Counts;
 
-/// Another number when one of the topics is created, deleted or extended. Apache Kafka computes its
-/// own: a group that comes from there gets a new epoch, and keeps its assignment.
+/// Hashes the ids and partition counts of `topics`. Apache Kafka's hash differs, so a group
+/// migrated from Kafka gets a new epoch but keeps its assignment.
 pub(crate) fn topics_hash(topics: &Counts, cluster: &dyn Cluster) -> i64 {
     let mut bytes = Vec::new();
     for topic in topics.names().filter_map(|name| cluster.topic_named(name)) {

@@ -1,5 +1,5 @@
-//! The assignor `simple` of share groups (`SimpleAssignor`): members share partitions when there
-//! are more of them than partitions.
+//! The `simple` assignor for share groups (`SimpleAssignor`). Members share partitions when there
+//! are more members than partitions.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
@@ -8,19 +8,19 @@ use barnabas_wire::Uuid;
 
 use crate::assignment::Partitions;
 
-/// The members of a share group, and what they may get.
+/// The members of a share group and their subscriptions.
 #[derive(Debug, Default)]
 pub(crate) struct ShareSubscriptions<'a> {
-    /// What there is to assign.
+    /// The assignable partitions.
     pub(crate) partitions: Partitions,
-    /// Sets of topics. Members with the same subscription have the same one.
+    /// Sets of topics, shared by members with the same subscription.
     pub(crate) sets: Vec<BTreeSet<Uuid>>,
-    /// The topics of each member, as an index into `sets`, and what it was assigned before.
+    /// Each member's topics (an index into `sets`) and previous assignment.
     pub(crate) members: Vec<(usize, &'a Partitions)>,
 }
 
 impl ShareSubscriptions<'_> {
-    /// What each member is to have, in their order.
+    /// Computes the target assignment of each member, in member order.
     pub(crate) fn assign(&self) -> Vec<Partitions> {
         let mut assigned = vec![Partitions::new(); self.members.len()];
         let of_topic = |(topic, numbers): (&Uuid, &BTreeSet<i32>)| -> Vec<(Uuid, i32)> {
@@ -40,8 +40,8 @@ impl ShareSubscriptions<'_> {
         assigned
     }
 
-    /// Gives each partition to as many members as it takes to give some to every member. Members
-    /// keep what they have, as far as it is not more than what others get.
+    /// Assigns each partition to enough members that every member gets a partition. Members keep
+    /// their previous partitions up to their fair share.
     fn spread(
         &self,
         partitions: &[(Uuid, i32)],
@@ -52,13 +52,13 @@ impl ShareSubscriptions<'_> {
             return;
         }
         let members_each = members.len().div_ceil(partitions.len());
-        let places = members_each * partitions.len();
-        // Whoever has most keeps most.
+        let slots = members_each * partitions.len();
+        // Members with the most partitions get the larger shares.
         members.sort_by_cached_key(|member| Reverse(self.held(*member, partitions).count()));
         let mut free = vec![members_each; partitions.len()];
         let mut open = VecDeque::new();
         for (rank, member) in members.iter().copied().enumerate() {
-            let mut missing = places / members.len() + usize::from(rank < places % members.len());
+            let mut missing = slots / members.len() + usize::from(rank < slots % members.len());
             for index in self.held(member, partitions) {
                 if missing > 0 && free[index] > 0 {
                     (missing, free[index]) = (missing - 1, free[index] - 1);
@@ -71,7 +71,7 @@ impl ShareSubscriptions<'_> {
             }
         }
         for ((topic, number), mut free) in partitions.iter().zip(free) {
-            let mut passed = Vec::new();
+            let mut visited = Vec::new();
             while free > 0
                 && let Some((member, mut missing)) = open.pop_front()
             {
@@ -79,14 +79,14 @@ impl ShareSubscriptions<'_> {
                     (missing, free) = (missing - 1, free - 1);
                 }
                 if missing > 0 {
-                    passed.push((member, missing));
+                    visited.push((member, missing));
                 }
             }
-            open.extend(passed);
+            open.extend(visited);
         }
     }
 
-    /// Those of the partitions that a member had before, as indexes.
+    /// Indexes of the `partitions` previously assigned to `member`.
     fn held(&self, member: usize, partitions: &[(Uuid, i32)]) -> impl Iterator<Item = usize> {
         let topics = self.members[member].1.iter();
         let held = topics.flat_map(|(topic, numbers)| numbers.iter().map(move |it| (*topic, *it)));

@@ -29,7 +29,7 @@ fn sizes(assigned: &[Partitions]) -> Vec<usize> {
     assigned.iter().map(|partitions| partitions.values().map(BTreeSet::len).sum()).collect()
 }
 
-/// How many of the partitions that members had they still have.
+/// Counts the partitions that stayed with their member.
 fn kept(before: &[Partitions], after: &[Partitions]) -> usize {
     let pairs = before.iter().zip(after);
     let topics = pairs.flat_map(|(before, after)| before.iter().map(move |it| (it, after)));
@@ -40,7 +40,7 @@ fn kept(before: &[Partitions], after: &[Partitions]) -> usize {
 }
 
 #[test]
-fn range_gives_neighbours_of_each_topic_to_the_same_member() {
+fn range_assigns_contiguous_partitions() {
     let members = [("a", 0, &NO_PARTITIONS), ("b", 0, &NO_PARTITIONS), ("c", 0, &NO_PARTITIONS)];
     let assigned = Assignor::Range.assign(&subscriptions(&[4, 2], &[&[0, 1]], &members));
     assert_eq!(assigned[0], Partitions::from([(topic(0), [0, 1].into()), (topic(1), [0].into())]));
@@ -49,7 +49,7 @@ fn range_gives_neighbours_of_each_topic_to_the_same_member() {
 }
 
 #[test]
-fn range_begins_with_static_members() {
+fn range_orders_static_members_first() {
     let members = [("a", 0, &NO_PARTITIONS), ("b", 0, &NO_PARTITIONS)];
     let mut subscriptions = subscriptions(&[2], &[&[0]], &members);
     subscriptions.members[1].instance_id = Some("z");
@@ -58,7 +58,7 @@ fn range_begins_with_static_members() {
 }
 
 #[test]
-fn uniform_moves_only_what_a_new_member_gets() {
+fn uniform_moves_partitions_only_to_new_member() {
     let two = [("a", 0, &NO_PARTITIONS), ("b", 0, &NO_PARTITIONS)];
     let before = Assignor::Uniform.assign(&subscriptions(&[5, 4], &[&[0, 1]], &two));
     assert_eq!(sizes(&before), [5, 4]);
@@ -69,17 +69,17 @@ fn uniform_moves_only_what_a_new_member_gets() {
 }
 
 #[test]
-fn uniform_shares_what_a_member_leaves_behind() {
-    let had = Partitions::from([(topic(0), [0, 1].into())]);
-    let members = [("a", 0, &had), ("b", 0, &NO_PARTITIONS)];
+fn uniform_reassigns_partitions_of_departed_member() {
+    let previous = Partitions::from([(topic(0), [0, 1].into())]);
+    let members = [("a", 0, &previous), ("b", 0, &NO_PARTITIONS)];
     let assigned = Assignor::Uniform.assign(&subscriptions(&[4], &[&[0]], &members));
-    assert_eq!(assigned[0], had);
+    assert_eq!(assigned[0], previous);
     assert_eq!(assigned[1], Partitions::from([(topic(0), [2, 3].into())]));
 }
 
 #[test]
 fn uniform_gives_each_member_only_its_topics() {
-    // Only `a` may have the first topic, so that the second one is for the others.
+    // Only `a` subscribes to the first topic, so the second topic goes to the other members.
     let members = [("a", 1, &NO_PARTITIONS), ("b", 0, &NO_PARTITIONS), ("c", 0, &NO_PARTITIONS)];
     let assigned = Assignor::Uniform.assign(&subscriptions(&[2, 4], &[&[1], &[0, 1]], &members));
     assert_eq!(assigned[0], Partitions::from([(topic(0), [0, 1].into())]));
@@ -87,10 +87,10 @@ fn uniform_gives_each_member_only_its_topics() {
 }
 
 #[test]
-fn partitions_and_topics_that_are_gone_are_not_kept() {
-    let had = Partitions::from([(topic(0), [0, 7].into()), (topic(9), [0].into())]);
+fn drops_deleted_partitions_and_topics() {
+    let previous = Partitions::from([(topic(0), [0, 7].into()), (topic(9), [0].into())]);
     for assignor in Assignor::ALL {
-        let assigned = assignor.assign(&subscriptions(&[1], &[&[0]], &[("a", 0, &had)]));
+        let assigned = assignor.assign(&subscriptions(&[1], &[&[0]], &[("a", 0, &previous)]));
         assert_eq!(assigned, [Partitions::from([(topic(0), [0].into())])], "{assignor:?}");
     }
 }
@@ -111,7 +111,7 @@ fn a_thousand_members_share_ten_thousand_partitions() {
 }
 
 /// Members of a share group, each with the index of its set of topics; topic `n` is the `n`th.
-fn sharing<'a>(
+fn share_subscriptions<'a>(
     counts: &[i32],
     sets: &[&[u8]],
     members: &[(usize, &'a Partitions)],
@@ -125,10 +125,10 @@ fn sharing<'a>(
 }
 
 #[test]
-fn members_of_a_share_group_share_what_there_is_too_little_of() {
+fn simple_shares_partitions_among_surplus_members() {
     for members in 1..9 {
         let all = vec![(0, &NO_PARTITIONS); members];
-        let assigned = sharing(&[2, 1], &[&[0, 1]], &all).assign();
+        let assigned = share_subscriptions(&[2, 1], &[&[0, 1]], &all).assign();
         let sizes = sizes(&assigned);
         assert!(sizes.iter().all(|size| (1..=3_usize.div_ceil(members) + 1).contains(size)));
         for (topic, number) in [(topic(0), 0), (topic(0), 1), (topic(1), 0)] {
@@ -139,20 +139,20 @@ fn members_of_a_share_group_share_what_there_is_too_little_of() {
 }
 
 #[test]
-fn members_of_a_share_group_keep_what_they_have() {
-    let before = sharing(&[6], &[&[0]], &[(0, &NO_PARTITIONS); 2]).assign();
+fn simple_is_sticky() {
+    let before = share_subscriptions(&[6], &[&[0]], &[(0, &NO_PARTITIONS); 2]).assign();
     let members = [(0, &before[0]), (0, &before[1]), (0, &NO_PARTITIONS)];
-    let after = sharing(&[6], &[&[0]], &members).assign();
+    let after = share_subscriptions(&[6], &[&[0]], &members).assign();
     assert_eq!(sizes(&after), [2, 2, 2]);
     assert_eq!(kept(&before, &after), 4);
     let members = [(0, &after[0]), (0, &after[1]), (0, &after[2])];
-    assert_eq!(sharing(&[6], &[&[0]], &members).assign(), after);
+    assert_eq!(share_subscriptions(&[6], &[&[0]], &members).assign(), after);
 }
 
 #[test]
-fn members_of_a_share_group_get_only_topics_that_they_are_subscribed_to() {
+fn simple_assigns_only_subscribed_topics() {
     let members = [(0, &NO_PARTITIONS), (1, &NO_PARTITIONS)];
-    let assigned = sharing(&[2, 2], &[&[0], &[0, 1]], &members).assign();
+    let assigned = share_subscriptions(&[2, 2], &[&[0], &[0, 1]], &members).assign();
     assert_eq!(assigned[0].keys().copied().collect::<Vec<_>>(), [topic(0)]);
     assert_eq!(assigned[1][&topic(1)], BTreeSet::from([0, 1]));
 }

@@ -1,24 +1,24 @@
-//! The assignor `uniform` (`UniformAssignor`).
+//! The `uniform` assignor (`UniformAssignor`).
 //!
-//! Members keep what they have. What is free goes to those with the fewest partitions. Then the
-//! ones with the most give to the ones with the fewest, until no such gift makes them more equal.
-//! With the same topics for all members, the numbers of their partitions differ by one at most, and
-//! no partition moves without need.
+//! Members keep their partitions, and unassigned partitions go to the least loaded members.
+//! Partitions then move from the most to the least loaded members while that improves the balance.
+//! With identical subscriptions, partition counts differ by at most one and no partition moves
+//! needlessly.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::Uuid;
 
-use super::{Audience, Subscriptions};
+use super::{Subscriptions, TopicGroup};
 use crate::assignment::Partitions;
 
-/// Rounds over the audiences. One is enough if there is one audience. Others may need more, and
-/// come close to equal after a few.
+/// Maximum number of balancing rounds. A single topic group needs one round; several groups are
+/// nearly balanced after a few.
 const ROUNDS_MAX: usize = 16;
 
-/// The partitions of the topics of one audience.
+/// The partitions of one [`TopicGroup`].
 struct Pool {
-    /// Who may have them.
+    /// The subscribed members.
     members: Vec<usize>,
     held: BTreeMap<usize, Vec<(Uuid, i32)>>,
     free: Vec<(Uuid, i32)>,
@@ -27,11 +27,11 @@ struct Pool {
 pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Vec<Partitions> {
     let order: Vec<usize> = (0..subscriptions.members.len()).collect();
     let mut loads = vec![0; order.len()];
-    let mut pools = pools(subscriptions, subscriptions.audiences(&order), &mut loads);
-    // Whoever has the least choice comes first.
+    let mut pools = pools(subscriptions, subscriptions.topic_groups(&order), &mut loads);
+    // Assign the pools with the fewest subscribers first.
     pools.sort_by_key(|pool| pool.members.len());
     for pool in &mut pools {
-        pool.give_free(&mut loads);
+        pool.assign_free(&mut loads);
     }
     for _ in 0..ROUNDS_MAX {
         let moved: usize = pools.iter_mut().map(|pool| pool.balance(&mut loads)).sum();
@@ -48,20 +48,20 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Vec<Partitions> {
     assigned
 }
 
-/// What members may keep, and what is free.
+/// Splits the partitions of each topic group into retained and unassigned.
 fn pools(
     subscriptions: &Subscriptions<'_>,
-    audiences: Vec<Audience>,
+    topic_groups: Vec<TopicGroup>,
     loads: &mut [usize],
 ) -> Vec<Pool> {
     let topics = &subscriptions.topics;
     let mut pool_of = vec![None; topics.len()];
-    for (index, audience) in audiences.iter().enumerate() {
-        for topic in &audience.topics {
+    for (index, topic_group) in topic_groups.iter().enumerate() {
+        for topic in &topic_group.topics {
             pool_of[*topic] = Some(index);
         }
     }
-    let mut held = vec![BTreeMap::<usize, Vec<(Uuid, i32)>>::new(); audiences.len()];
+    let mut held = vec![BTreeMap::<usize, Vec<(Uuid, i32)>>::new(); topic_groups.len()];
     let mut taken = BTreeSet::new();
     for (member, subscriber) in subscriptions.members.iter().enumerate() {
         for (topic_id, partitions) in subscriber.assigned {
@@ -75,25 +75,25 @@ fn pools(
             }
         }
     }
-    let pool = |(audience, held): (Audience, _)| {
-        let partitions = audience.topics.iter().flat_map(|topic| {
+    let pool = |(topic_group, held): (TopicGroup, _)| {
+        let partitions = topic_group.topics.iter().flat_map(|topic| {
             let (topic_id, count) = topics[*topic];
             (0..count).map(move |number| (*topic, topic_id, number))
         });
         let free = partitions.filter(|(topic, _, number)| !taken.contains(&(*topic, *number)));
         let free = free.map(|(_, topic_id, number)| (topic_id, number)).collect();
-        Pool { members: audience.members, held, free }
+        Pool { members: topic_group.members, held, free }
     };
-    audiences.into_iter().zip(held).map(pool).collect()
+    topic_groups.into_iter().zip(held).map(pool).collect()
 }
 
 impl Pool {
-    /// Those who may have the partitions, by how many of all topics they have.
+    /// The subscribers, ordered by their partition count across all topics.
     fn by_load(&self, loads: &[usize]) -> BTreeSet<(usize, usize)> {
         self.members.iter().map(|member| (loads[*member], *member)).collect()
     }
 
-    fn give_free(&mut self, loads: &mut [usize]) {
+    fn assign_free(&mut self, loads: &mut [usize]) {
         let mut by_load = self.by_load(loads);
         for partition in std::mem::take(&mut self.free) {
             let Some((load, member)) = by_load.pop_first() else { return };
@@ -103,7 +103,7 @@ impl Pool {
         }
     }
 
-    /// Moves partitions from those who have the most; returns how many.
+    /// Moves partitions off the most loaded members and returns the number moved.
     fn balance(&mut self, loads: &mut [usize]) -> usize {
         let mut by_load = self.by_load(loads);
         let holders = self.held.iter().filter(|(_, held)| !held.is_empty());
@@ -114,21 +114,21 @@ impl Pool {
             if most.0 < least.0 + 2 {
                 break;
             }
-            let (giver, taker) = (most.1, least.1);
-            let held = self.held.entry(giver).or_default();
+            let (source, destination) = (most.1, least.1);
+            let held = self.held.entry(source).or_default();
             let Some(partition) = held.pop() else { break };
-            let gives_more = !held.is_empty();
-            self.held.entry(taker).or_default().push(partition);
-            loads[giver] -= 1;
-            loads[taker] += 1;
-            for (member, before) in [(giver, most), (taker, least)] {
+            let source_has_more = !held.is_empty();
+            self.held.entry(destination).or_default().push(partition);
+            loads[source] -= 1;
+            loads[destination] += 1;
+            for (member, before) in [(source, most), (destination, least)] {
                 by_load.remove(&before);
                 by_load.insert((loads[member], member));
                 holders.remove(&before);
             }
-            holders.insert((loads[taker], taker));
-            if gives_more {
-                holders.insert((loads[giver], giver));
+            holders.insert((loads[destination], destination));
+            if source_has_more {
+                holders.insert((loads[source], source));
             }
             moved += 1;
         }

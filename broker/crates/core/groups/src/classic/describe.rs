@@ -1,4 +1,4 @@
-//! How a group looks from outside.
+//! DescribeGroups and ListGroups for classic groups.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_groups::{DescribedGroup, DescribedGroupMember};
@@ -7,12 +7,12 @@ use barnabas_wire::api::list_groups::ListedGroup;
 use super::member::Member;
 use super::{ClassicState, Group};
 
-/// The name of this kind of group.
+/// The group type name.
 pub(crate) const GROUP_TYPE: &str = "classic";
 
 impl Group {
     pub(crate) fn describe(&self) -> DescribedGroup {
-        // Before the group is stable nobody has agreed on a protocol.
+        // The protocol is not final until the group is stable.
         let protocol = match self.state {
             ClassicState::Stable => self.protocol.as_deref(),
             _ => None,

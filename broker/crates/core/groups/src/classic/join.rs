@@ -7,38 +7,37 @@ use super::member::Member;
 use super::{ClassicState, Context, Group, join_error};
 use crate::error::GroupError;
 use crate::member_id::Randomness;
-use crate::step::{Client, Reply, Ticket};
+use crate::output::{Client, Reply, Ticket};
 
-/// The longest group id, instance id, protocol type and protocol name: what a record's key and
-/// value can hold, and more than anybody needs.
+/// Maximum length of a group id, instance id, protocol type or protocol name. Ample in practice,
+/// and fits in a record's key and value.
 pub(crate) const NAME_MAX_BYTES: usize = 8_192;
 
-/// Protocols that a member may offer.
+/// Maximum number of protocols per member.
 const PROTOCOLS_MAX: usize = 1_000;
 
-/// Members that were asked to join with an id and have not done so, for each group; they are
-/// forgotten after their session timeout.
+/// Maximum number of pending members per group: those that have not rejoined after
+/// MEMBER_ID_REQUIRED. They expire after their session timeout.
 const PENDING_JOINS_MAX: usize = 10_000;
 
-/// How long a member that does not know its id may wait for the group, in milliseconds
-/// (`CLASSIC_GROUP_NEW_MEMBER_JOIN_TIMEOUT_MS` of Kafka).
+/// Join timeout of a new member (`CLASSIC_GROUP_NEW_MEMBER_JOIN_TIMEOUT_MS` in Kafka).
 const NEW_MEMBER_JOIN_TIMEOUT_MS: i64 = 300_000;
 
-/// Versions of JoinGroup from this on make a member join with an id (KIP-394).
+/// The first JoinGroup version that requires a member id (KIP-394).
 pub(crate) const MEMBER_ID_REQUIRED_SINCE: i16 = 4;
 
-/// A JoinGroup request and what comes with it.
-pub(crate) struct Joining<'a> {
+/// A JoinGroup request with its context.
+pub(crate) struct JoinAttempt<'a> {
     pub(crate) request: &'a JoinGroupRequest,
     pub(crate) client: &'a Client,
     pub(crate) ticket: Ticket,
     pub(crate) random: Randomness,
 }
 
-/// Checks that what the member says can be kept.
+/// Checks that the fields of the request are small enough to persist.
 pub(crate) fn check_sizes(request: &JoinGroupRequest) -> Result<(), GroupError> {
     let instance_id = request.group_instance_id.as_deref();
-    // An empty instance id is refused by clients already.
+    // Clients already reject an empty instance id.
     if instance_id.is_some_and(str::is_empty) || request.protocols.len() > PROTOCOLS_MAX {
         return Err(GroupError::InvalidRequest);
     }
@@ -51,14 +50,14 @@ pub(crate) fn check_sizes(request: &JoinGroupRequest) -> Result<(), GroupError> 
 }
 
 impl Group {
-    /// Takes a member in, or answers at once why not.
+    /// Handles JoinGroup. The caller sends a returned error as an immediate response.
     pub(crate) fn join(
         &mut self,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let request = joining.request;
-        if !self.has_room_for(&request.member_id, context) {
+        if !self.has_capacity_for(&request.member_id, context) {
             self.remove(&request.member_id, context);
             return Err(GroupError::GroupMaxSizeReached);
         }
@@ -73,9 +72,9 @@ impl Group {
         }
     }
 
-    /// While a rebalance is prepared those who joined are counted: of the others nobody knows
-    /// whether they come back.
-    fn has_room_for(&self, member_id: &str, context: &Context<'_>) -> bool {
+    /// Checks the group size limit. In PreparingRebalance only rejoined members are counted, since
+    /// the others may never return.
+    fn has_capacity_for(&self, member_id: &str, context: &Context<'_>) -> bool {
         let max = context.config.max_size;
         let member = self.members.get(member_id);
         match self.state {
@@ -91,7 +90,7 @@ impl Group {
 
     fn join_unknown(
         &mut self,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let request = joining.request;
@@ -111,11 +110,12 @@ impl Group {
         Ok(())
     }
 
-    /// The first half of KIP-394: a client that never comes back leaves no member behind.
+    /// The first round trip of KIP-394, which keeps a client that never rejoins from leaking a
+    /// member.
     fn require_member_id(
         &mut self,
         member_id: &str,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         if self.pending_joins.len() >= PENDING_JOINS_MAX {
@@ -131,13 +131,13 @@ impl Group {
 
     fn join_known(
         &mut self,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let request = joining.request;
         let member_id = request.member_id.as_str();
         if self.pending_joins.contains(member_id) {
-            // A static member never waits to join; whoever claims to be one was not given this id.
+            // Static members are never pending, so this id was issued to another client.
             if request.group_instance_id.is_some() {
                 return Err(GroupError::UnknownMemberId);
             }
@@ -153,7 +153,8 @@ impl Group {
             ClassicState::Empty => return Err(GroupError::UnknownMemberId),
             ClassicState::PreparingRebalance => true,
             ClassicState::CompletingRebalance => !unchanged,
-            // The leader joins again after a change that the members' requests do not show.
+            // The leader rejoins to trigger a rebalance for changes that are not visible in member
+            // metadata.
             ClassicState::Stable => !unchanged || self.is_leader(member_id),
         };
         if rebalance {
@@ -172,7 +173,7 @@ impl Group {
     fn add_and_rebalance(
         &mut self,
         member_id: String,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) {
         let request = joining.request;
@@ -198,8 +199,8 @@ impl Group {
         self.rebalance_or_complete_join(context);
     }
 
-    /// Takes over what a member says when it joins again. If it already waits, the earlier request
-    /// is answered: its client has given it up.
+    /// Updates the metadata of a rejoining member. An earlier pending JoinGroup is failed, because
+    /// the client has abandoned it.
     pub(super) fn update(
         &mut self,
         member_id: &str,

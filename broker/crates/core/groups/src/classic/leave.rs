@@ -6,8 +6,8 @@ use super::{Context, Group};
 use crate::error::GroupError;
 
 impl Group {
-    /// Lets members go; one outcome for each in order. An administrator names static members by
-    /// their instance id only (KIP-345).
+    /// Removes members and returns one result for each, in order. Admin clients identify static
+    /// members by instance id only (KIP-345).
     pub(crate) fn leave(
         &mut self,
         leaving: &[MemberIdentity],

@@ -1,8 +1,8 @@
-//! One member.
+//! A member of a classic group.
 
 use bytes::Bytes;
 
-use crate::step::Ticket;
+use crate::output::Ticket;
 
 #[derive(Clone, Debug)]
 pub(super) struct Member {
@@ -14,14 +14,14 @@ pub(super) struct Member {
     pub(super) rebalance_timeout_ms: i32,
     pub(super) session_timeout_ms: i32,
     pub(super) protocol_type: String,
-    /// Names and metadata, the preferred first.
+    /// Protocol names and metadata, in order of preference.
     pub(super) protocols: Vec<(String, Bytes)>,
     pub(super) assignment: Bytes,
-    /// A JoinGroup that waits for the others.
+    /// The JoinGroup request waiting for the other members.
     pub(super) joining: Option<Ticket>,
-    /// A SyncGroup that waits for the leader.
+    /// The SyncGroup request waiting for the leader's assignment.
     pub(super) syncing: Option<Ticket>,
-    /// It has not received its id yet, so it cannot send heartbeats.
+    /// The member has not received its id yet, so it cannot send heartbeats.
     pub(super) is_new: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The group in its record, and out of it.
+//! Conversion between a classic group and its GroupMetadata record.
 
 use bytes::Bytes;
 
@@ -8,7 +8,7 @@ use crate::error::GroupError;
 use crate::record::{self, GroupMetadata, MemberMetadata};
 
 impl Group {
-    /// The group as the log has it.
+    /// Restores a group from its record.
     pub(crate) fn from_metadata(id: &str, metadata: &GroupMetadata) -> Self {
         let mut group = Self::new(id);
         let state =
@@ -31,17 +31,18 @@ impl Group {
         group
     }
 
-    /// Records that a member has begun to join a group that was not there.
+    /// Writes an empty record for a group that a JoinGroup just created.
     pub(crate) fn write_created(&self, context: &mut Context<'_>) {
         let current_state_timestamp = context.wall_ms();
         let empty = GroupMetadata { current_state_timestamp, ..GroupMetadata::default() };
         context.step.records.extend(record::group(&self.id, Some(&empty)));
     }
 
-    /// Records the group as it is, stable or empty.
+    /// Writes the record of a stable or empty group.
     ///
     /// # Errors
-    /// [`GroupError::MetadataTooLarge`]; nothing is recorded.
+    ///
+    /// Fails with [`GroupError::MetadataTooLarge`], writing nothing, if the record is too large.
     pub(super) fn write(&self, context: &mut Context<'_>) -> Result<(), GroupError> {
         let record = record::group(&self.id, Some(&self.metadata()))
             .map_err(|_| GroupError::MetadataTooLarge)?;

@@ -1,4 +1,4 @@
-//! Which protocol (assignor) a group uses, and which topics it consumes.
+//! Protocol (assignor) selection and subscription parsing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,8 @@ use super::{ClassicState, Group};
 pub(super) const CONSUMER: &str = "consumer";
 
 impl Group {
-    /// Whether a member of that type with these protocols fits: all members know one of them.
+    /// Whether the protocol type matches and at least one of `protocols` is supported by all
+    /// members.
     pub(super) fn supports<'a>(
         &self,
         protocol_type: &str,
@@ -25,8 +26,8 @@ impl Group {
             && protocols.any(|name| self.members.values().all(|member| member.supports(name)))
     }
 
-    /// The protocol that most members prefer among those that all know; the first in the order of
-    /// the first member when several have as many votes.
+    /// Selects by vote among the protocols that all members support. The first member's preference
+    /// breaks ties.
     pub(super) fn select_protocol(&self) -> Option<String> {
         let first = self.members.values().next()?;
         let candidates: Vec<&str> = first
@@ -48,7 +49,8 @@ impl Group {
         candidates.into_iter().find(|name| votes.get(name) == Some(&most)).map(ToOwned::to_owned)
     }
 
-    /// The topics of all members, if this is a group of consumers and all can be read.
+    /// The subscribed topics of all members. `None` unless the protocol type is `consumer` and
+    /// every subscription parses.
     pub(super) fn read_subscriptions(&self) -> Option<BTreeSet<String>> {
         if !self.is_consumer() {
             return None;
@@ -65,8 +67,8 @@ impl Group {
     }
 }
 
-/// Reads the topics of a subscription. They come first in every version, and what follows is not
-/// looked at: kafka-go leaves some of it out.
+/// Parses the topics of a subscription, which are the first field in every version. Later fields
+/// are ignored because kafka-go omits some of them.
 fn subscription(metadata: Bytes) -> Option<Vec<String>> {
     let mut decoder = Decoder::new(metadata);
     let _version: [u8; 2] = decoder.array().ok()?;
@@ -78,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn topics_are_read_whatever_follows_them() {
+    fn parses_topics_regardless_of_trailing_fields() {
         let topics = [&[0, 0, 0, 1, 0, 1, b't'][..], &[0xff; 4]].concat();
         let read = |version: i16, rest: &[u8]| {
             subscription([&version.to_be_bytes()[..], &topics, rest].concat().into())

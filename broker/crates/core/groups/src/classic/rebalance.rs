@@ -1,26 +1,26 @@
-//! From "members come and go" to a new generation.
+//! The join phase of a rebalance, from a membership change to the next generation.
 
 use super::{ClassicState, Context, Group};
 use crate::error::GroupError;
-use crate::step::Reply;
+use crate::output::Reply;
 
-/// A rebalance that nobody joined is not tried again sooner, milliseconds: the timeout that the
-/// members ask for may be 0.
-const SHORTEST_RETRY_MS: i64 = 100;
+/// Minimum delay before retrying a rebalance that no member joined. The members' rebalance timeout
+/// may be 0.
+const RETRY_MIN_MS: i64 = 100;
 
-/// How the first rebalance of a group waits for more members (`group.initial.rebalance.delay.ms`).
+/// The delay of a group's first rebalance (`group.initial.rebalance.delay.ms`).
 #[derive(Debug)]
 pub(super) struct InitialDelay {
-    /// The running delay, milliseconds.
+    /// The current delay.
     delay_ms: i64,
-    /// What may be added after it, milliseconds.
+    /// The time left for further extensions.
     remaining_ms: i64,
-    /// A member came during the delay: it is worth waiting for more.
+    /// A member joined during the current delay, so the delay is extended.
     pub(super) extended: bool,
 }
 
 impl Group {
-    /// Members have changed.
+    /// Starts or advances a rebalance after a membership change.
     pub(super) fn rebalance_or_complete_join(&mut self, context: &mut Context<'_>) {
         if self.state == ClassicState::PreparingRebalance {
             self.maybe_complete_join(context);
@@ -29,7 +29,7 @@ impl Group {
         }
     }
 
-    /// Makes everybody join again.
+    /// Starts a rebalance, which requires all members to rejoin.
     pub(super) fn prepare_rebalance(&mut self, context: &mut Context<'_>) {
         if self.state == ClassicState::CompletingRebalance {
             self.fail_syncs(GroupError::RebalanceInProgress, context);
@@ -48,7 +48,7 @@ impl Group {
         }
     }
 
-    /// Ends the wait for members if nobody is missing and it is not the first.
+    /// Completes the join phase if all members have joined and no initial delay is running.
     pub(super) fn maybe_complete_join(&mut self, context: &mut Context<'_>) {
         if self.state == ClassicState::PreparingRebalance
             && self.initial_delay.is_none()
@@ -58,7 +58,7 @@ impl Group {
         }
     }
 
-    /// The time to join is over.
+    /// Handles expiry of the join timer.
     pub(crate) fn join_expired(&mut self, context: &mut Context<'_>) {
         match self.initial_delay.take() {
             Some(delay) if delay.extended && delay.remaining_ms > 0 => {
@@ -71,12 +71,12 @@ impl Group {
         }
     }
 
-    /// Members that joined, as far as this rebalance is concerned.
+    /// The number of members that have joined in this rebalance.
     pub(super) fn joined_count(&self) -> usize {
         self.members.values().filter(|member| member.joining.is_some()).count()
     }
 
-    /// The longest that any member asks for, milliseconds.
+    /// The largest rebalance timeout of any member.
     pub(super) fn rebalance_timeout_ms(&self) -> i64 {
         self.members
             .values()
@@ -99,8 +99,8 @@ impl Group {
         self.pending_joins.is_empty() && self.joined_count() == self.members.len()
     }
 
-    /// Starts the next generation with those who joined. Static members that did not stay in it:
-    /// their session says whether they are gone.
+    /// Starts the next generation with the members that joined. Static members that did not rejoin
+    /// remain until their sessions expire.
     fn complete_join(&mut self, context: &mut Context<'_>) {
         context.timers.cancel(&self.join_timer());
         let missing: Vec<String> = self
@@ -113,7 +113,7 @@ impl Group {
             self.remove(&member_id, context);
         }
         if !self.members.is_empty() && !self.elect_leader() {
-            let wait_ms = self.rebalance_timeout_ms().max(SHORTEST_RETRY_MS);
+            let wait_ms = self.rebalance_timeout_ms().max(RETRY_MIN_MS);
             context.timers.schedule(self.join_timer(), context.now_ms + wait_ms);
             return;
         }
@@ -123,19 +123,21 @@ impl Group {
         self.subscribed_topics = self.read_subscriptions();
         if self.members.is_empty() {
             self.transition(ClassicState::Empty, context.wall_ms());
-            // Nobody waits for it: lost, it would only leave the last generation behind.
+            // No request waits for this record. Losing it only leaves the previous generation in
+            // the log.
             let written = self.write(context);
             debug_assert!(written.is_ok(), "an empty group fits in a record");
         } else {
             self.transition(ClassicState::CompletingRebalance, context.wall_ms());
-            self.answer_joins(context);
+            self.respond_to_joins(context);
         }
     }
 
-    /// A leader that did not join again hands over to one that did; false if nobody did.
+    /// Replaces a leader that has not rejoined with a member that has. Returns false if no member
+    /// has rejoined.
     fn elect_leader(&mut self) -> bool {
-        let leads = |id: &String| self.members.get(id).is_some_and(|m| m.joining.is_some());
-        if self.leader.as_ref().is_some_and(leads) {
+        let has_joined = |id: &String| self.members.get(id).is_some_and(|m| m.joining.is_some());
+        if self.leader.as_ref().is_some_and(has_joined) {
             return true;
         }
         let Some(joined) = self.members.values().find(|member| member.joining.is_some()) else {
@@ -145,7 +147,7 @@ impl Group {
         true
     }
 
-    fn answer_joins(&mut self, context: &mut Context<'_>) {
+    fn respond_to_joins(&mut self, context: &mut Context<'_>) {
         let ids: Vec<String> = self.members.keys().cloned().collect();
         for id in &ids {
             let response = self.joined(id);
@@ -155,7 +157,7 @@ impl Group {
                     context.step.replies.push((ticket, Reply::Join(response)));
                 }
             }
-            self.keep_session(id, context.now_ms, context.timers);
+            self.renew_session(id, context.now_ms, context.timers);
         }
         self.pending_syncs = ids.into_iter().collect();
         let deadline = context.now_ms + self.rebalance_timeout_ms();

@@ -1,29 +1,29 @@
-//! A static member that comes back without its member id (KIP-345).
+//! Replacement of a static member that rejoins without its member id (KIP-345).
 
-use super::{ClassicState, Context, Group, Joining, join_error, sync_error};
+use super::{ClassicState, Context, Group, JoinAttempt, join_error, sync_error};
 use crate::error::GroupError;
-use crate::step::Reply;
+use crate::output::Reply;
 
-/// From this version on, JoinGroup can ask a returning leader not to assign (KIP-814).
+/// The first JoinGroup version in which a rejoining leader can skip the assignment (KIP-814).
 const SKIP_ASSIGNMENT_SINCE: i16 = 9;
 
 impl Group {
-    /// Gives the place of `replaced` to a member with a new id. Whoever still uses the old id is
-    /// fenced. In a stable group nothing else happens, unless the protocol would change.
+    /// Replaces the member `replaced` with `member_id` and fences the old id. A stable group
+    /// rebalances only if its protocol would change.
     pub(super) fn replace(
         &mut self,
         replaced: &str,
         member_id: &str,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let leader_before = self.leader.clone().unwrap_or_default();
         self.rename(replaced, member_id, context);
         self.update(member_id, joining.request, Some(joining.ticket), context);
-        self.keep_session(member_id, context.now_ms, context.timers);
+        self.renew_session(member_id, context.now_ms, context.timers);
         match self.state {
             ClassicState::Stable if self.select_protocol() == self.protocol => {
-                self.answer_replaced(member_id, leader_before, joining, context)
+                self.respond_to_replacement(member_id, leader_before, joining, context)
             }
             // The leader may already have the old id in its assignment.
             ClassicState::Stable | ClassicState::CompletingRebalance => {
@@ -61,14 +61,14 @@ impl Group {
         self.members.insert(member_id.to_owned(), member);
     }
 
-    /// Persists the new id and answers with the present generation. A leader that understands it is
-    /// asked to keep the assignment. The answer to an older one names another leader, so that it
-    /// does not assign.
-    fn answer_replaced(
+    /// Persists the new id and responds with the current generation. A leader gets
+    /// `skip_assignment` if its version supports that. Otherwise the response has the previous
+    /// leader id, so that the client does not compute an assignment.
+    fn respond_to_replacement(
         &mut self,
         member_id: &str,
         leader_before: String,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let response = if joining.client.version >= SKIP_ASSIGNMENT_SINCE {

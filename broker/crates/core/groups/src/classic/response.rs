@@ -1,4 +1,4 @@
-//! The answers that could wait.
+//! JoinGroup and SyncGroup responses.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::join_group::{JoinGroupResponse, JoinGroupResponseMember};
@@ -8,27 +8,26 @@ use super::Group;
 use super::member::Member;
 use crate::error::GroupError;
 
-/// A refused JoinGroup.
 pub(crate) fn join_error(error: GroupError, member_id: &str) -> JoinGroupResponse {
-    // Whoever cannot be taken starts again without an id.
+    // A member rejected by a full group must start over without an id.
     let member_id =
         if error == GroupError::GroupMaxSizeReached { "" } else { member_id }.to_owned();
     JoinGroupResponse { error_code: error.code(), member_id, ..JoinGroupResponse::default() }
 }
 
-/// A refused SyncGroup.
 pub(crate) fn sync_error(error: GroupError) -> SyncGroupResponse {
     SyncGroupResponse { error_code: error.code(), ..SyncGroupResponse::default() }
 }
 
 impl Group {
-    /// The response to `member_id` for the present generation; the leader's lists the members.
+    /// The JoinGroup response for the current generation. Only the leader's response lists the
+    /// members.
     pub(super) fn joined(&self, member_id: &str) -> JoinGroupResponse {
         let members = if self.is_leader(member_id) { self.subscriptions() } else { Vec::new() };
         JoinGroupResponse { members, ..self.joined_as_follower(member_id) }
     }
 
-    /// The present generation without its members.
+    /// The JoinGroup response for the current generation, without the member list.
     pub(super) fn joined_as_follower(&self, member_id: &str) -> JoinGroupResponse {
         JoinGroupResponse {
             error_code: ErrorCode::NONE,

@@ -1,4 +1,4 @@
-//! Heartbeat, and what happens when they stay away.
+//! Heartbeats and session expiry.
 
 use barnabas_wire::api::heartbeat::HeartbeatRequest;
 
@@ -7,7 +7,7 @@ use crate::error::GroupError;
 use crate::timers::Timers;
 
 impl Group {
-    /// Keeps the member's session; says whether it has to join again.
+    /// Renews the member's session. Returns REBALANCE_IN_PROGRESS if the member must rejoin.
     pub(crate) fn heartbeat(
         &mut self,
         request: &HeartbeatRequest,
@@ -20,7 +20,7 @@ impl Group {
             ClassicState::PreparingRebalance
             | ClassicState::CompletingRebalance
             | ClassicState::Stable => {
-                self.keep_session(&request.member_id, context.now_ms, context.timers);
+                self.renew_session(&request.member_id, context.now_ms, context.timers);
             }
         }
         if self.state == ClassicState::PreparingRebalance {
@@ -29,33 +29,39 @@ impl Group {
         Ok(())
     }
 
-    /// An OffsetCommit is a sign of life, unless the group is waiting for the leader.
-    pub(crate) fn keep_session_by_commit(&self, member_id: &str, now_ms: i64, timers: &mut Timers) {
+    /// Treats an OffsetCommit as a heartbeat, unless the group is waiting for the leader's
+    /// assignment.
+    pub(crate) fn renew_session_on_commit(
+        &self,
+        member_id: &str,
+        now_ms: i64,
+        timers: &mut Timers,
+    ) {
         if matches!(self.state, ClassicState::Stable | ClassicState::PreparingRebalance) {
-            self.keep_session(member_id, now_ms, timers);
+            self.renew_session(member_id, now_ms, timers);
         }
     }
 
-    /// The coordinator has loaded the group: all sessions begin anew.
+    /// Restarts all session timers after the coordinator has loaded the group.
     pub(crate) fn loaded(&mut self, context: &mut Context<'_>) {
         for member_id in self.members.keys() {
-            self.keep_session(member_id, context.now_ms, context.timers);
+            self.renew_session(member_id, context.now_ms, context.timers);
         }
         if self.members.len() > context.config.max_size {
             self.prepare_rebalance(context);
         }
     }
 
-    /// The group was a consumer group until now. Its members join again if they do not have the
-    /// latest assignment.
-    pub(crate) fn converted(&mut self, is_unassigned: bool, context: &mut Context<'_>) {
+    /// Completes a downgrade from a consumer group. Rebalances if the members lack the latest
+    /// assignment.
+    pub(crate) fn converted(&mut self, needs_rebalance: bool, context: &mut Context<'_>) {
         self.loaded(context);
-        if is_unassigned && self.state == ClassicState::Stable {
+        if needs_rebalance && self.state == ClassicState::Stable {
             self.prepare_rebalance(context);
         }
     }
 
-    /// A member was not heard of for its session timeout, or did not come back with its id.
+    /// Handles the session timeout of a member or pending member.
     pub(crate) fn session_expired(&mut self, member_id: &str, context: &mut Context<'_>) {
         if self.pending_joins.contains(member_id) {
             self.remove(member_id, context);
@@ -63,16 +69,15 @@ impl Group {
             return;
         }
         let Some(member) = self.members.get(member_id) else { return };
-        // A member that waits for us cannot send heartbeats; the session starts again with the
-        // answer. One that does not know its id yet waits only so long.
-        let waits = member.joining.is_some() || member.syncing.is_some();
-        if waits && !member.is_new {
+        // A member with a pending request cannot send heartbeats; its session restarts with the
+        // response. New members still time out.
+        let is_waiting = member.joining.is_some() || member.syncing.is_some();
+        if is_waiting && !member.is_new {
             return;
         }
         self.remove_and_rebalance(member_id, context);
     }
 
-    /// Takes a member out and lets the others share what it had.
     pub(super) fn remove_and_rebalance(&mut self, member_id: &str, context: &mut Context<'_>) {
         self.remove(member_id, context);
         self.member_left(context);
@@ -88,7 +93,7 @@ impl Group {
         }
     }
 
-    pub(super) fn keep_session(&self, member_id: &str, now_ms: i64, timers: &mut Timers) {
+    pub(super) fn renew_session(&self, member_id: &str, now_ms: i64, timers: &mut Timers) {
         if let Some(member) = self.members.get(member_id) {
             let deadline = now_ms + i64::from(member.session_timeout_ms);
             timers.schedule(self.session_timer(member_id), deadline);

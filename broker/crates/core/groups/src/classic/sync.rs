@@ -7,10 +7,10 @@ use bytes::Bytes;
 
 use super::{ClassicState, Context, Group, sync_error};
 use crate::error::GroupError;
-use crate::step::{Reply, Ticket};
+use crate::output::{Reply, Ticket};
 
 impl Group {
-    /// Takes the leader's assignment, or parks a member until it is there.
+    /// Accepts the leader's assignment, or parks a follower's request until the assignment arrives.
     pub(crate) fn sync(
         &mut self,
         request: &SyncGroupRequest,
@@ -35,7 +35,7 @@ impl Group {
                 Ok(())
             }
             ClassicState::Stable => {
-                self.has_synced(&request.member_id, context);
+                self.mark_synced(&request.member_id, context);
                 let member =
                     self.members.get(&request.member_id).ok_or(GroupError::UnknownMemberId)?;
                 context.step.replies.push((ticket, Reply::Sync(self.synced(member))));
@@ -44,7 +44,7 @@ impl Group {
         }
     }
 
-    /// Answers members that wait for the assignment with an error; there is none any more.
+    /// Clears the assignment and fails pending SyncGroup requests with `error`.
     pub(super) fn fail_syncs(&mut self, error: GroupError, context: &mut Context<'_>) {
         for member in self.members.values_mut() {
             member.assignment = Bytes::new();
@@ -58,7 +58,7 @@ impl Group {
         }
     }
 
-    /// The time to sync is over: who has not synced is removed, and the others join again.
+    /// Handles expiry of the sync timer: removes the members that have not synced and rebalances.
     pub(crate) fn sync_expired(&mut self, context: &mut Context<'_>) {
         let settled =
             !matches!(self.state, ClassicState::CompletingRebalance | ClassicState::Stable);
@@ -72,7 +72,7 @@ impl Group {
     }
 
     fn await_assignment(&mut self, member_id: &str, ticket: Ticket, context: &mut Context<'_>) {
-        self.has_synced(member_id, context);
+        self.mark_synced(member_id, context);
         let Some(member) = self.members.get_mut(member_id) else { return };
         if let Some(earlier) = member.syncing.replace(ticket) {
             let response = sync_error(GroupError::RebalanceInProgress);
@@ -80,14 +80,14 @@ impl Group {
         }
     }
 
-    fn has_synced(&mut self, member_id: &str, context: &mut Context<'_>) {
+    fn mark_synced(&mut self, member_id: &str, context: &mut Context<'_>) {
         self.pending_syncs.remove(member_id);
         if self.pending_syncs.is_empty() {
             context.timers.cancel(&self.sync_timer());
         }
     }
 
-    /// Persists the assignment and passes it on.
+    /// Persists the assignment and sends it to the waiting members.
     fn assign(&mut self, request: &SyncGroupRequest, context: &mut Context<'_>) {
         let mut assigned: BTreeMap<&str, &Bytes> = request
             .assignments
@@ -116,12 +116,12 @@ impl Group {
                 let response = self.synced(&self.members[&member_id]);
                 context.step.replies.push((ticket, Reply::Sync(response)));
             }
-            self.keep_session(&member_id, context.now_ms, context.timers);
+            self.renew_session(&member_id, context.now_ms, context.timers);
         }
     }
 }
 
-/// Older versions do not say it.
-fn differs(said: Option<&String>, known: Option<&String>) -> bool {
-    said.is_some_and(|said| known.is_some_and(|known| said != known))
+/// Whether both values are present and differ. Older request versions omit the value.
+fn differs(requested: Option<&String>, known: Option<&String>) -> bool {
+    requested.is_some_and(|requested| known.is_some_and(|known| requested != known))
 }

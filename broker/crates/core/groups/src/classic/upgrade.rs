@@ -1,5 +1,5 @@
-//! A classic group of consumers becomes a consumer group, with the members and assignments that it
-//! has (`ConsumerGroup.fromClassicGroup`).
+//! Upgrades a classic group to a consumer group, keeping its members and assignments
+//! (`ConsumerGroup.fromClassicGroup`).
 
 use super::member::Member;
 use super::{ClassicState, Group};
@@ -13,11 +13,11 @@ use crate::record::{
 };
 
 impl Group {
-    /// The group as records of a consumer group. An empty one needs none.
+    /// Converts the group to consumer group records. An empty group yields none.
     ///
     /// # Errors
-    /// [`GroupError::GroupIdNotFound`], as if there was no consumer group of the name: the group
-    /// may or can not change its protocol.
+    ///
+    /// Fails with [`GroupError::GroupIdNotFound`] if the upgrade is disabled or not possible.
     pub(crate) fn to_consumer(
         &self,
         cluster: &dyn Cluster,
@@ -61,19 +61,19 @@ impl Group {
     }
 
     fn subscription(&self, member: &Member) -> Option<MemberSubscription> {
-        // Before the first rebalance is over there is no common protocol.
+        // No protocol is selected until the first rebalance completes.
         let common = self.protocol.as_deref().and_then(|protocol| member.metadata(protocol));
-        let wanted = read_subscription(common.or_else(|| Some(&member.protocols.first()?.1))?)?;
+        let embedded = read_subscription(common.or_else(|| Some(&member.protocols.first()?.1))?)?;
         let protocols = member.protocols.iter().map(|(name, metadata)| ClassicProtocol {
             name: name.clone(),
             metadata: metadata.clone(),
         });
         Some(MemberSubscription {
             instance_id: member.instance_id.clone(),
-            rack_id: wanted.rack_id,
+            rack_id: embedded.rack_id,
             client_id: member.client_id.clone(),
             client_host: member.client_host.clone(),
-            subscribed_topic_names: wanted.topics,
+            subscribed_topic_names: embedded.topics,
             subscribed_topic_regex: Some(String::new()),
             rebalance_timeout_ms: member.rebalance_timeout_ms,
             server_assignor: None,

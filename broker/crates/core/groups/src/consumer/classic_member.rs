@@ -1,35 +1,35 @@
-//! Members of a consumer group that speak the classic protocol: the group is moving from one
-//! protocol to the other. They join, sync and rebalance as they know it, but the coordinator
-//! assigns, and nobody waits for the others.
+//! Classic-protocol members of a consumer group during migration. They use JoinGroup, SyncGroup and
+//! Heartbeat as usual, but the coordinator computes the assignment and there is no group-wide
+//! barrier.
 
 use barnabas_wire::api::heartbeat::HeartbeatRequest;
 use barnabas_wire::api::join_group::{JoinGroupRequest, JoinGroupResponse};
 use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
-use super::advance::Change;
+use super::advance::MemberUpdate;
 use super::describe::PROTOCOL_TYPE;
-use super::{Group, Member, Plan};
+use super::{Group, GroupUpdate, Member};
 use crate::assignment::MemberState;
 use crate::cluster::Cluster;
+use crate::context::GroupContext;
 use crate::embedded::{owned_partitions, read_subscription, write_assignment};
 use crate::error::GroupError;
+use crate::output::Client;
 use crate::record::{ClassicMember, ClassicProtocol};
-use crate::step::Client;
-use crate::surroundings::Surroundings;
 
 impl Group {
-    /// Whether a member with the classic protocol may join.
+    /// Checks that a classic member may join.
     pub(crate) fn check_join(
         &self,
         request: &JoinGroupRequest,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Result<(), GroupError> {
-        let config = &surroundings.config.consumer;
+        let config = &context.config.consumer;
         if !config.migration.upgrades && !config.migration.downgrades {
             return Err(GroupError::InconsistentGroupProtocol);
         }
         let instance_id = request.group_instance_id.as_deref();
-        self.check_room(&request.member_id, instance_id, surroundings.config)?;
+        self.check_capacity(&request.member_id, instance_id, context.config)?;
         let is_shared = |name: &str| {
             let mut classic = self.members.values().filter(|member| member.is_classic());
             classic.all(|member| member.metadata(name).is_some())
@@ -41,14 +41,14 @@ impl Group {
         Ok(())
     }
 
-    /// Takes a member in, or brings it closer to its assignment.
+    /// Handles JoinGroup: adds the member or advances its reconciliation.
     pub(crate) fn join(
         &self,
         request: &JoinGroupRequest,
         client: &Client,
         member_id: &str,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> Result<(Member, JoinGroupResponse), GroupError> {
         let is_new = request.member_id.is_empty();
         let (before, replaces) = match &request.group_instance_id {
@@ -56,9 +56,9 @@ impl Group {
             None => (self.dynamic_member(member_id, true)?, None),
         };
         let preferred = request.protocols.first().ok_or(GroupError::InconsistentGroupProtocol)?;
-        let wanted = read_subscription(&preferred.metadata);
-        let wanted = wanted.ok_or(GroupError::InconsistentGroupProtocol)?;
-        let owned = owned_partitions(&wanted, surroundings.cluster);
+        let embedded = read_subscription(&preferred.metadata);
+        let embedded = embedded.ok_or(GroupError::InconsistentGroupProtocol)?;
+        let owned = owned_partitions(&embedded, context.cluster);
         let mut after = before.clone();
         let subscription = &mut after.subscription;
         subscription.client_id.clone_from(&client.id);
@@ -66,15 +66,15 @@ impl Group {
         if request.group_instance_id.is_some() {
             subscription.instance_id.clone_from(&request.group_instance_id);
         }
-        subscription.rack_id = wanted.rack_id.or(subscription.rack_id.take());
-        subscription.subscribed_topic_names = wanted.topics;
+        subscription.rack_id = embedded.rack_id.or(subscription.rack_id.take());
+        subscription.subscribed_topic_names = embedded.topics;
         subscription.subscribed_topic_names.sort_unstable();
         subscription.subscribed_topic_names.dedup();
         subscription.subscribed_topic_regex = Some(String::new());
         subscription.rebalance_timeout_ms = rebalance_timeout_ms(request);
         subscription.classic_member_metadata = Some(classic_member(request));
-        let change = Change { before, after, replaces };
-        let member = self.advance(&change, Some(&owned), surroundings, plan)?;
+        let change = MemberUpdate { before, after, replaces };
+        let member = self.advance(&change, Some(&owned), context, changes)?;
         let response = JoinGroupResponse {
             generation_id: member.current.epoch,
             protocol_type: Some(PROTOCOL_TYPE.to_owned()),
@@ -85,7 +85,7 @@ impl Group {
         Ok((member, response))
     }
 
-    /// What a member got when it joined.
+    /// Handles SyncGroup: returns the assignment computed when the member joined.
     pub(crate) fn sync(
         &self,
         request: &SyncGroupRequest,
@@ -94,8 +94,9 @@ impl Group {
         let instance_id = request.group_instance_id.as_deref();
         let member = self.classic_member(&request.member_id, instance_id, request.generation_id)?;
         let protocol = member.protocols().first().ok_or(GroupError::UnknownMemberId)?;
-        let differs =
-            |said: &Option<String>, known: &str| said.as_ref().is_some_and(|said| said != known);
+        let differs = |requested: &Option<String>, known: &str| {
+            requested.as_ref().is_some_and(|requested| requested != known)
+        };
         if differs(&request.protocol_type, PROTOCOL_TYPE)
             || differs(&request.protocol_name, &protocol.name)
         {
@@ -115,16 +116,16 @@ impl Group {
         })
     }
 
-    /// The member that a Heartbeat is from, and whether it has to join again: to give up
-    /// partitions, or to get some.
+    /// Handles Heartbeat: returns the member and whether it must rejoin to revoke or receive
+    /// partitions.
     pub(crate) fn classic_heartbeat(
         &self,
         request: &HeartbeatRequest,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Result<(&Member, bool), GroupError> {
         let instance_id = request.group_instance_id.as_deref();
         let member = self.classic_member(&request.member_id, instance_id, request.generation_id)?;
-        let is_behind = member.current.epoch < self.target_epoch || self.needs_join(surroundings);
+        let is_behind = member.current.epoch < self.target_epoch || self.needs_join(context);
         let has_to_join = match member.current.state {
             MemberState::UnrevokedPartitions => true,
             MemberState::UnreleasedPartitions => !self.waits_for_others(member),
@@ -148,15 +149,15 @@ impl Group {
         Ok(member)
     }
 
-    /// Whether a new target assignment is due that only a JoinGroup can bring about: no member
-    /// sends heartbeats of the consumer protocol.
-    fn needs_join(&self, surroundings: Surroundings<'_>) -> bool {
+    /// Whether a new target assignment is due that only a JoinGroup can trigger, because all
+    /// members use the classic protocol.
+    fn needs_join(&self, context: GroupContext<'_>) -> bool {
         self.target_epoch < self.epoch
-            && self.may_assign(surroundings)
+            && self.may_assign(context)
             && self.members.values().all(Member::is_classic)
     }
 
-    /// Whether somebody still has a partition that the member is to get.
+    /// Whether a partition in the member's target assignment has not been released yet.
     fn waits_for_others(&self, member: &Member) -> bool {
         let target = self.targets.get(&member.id).into_iter().flatten();
         let mut missing = target.flat_map(|(topic, partitions)| {

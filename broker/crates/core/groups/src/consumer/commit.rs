@@ -1,4 +1,4 @@
-//! Who may commit and fetch offsets.
+//! Member validation for offset commits and fetches.
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::Uuid;
@@ -12,7 +12,7 @@ use crate::error::GroupError;
 const MEMBER_EPOCH_SINCE: i16 = 9;
 
 impl Group {
-    /// Whether an OffsetCommit in `version` is accepted.
+    /// Validates the member and epoch of an OffsetCommit.
     pub(crate) fn check_commit(
         &self,
         request: &OffsetCommitRequest,
@@ -33,7 +33,7 @@ impl Group {
         member.check_commit(epoch, partitions)
     }
 
-    /// Whether a TxnOffsetCommit is accepted. Old clients do not say who they are.
+    /// Validates a TxnOffsetCommit. Old clients send no member id.
     pub(crate) fn check_transactional_commit(
         &self,
         request: &TxnOffsetCommitRequest,
@@ -53,7 +53,7 @@ impl Group {
         checked.map_err(|_| GroupError::IllegalGeneration)
     }
 
-    /// Whether an OffsetFetch of a member is answered; others do not say who they are.
+    /// Validates an OffsetFetch. Non-members send no member id and are always allowed.
     pub(crate) fn check_fetch(
         &self,
         member_id: Option<&str>,
@@ -69,18 +69,17 @@ impl Group {
 }
 
 impl Member {
-    /// A member may be behind: the epoch in which it got a partition is enough to commit offsets of
-    /// it.
+    /// Accepts an older member epoch if it is at least the assignment epoch of every partition.
     fn check_commit(
         &self,
         epoch: i32,
         mut partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> Result<(), GroupError> {
-        let has_since = |(topic, partition): (Uuid, i32)| {
+        let was_assigned = |(topic, partition): (Uuid, i32)| {
             self.current.epoch_of(topic, partition).is_some_and(|since| epoch >= since)
         };
-        let is_present = epoch == self.current.epoch || is_seeded(Bug::IgnoreEpochsOfCommits);
-        if is_present || (epoch < self.current.epoch && partitions.all(has_since)) {
+        let is_current = epoch == self.current.epoch || is_seeded(Bug::IgnoreEpochsOfCommits);
+        if is_current || (epoch < self.current.epoch && partitions.all(was_assigned)) {
             return Ok(());
         }
         Err(self.wrong_epoch())

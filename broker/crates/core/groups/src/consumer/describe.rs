@@ -1,4 +1,4 @@
-//! How a group looks from outside.
+//! ConsumerGroupDescribe and ListGroups for consumer groups.
 
 use barnabas_wire::api::consumer_group_describe::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
@@ -11,11 +11,11 @@ use crate::assignment::Partitions;
 use crate::cluster::Cluster;
 use crate::config::Config;
 
-/// The name of this kind of group.
+/// The group type name.
 pub(crate) const GROUP_TYPE: &str = "consumer";
 /// The protocol type of the embedded protocol.
 pub(super) const PROTOCOL_TYPE: &str = "consumer";
-/// Kinds of members (KIP-1099).
+/// Member types (KIP-1099).
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 
@@ -81,7 +81,7 @@ impl Group {
     }
 }
 
-/// Topics that are gone have no names, and are left out.
+/// Adds topic names, omitting deleted topics.
 fn with_names(partitions: Partitions, cluster: &dyn Cluster) -> Assignment {
     let topics = partitions.into_iter().filter_map(|(topic_id, partitions)| {
         let topic_name = cluster.topic(topic_id)?.name.to_string();

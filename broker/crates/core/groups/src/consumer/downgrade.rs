@@ -1,16 +1,16 @@
-//! A consumer group whose members all speak the classic protocol becomes a classic group.
+//! Downgrades a consumer group that has only classic members to a classic group.
 
 use super::describe::PROTOCOL_TYPE;
 use super::{Group, Member};
+use crate::context::GroupContext;
 use crate::embedded::write_assignment;
 use crate::record::{GroupMetadata, MemberMetadata};
-use crate::surroundings::Surroundings;
 
 impl Group {
-    /// The group as a classic one (`ClassicGroup.fromConsumerGroup`), if it has only members for
-    /// that, and `group.consumer.migration.policy` permits it.
-    pub(crate) fn to_classic(&self, surroundings: Surroundings<'_>) -> Option<GroupMetadata> {
-        let config = surroundings.config;
+    /// Converts the group (`ClassicGroup.fromConsumerGroup`) if all members use the classic
+    /// protocol and `group.consumer.migration.policy` allows it.
+    pub(crate) fn to_classic(&self, context: GroupContext<'_>) -> Option<GroupMetadata> {
+        let config = context.config;
         let mut members = self.members.values();
         let is_possible = config.consumer.migration.downgrades
             && self.members.len() <= config.max_size
@@ -18,21 +18,22 @@ impl Group {
         let first = self.members.values().next().filter(|_| is_possible)?;
         let is_shared = |name: &str| self.members.values().all(|it| it.metadata(name).is_some());
         let protocol = first.protocols().iter().find(|protocol| is_shared(&protocol.name))?;
-        let of_member = |member| self.to_classic_member(member, &protocol.name, surroundings);
+        let of_member = |member| self.to_classic_member(member, &protocol.name, context);
         Some(GroupMetadata {
             protocol_type: PROTOCOL_TYPE.to_owned(),
-            // The one that members know: with it they hear that they have to join again.
+            // Use the generation that members already have, so that their heartbeats get
+            // REBALANCE_IN_PROGRESS.
             generation: self.target_epoch,
             protocol: Some(protocol.name.clone()),
             leader: Some(first.id.clone()),
-            current_state_timestamp: surroundings.wall_ms(),
+            current_state_timestamp: context.wall_ms(),
             members: self.members.values().map(of_member).collect(),
         })
     }
 
-    /// Whether a member does not have the assignment of the latest epoch yet. Nothing but a
-    /// rebalance makes the member of a classic group ask for the rest.
-    pub(crate) fn is_unassigned(&self) -> bool {
+    /// Whether any member is not yet reconciled to the latest epoch. In a classic group, only a
+    /// rebalance can deliver its remaining partitions.
+    pub(crate) fn needs_rebalance(&self) -> bool {
         self.target_epoch < self.epoch
             || self.members.values().any(|member| !member.current.has_reached(self.target_epoch))
     }
@@ -41,7 +42,7 @@ impl Group {
         &self,
         member: &Member,
         protocol: &str,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> MemberMetadata {
         let subscription = &member.subscription;
         let metadata = member.metadata(protocol).cloned().unwrap_or_default();
@@ -54,7 +55,7 @@ impl Group {
             client_host: subscription.client_host.clone(),
             rebalance_timeout: subscription.rebalance_timeout_ms,
             session_timeout: member.session_timeout_ms().unwrap_or_default(),
-            assignment: write_assignment(target, &metadata, surroundings.cluster),
+            assignment: write_assignment(target, &metadata, context.cluster),
             subscription: metadata,
         }
     }

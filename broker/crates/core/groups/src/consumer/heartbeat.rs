@@ -1,48 +1,48 @@
-//! ConsumerGroupHeartbeat of a member that joins or stays.
+//! ConsumerGroupHeartbeat for joining and existing members.
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::api::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 
-use super::advance::Change;
-use super::{Group, Member, Plan};
+use super::advance::MemberUpdate;
+use super::{Group, GroupUpdate, Member};
 use crate::assignment::{CurrentAssignment, OwnedPartitions, Partitions};
 use crate::assignors::Assignor;
 use crate::config::Config;
+use crate::context::GroupContext;
 use crate::error::GroupError;
-use crate::step::Client;
-use crate::surroundings::Surroundings;
+use crate::output::Client;
 
-/// Versions from this on come from members that make their id (KIP-1082).
+/// The first version in which clients generate their member id (KIP-1082).
 const OWN_MEMBER_ID_SINCE: i16 = 1;
-/// The epochs with which a member joins, leaves, and leaves to come back as the same static one.
-const JOINS: i32 = 0;
-const LEAVES: i32 = -1;
-pub(crate) const LEAVES_FOR_NOW: i32 = -2;
+/// Sentinel member epochs: join, leave, and temporary leave of a static member.
+const JOIN_EPOCH: i32 = 0;
+const LEAVE_EPOCH: i32 = -1;
+pub(crate) const STATIC_LEAVE_EPOCH: i32 = -2;
 
-/// A ConsumerGroupHeartbeat and what comes with it.
+/// A ConsumerGroupHeartbeat request with its context.
 #[derive(Clone, Copy)]
-pub(crate) struct Beat<'a> {
+pub(crate) struct HeartbeatInput<'a> {
     pub(crate) request: &'a ConsumerGroupHeartbeatRequest,
     pub(crate) client: &'a Client,
-    /// The id in the request, or a new one.
+    /// The member id from the request, or a generated id.
     pub(crate) member_id: &'a str,
 }
 
-/// Checks what does not depend on the group.
+/// Validates the fields that do not depend on group state.
 pub(crate) fn check_request(
     request: &ConsumerGroupHeartbeatRequest,
     version: i16,
     config: &Config,
 ) -> Result<(), GroupError> {
     let epoch = request.member_epoch;
-    let needs_id = version >= OWN_MEMBER_ID_SINCE || epoch > JOINS || epoch == LEAVES;
+    let needs_id = version >= OWN_MEMBER_ID_SINCE || epoch > JOIN_EPOCH || epoch == LEAVE_EPOCH;
     let names = [&request.instance_id, &request.rack_id];
     if request.group_id.is_empty()
         || (needs_id && request.member_id.is_empty())
         || names.into_iter().flatten().any(String::is_empty)
-        || epoch < LEAVES_FOR_NOW
+        || epoch < STATIC_LEAVE_EPOCH
     {
         return Err(GroupError::InvalidRequest);
     }
@@ -51,8 +51,8 @@ pub(crate) fn check_request(
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
     let is_complete = request.rebalance_timeout_ms != -1 && owns_none && is_subscribed;
     let is_valid = match epoch {
-        JOINS => is_complete,
-        LEAVES_FOR_NOW => request.instance_id.is_some(),
+        JOIN_EPOCH => is_complete,
+        STATIC_LEAVE_EPOCH => request.instance_id.is_some(),
         _ => true,
     };
     if !is_valid {
@@ -69,42 +69,42 @@ pub(crate) fn check_request(
 }
 
 impl Group {
-    /// Brings a member closer to its assignment. Returns it as it is afterwards, and its answer.
+    /// Advances the member's reconciliation. Returns the updated member and the response.
     pub(crate) fn heartbeat(
         &self,
-        beat: Beat<'_>,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        heartbeat: HeartbeatInput<'_>,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> Result<(Member, ConsumerGroupHeartbeatResponse), GroupError> {
-        let request = beat.request;
-        self.check_room(beat.member_id, request.instance_id.as_deref(), surroundings.config)?;
+        let request = heartbeat.request;
+        self.check_capacity(heartbeat.member_id, request.instance_id.as_deref(), context.config)?;
         let owned = request.topic_partitions.as_deref().map(partitions);
-        let change = self.change_of(beat, owned.as_ref())?;
-        let member = self.advance(&change, owned.as_ref(), surroundings, plan)?;
+        let change = self.change_of(heartbeat, owned.as_ref())?;
+        let member = self.advance(&change, owned.as_ref(), context, changes)?;
         let is_complete = request.rebalance_timeout_ms != -1
             && (request.subscribed_topic_names.is_some()
                 || request.subscribed_topic_regex.is_some())
             && owned.is_some();
         let has_changed = member.current.assigned != change.before.current.assigned;
         let is_hidden = is_seeded(Bug::HideRevocations) && !member.current.revoking.is_empty();
-        let mut response = self.response(&member, surroundings);
-        if request.member_epoch == JOINS || is_complete || (has_changed && !is_hidden) {
+        let mut response = self.response(&member, context);
+        if request.member_epoch == JOIN_EPOCH || is_complete || (has_changed && !is_hidden) {
             response.assignment = Some(assignment(&member.current.assigned));
         }
         Ok((member, response))
     }
 
-    /// The answer to a heartbeat that says nothing new, while nothing else has changed either: this
-    /// costs the same in groups of any size.
+    /// Fast path for when neither the member nor the group has changed. The cost is independent of
+    /// the group size.
     pub(crate) fn quiet_heartbeat(
         &self,
-        beat: Beat<'_>,
-        surroundings: Surroundings<'_>,
+        heartbeat: HeartbeatInput<'_>,
+        context: GroupContext<'_>,
     ) -> Option<ConsumerGroupHeartbeatResponse> {
-        let Beat { request, client, member_id } = beat;
+        let HeartbeatInput { request, client, member_id } = heartbeat;
         let member = self.members.get(member_id)?;
         let subscription = &member.subscription;
-        let says_nothing = request.rack_id.is_none()
+        let is_unchanged = request.rack_id.is_none()
             && request.rebalance_timeout_ms == -1
             && request.subscribed_topic_names.is_none()
             && request.subscribed_topic_regex.is_none()
@@ -116,54 +116,58 @@ impl Group {
         let is_settled = request.member_epoch == member.current.epoch
             && member.current.has_reached(self.target_epoch)
             && self.target_epoch >= self.epoch
-            && self.topics_version == Some(surroundings.cluster.topics_version())
-            && !self.has_matching_due(surroundings);
-        (says_nothing && is_settled).then(|| self.response(member, surroundings))
+            && self.topics_version == Some(context.cluster.topics_version())
+            && !self.has_matching_due(context);
+        (is_unchanged && is_settled).then(|| self.response(member, context))
     }
 
     fn response(
         &self,
         member: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> ConsumerGroupHeartbeatResponse {
         let name = "consumer.heartbeat.interval.ms";
-        let interval_ms = surroundings.cluster.group_config(&self.id, name);
+        let interval_ms = context.cluster.group_config(&self.id, name);
         ConsumerGroupHeartbeatResponse {
             member_id: Some(member.id.clone()),
             member_epoch: member.current.epoch,
             heartbeat_interval_ms: interval_ms
-                .unwrap_or(surroundings.config.consumer.heartbeat_interval_ms),
+                .unwrap_or(context.config.consumer.heartbeat_interval_ms),
             ..ConsumerGroupHeartbeatResponse::default()
         }
     }
 
-    /// Whether a member may join; one that is there, or takes the place of another, always may.
-    pub(super) fn check_room(
+    /// Checks the group size limit. Existing members and static replacements always pass.
+    pub(super) fn check_capacity(
         &self,
         member_id: &str,
         instance_id: Option<&str>,
         config: &Config,
     ) -> Result<(), GroupError> {
-        let has_place = self.members.contains_key(member_id)
+        let is_existing = self.members.contains_key(member_id)
             || instance_id.is_some_and(|id| self.static_members.contains_key(id));
-        if has_place || self.members.len() < config.consumer.max_size {
+        if is_existing || self.members.len() < config.consumer.max_size {
             return Ok(());
         }
         Err(GroupError::GroupMaxSizeReached)
     }
 
-    fn change_of(&self, beat: Beat<'_>, owned: Option<&Partitions>) -> Result<Change, GroupError> {
-        let Beat { request, member_id, .. } = beat;
-        let joins = request.member_epoch == JOINS;
+    fn change_of(
+        &self,
+        heartbeat: HeartbeatInput<'_>,
+        owned: Option<&Partitions>,
+    ) -> Result<MemberUpdate, GroupError> {
+        let HeartbeatInput { request, member_id, .. } = heartbeat;
+        let joins = request.member_epoch == JOIN_EPOCH;
         let (before, replaces) = match &request.instance_id {
             Some(instance_id) => self.static_member(instance_id, member_id, joins, false)?,
             None => (self.dynamic_member(member_id, joins)?, None),
         };
         check_epoch(&before.current, request.member_epoch, owned)?;
-        Ok(Change { after: updated(&before, beat), before, replaces })
+        Ok(MemberUpdate { after: updated(&before, heartbeat), before, replaces })
     }
 
-    /// The member of that id: a new one if it joins.
+    /// Looks up a member, creating it if `joins` is set.
     pub(super) fn dynamic_member(&self, id: &str, joins: bool) -> Result<Member, GroupError> {
         match self.members.get(id) {
             Some(member) => Ok(member.clone()),
@@ -172,8 +176,9 @@ impl Group {
         }
     }
 
-    /// The static member of an instance id, and whose place it takes. It gets what the former one
-    /// had, if that has left or speaks the classic protocol: there the new one always wins.
+    /// Returns the static member for an instance id, and the id of the member it replaces. A new
+    /// member inherits the assignment if the previous holder has left, or if either uses the
+    /// classic protocol, where the newer member always wins.
     pub(super) fn static_member(
         &self,
         instance_id: &str,
@@ -188,7 +193,9 @@ impl Group {
             None => Err(GroupError::UnknownMemberId),
             Some(_) if !joins => Err(GroupError::FencedInstanceId),
             Some(holder)
-                if is_classic || holder.is_classic() || holder.current.epoch == LEAVES_FOR_NOW =>
+                if is_classic
+                    || holder.is_classic()
+                    || holder.current.epoch == STATIC_LEAVE_EPOCH =>
             {
                 let current =
                     CurrentAssignment { epoch: 0, previous_epoch: 0, ..holder.current.clone() };
@@ -201,8 +208,8 @@ impl Group {
     }
 }
 
-/// A member has to know its epoch. The answer with that epoch may have been lost, so the previous
-/// epoch is accepted from a member that owns only partitions that are still assigned to it.
+/// Validates the member epoch. Because the last response may have been lost, the previous epoch is
+/// accepted if the member owns only partitions that are still assigned to it.
 fn check_epoch(
     current: &CurrentAssignment,
     epoch: i32,
@@ -214,31 +221,31 @@ fn check_epoch(
             assigned.is_some_and(|it| partitions.iter().all(|number| it.contains_key(number)))
         })
     };
-    let has_missed_one =
+    let missed_response =
         epoch < current.epoch && epoch == current.previous_epoch && owned.is_some_and(is_assigned);
-    let is_known = epoch == current.epoch || has_missed_one;
-    if epoch == JOINS || is_known || is_seeded(Bug::IgnoreMemberEpochs) {
+    let is_known = epoch == current.epoch || missed_response;
+    if epoch == JOIN_EPOCH || is_known || is_seeded(Bug::IgnoreMemberEpochs) {
         return Ok(());
     }
     Err(GroupError::FencedMemberEpoch)
 }
 
-/// The member with what it says now.
-fn updated(member: &Member, beat: Beat<'_>) -> Member {
-    let Beat { request, client, .. } = beat;
+/// Returns the member with the fields of the request applied.
+fn updated(member: &Member, heartbeat: HeartbeatInput<'_>) -> Member {
+    let HeartbeatInput { request, client, .. } = heartbeat;
     let mut updated = member.clone();
     let subscription = &mut updated.subscription;
     subscription.client_id.clone_from(&client.id);
     subscription.client_host.clone_from(&client.host);
     subscription.classic_member_metadata = None;
-    for (known, said) in [
+    for (known, requested) in [
         (&mut subscription.instance_id, &request.instance_id),
         (&mut subscription.rack_id, &request.rack_id),
         (&mut subscription.subscribed_topic_regex, &request.subscribed_topic_regex),
         (&mut subscription.server_assignor, &request.server_assignor),
     ] {
-        if said.is_some() {
-            known.clone_from(said);
+        if requested.is_some() {
+            known.clone_from(requested);
         }
     }
     if request.rebalance_timeout_ms != -1 {

@@ -1,17 +1,17 @@
-//! Members that leave, or are removed because nothing was heard of them.
+//! Removal of members that leave or time out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::heartbeat::LEAVES_FOR_NOW;
-use super::{Group, Plan};
+use super::heartbeat::STATIC_LEAVE_EPOCH;
+use super::{Group, GroupUpdate};
 use crate::assignment::{MemberState, OwnedPartitions};
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::record::ConsumerRecord;
-use crate::surroundings::Surroundings;
 use crate::topics_hash::topics_hash;
 
 impl Group {
-    /// The member that a request is from. A static one may have been replaced.
+    /// Finds the sender of a request. Fails for a static member that has been replaced.
     pub(crate) fn find_member(
         &self,
         member_id: &str,
@@ -28,8 +28,8 @@ impl Group {
         Ok(id)
     }
 
-    /// The member that a LeaveGroup is about: an administrator may name a static one by its
-    /// instance id only.
+    /// Finds a member listed in LeaveGroup. Admin clients may identify a static member by instance
+    /// id only.
     pub(crate) fn find_leaving(
         &self,
         member_id: &str,
@@ -44,28 +44,30 @@ impl Group {
         }
     }
 
-    /// A static member leaves and will be back: nobody gets its partitions until its session ends.
-    pub(crate) fn leave_for_now(&self, member_id: &str, plan: &mut Plan) {
+    /// Handles the temporary leave of a static member. Its partitions stay reserved until its
+    /// session expires.
+    pub(crate) fn leave_temporarily(&self, member_id: &str, changes: &mut GroupUpdate) {
         let Some(member) = self.members.get(member_id) else { return };
         let mut current = member.current.clone();
-        current.epoch = LEAVES_FOR_NOW;
-        // It has nothing more to give up, and no time for that which could end before its session.
+        current.epoch = STATIC_LEAVE_EPOCH;
+        // Clear pending revocations so that the rebalance timeout cannot fire before the session
+        // timeout.
         current.state = MemberState::Stable;
         current.revoking = OwnedPartitions::new();
-        // Its successor may commit offsets from its first epoch on.
+        // Let the replacement commit offsets from its first epoch.
         current.assigned.values_mut().flat_map(BTreeMap::values_mut).for_each(|since| *since = 0);
-        plan.records.push(ConsumerRecord::Current(member_id.to_owned(), Some(current)));
+        changes.records.push(ConsumerRecord::Current(member_id.to_owned(), Some(current)));
     }
 
-    /// Removes members; the next heartbeats share what they had.
-    pub(crate) fn remove_members(&self, ids: &[String], surroundings: Surroundings<'_>) -> Plan {
-        let mut plan = Plan::default();
+    /// Removes members. Later heartbeats reassign their partitions.
+    pub(crate) fn remove_members(&self, ids: &[String], context: GroupContext<'_>) -> GroupUpdate {
+        let mut changes = GroupUpdate::default();
         let mut topics = self.topics.clone();
         let mut patterns = BTreeMap::<&str, usize>::new();
-        // A request may name one by its id and by its instance id.
+        // A request may list a member twice: by member id and by instance id.
         let ids: BTreeSet<&String> = ids.iter().collect();
         for member in ids.into_iter().filter_map(|id| self.members.get(id)) {
-            plan.remove_member(&member.id);
+            changes.remove_member(&member.id);
             for topic in &member.subscription.subscribed_topic_names {
                 topics.remove(topic);
             }
@@ -74,30 +76,32 @@ impl Group {
             }
         }
         for (pattern, members) in patterns {
-            if self.forget_pattern(pattern, members, &mut plan) {
+            if self.release_pattern(pattern, members, &mut changes) {
                 let matched = self.matched.get(pattern);
                 let names = matched.into_iter().flat_map(|matched| &matched.topics);
                 names.for_each(|topic| topics.remove(topic));
             }
         }
-        if !plan.records.is_empty() {
-            plan.grow_epoch(self.epoch, topics_hash(&topics, surroundings.cluster));
+        if !changes.records.is_empty() {
+            changes.bump_epoch(self.epoch, topics_hash(&topics, context.cluster));
         }
-        plan
+        changes
     }
 
-    /// Takes the group out of the log.
+    /// The tombstones that delete the group.
     pub(crate) fn tombstones(&self) -> Vec<ConsumerRecord> {
-        let mut plan = Plan::default();
+        let mut changes = GroupUpdate::default();
         let members: BTreeSet<&String> = self.members.keys().chain(self.targets.keys()).collect();
-        members.into_iter().for_each(|member| plan.remove_member(member));
+        members.into_iter().for_each(|member| changes.remove_member(member));
         let patterns = self.matched.keys();
-        plan.records.extend(patterns.map(|pattern| ConsumerRecord::Pattern(pattern.clone(), None)));
-        plan.records.extend([
+        changes
+            .records
+            .extend(patterns.map(|pattern| ConsumerRecord::Pattern(pattern.clone(), None)));
+        changes.records.extend([
             ConsumerRecord::TargetEpoch(None),
             ConsumerRecord::TopicMetadata(false),
             ConsumerRecord::Group(None),
         ]);
-        plan.records
+        changes.records
     }
 }

@@ -1,26 +1,26 @@
-//! Subscriptions by regular expression. Members give the patterns; the shell matches them with the
-//! names of all topics that the member may see, outside of the coordinator's lock.
+//! Regex subscriptions. The caller resolves the patterns outside the coordinator's lock, against
+//! the topics that the member is authorized to see.
 
 use std::collections::BTreeMap;
 
-use super::{Group, Member, Plan};
+use super::{Group, GroupUpdate, Member};
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::pattern::TopicPattern;
 use crate::record::{ConsumerRecord, MatchedTopics};
-use crate::surroundings::Surroundings;
 use crate::topics_hash::topics_hash;
 
-/// The patterns of a group are not matched more often than this, ms
+/// Minimum interval between resolutions of a group's patterns
 /// (`REGEX_BATCH_REFRESH_MIN_INTERVAL_MS`).
 const MATCH_INTERVAL_MS: i64 = 10_000;
 
-/// What a member has done to its pattern.
+/// How a request changed a member's pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PatternChange {
     None,
-    /// Its topics are known already, or it has no pattern any more.
+    /// The new pattern is already resolved, or the pattern was removed.
     Matched,
-    /// The topics of the new one are not known yet.
+    /// The new pattern is not resolved yet.
     Unmatched,
 }
 
@@ -29,7 +29,7 @@ impl Group {
         &self,
         before: &Member,
         after: &Member,
-        plan: &mut Plan,
+        changes: &mut GroupUpdate,
     ) -> Result<PatternChange, GroupError> {
         let (old, new) = (before.pattern(), after.pattern());
         if old == new {
@@ -39,107 +39,112 @@ impl Group {
             TopicPattern::new(new).map_err(|_| GroupError::InvalidRegularExpression)?;
         }
         if let Some(old) = old {
-            self.forget_pattern(old, 1, plan);
+            self.release_pattern(old, 1, changes);
         }
         let is_matched = new.is_none_or(|new| self.matched.contains_key(new));
         Ok(if is_matched { PatternChange::Matched } else { PatternChange::Unmatched })
     }
 
-    /// Members with the pattern leave it; the last ones take its topics with them.
-    pub(super) fn forget_pattern(&self, pattern: &str, members: usize, plan: &mut Plan) -> bool {
+    /// Unsubscribes `members` members from `pattern`. If they were the last, deletes its resolved
+    /// topics and returns true.
+    pub(super) fn release_pattern(
+        &self,
+        pattern: &str,
+        members: usize,
+        changes: &mut GroupUpdate,
+    ) -> bool {
         let is_last = self.patterns.of(pattern) <= members && self.matched.contains_key(pattern);
         if is_last {
-            plan.records.push(ConsumerRecord::Pattern(pattern.to_owned(), None));
+            changes.records.push(ConsumerRecord::Pattern(pattern.to_owned(), None));
         }
         is_last
     }
 
-    /// The patterns that are to be matched now: the new ones, or all if there are new topics.
+    /// The patterns to resolve now: new patterns, or all of them if the results are stale.
     pub(super) fn unmatched(
         &self,
         before: &Member,
         after: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Vec<String> {
         let is_new = after.pattern().is_some_and(|pattern| self.patterns.of(pattern) == 0);
-        if !self.may_match(surroundings) || !(is_new || self.has_unmatched(surroundings)) {
+        if !self.may_match(context) || !(is_new || self.has_unmatched(context)) {
             return Vec::new();
         }
-        let is_left = |pattern: &&str| {
+        let is_dropped = |pattern: &&str| {
             before.pattern() == Some(*pattern)
                 && after.pattern() != Some(*pattern)
                 && self.patterns.of(pattern) == 1
         };
-        let is_stale = self.is_stale(surroundings);
+        let is_stale = self.is_stale(context);
         let is_due = |pattern: &&str| is_stale || !self.matched.contains_key(*pattern);
-        let known = self.patterns.names().filter(|it| is_due(it) && !is_left(it));
+        let known = self.patterns.names().filter(|it| is_due(it) && !is_dropped(it));
         let new = after.pattern().filter(|_| is_new);
         known.chain(new).map(ToOwned::to_owned).collect()
     }
 
-    /// Whether a heartbeat of any member has to have the patterns matched.
-    pub(super) fn has_matching_due(&self, surroundings: Surroundings<'_>) -> bool {
-        self.has_unmatched(surroundings) && self.may_match(surroundings)
+    /// Whether the next heartbeat must trigger pattern resolution.
+    pub(super) fn has_matching_due(&self, context: GroupContext<'_>) -> bool {
+        self.has_unmatched(context) && self.may_match(context)
     }
 
-    fn may_match(&self, surroundings: Surroundings<'_>) -> bool {
-        let now_ms = surroundings.now_ms;
+    fn may_match(&self, context: GroupContext<'_>) -> bool {
+        let now_ms = context.now_ms;
         self.matching_since_ms.is_none_or(|since_ms| now_ms >= since_ms + MATCH_INTERVAL_MS)
     }
 
-    fn has_unmatched(&self, surroundings: Surroundings<'_>) -> bool {
+    fn has_unmatched(&self, context: GroupContext<'_>) -> bool {
         self.patterns.len() > 0
-            && (self.patterns.len() != self.matched.len() || self.is_stale(surroundings))
+            && (self.patterns.len() != self.matched.len() || self.is_stale(context))
     }
 
-    /// Whether there are new topics, or perhaps others that members may see.
-    fn is_stale(&self, surroundings: Surroundings<'_>) -> bool {
-        let refresh_ms = surroundings.config.consumer.regex_refresh_interval_ms;
+    /// Whether topics have changed or the periodic refresh, which picks up ACL changes, is due.
+    fn is_stale(&self, context: GroupContext<'_>) -> bool {
+        let refresh_ms = context.config.consumer.regex_refresh_interval_ms;
         self.matched_at.is_none_or(|(at_ms, version)| {
-            version != surroundings.cluster.topics_version()
-                || surroundings.now_ms >= at_ms + refresh_ms
+            version != context.cluster.topics_version() || context.now_ms >= at_ms + refresh_ms
         })
     }
 
-    /// The names of topics that match each pattern are known, as of `version` of the topics.
-    /// Members learn of the changes with their next heartbeats.
+    /// Records the topics that match each pattern as of topics version `version`. Members receive
+    /// the changes with their next heartbeat.
     pub(crate) fn take_matches(
         &self,
         matches: BTreeMap<String, Vec<String>>,
         version: i64,
-        surroundings: Surroundings<'_>,
-    ) -> Plan {
+        context: GroupContext<'_>,
+    ) -> GroupUpdate {
         let is_complete = self.patterns.names().all(|pattern| matches.contains_key(pattern));
         let matched_version = is_complete.then_some(version);
-        let mut plan = Plan { matched_version, ..Plan::default() };
+        let mut changes = GroupUpdate { matched_version, ..GroupUpdate::default() };
         let mut topics = self.topics.clone();
         let mut has_changed = false;
         for (pattern, names) in matches {
             let known = self.matched.get(&pattern).map(|known| &known.topics);
-            // Everybody may have left it meanwhile.
+            // All members may have unsubscribed in the meantime.
             if self.patterns.of(&pattern) == 0 || known == Some(&names) {
                 continue;
             }
-            has_changed |= known.is_some()
-                || !names.is_empty()
-                || self.has_left_topics(&pattern, surroundings);
+            has_changed |=
+                known.is_some() || !names.is_empty() || self.has_stale_targets(&pattern, context);
             names.iter().for_each(|topic| topics.add(topic));
             known.into_iter().flatten().for_each(|topic| topics.remove(topic));
-            let timestamp = surroundings.wall_ms();
+            let timestamp = context.wall_ms();
             let matched = MatchedTopics { topics: names, version, timestamp };
-            plan.records.push(ConsumerRecord::Pattern(pattern, Some(matched)));
+            changes.records.push(ConsumerRecord::Pattern(pattern, Some(matched)));
         }
         if has_changed {
-            plan.grow_epoch(self.epoch, topics_hash(&topics, surroundings.cluster));
+            changes.bump_epoch(self.epoch, topics_hash(&topics, context.cluster));
         }
-        plan
+        changes
     }
 
-    /// Whether a member has changed to the pattern, and is still to have topics of its former one.
-    fn has_left_topics(&self, pattern: &str, surroundings: Surroundings<'_>) -> bool {
+    /// Whether a member that switched to `pattern` still has topics of its previous subscription in
+    /// its target assignment.
+    fn has_stale_targets(&self, pattern: &str, context: GroupContext<'_>) -> bool {
         let mut members = self.members.values().filter(|member| member.pattern() == Some(pattern));
         members.any(|member| {
-            let subscribed = self.subscribed_topics(member, surroundings.cluster);
+            let subscribed = self.subscribed_topics(member, context.cluster);
             let mut target = self.targets.get(&member.id).into_iter().flatten();
             target.any(|(id, _)| subscribed.iter().all(|topic| topic.id != *id))
         })

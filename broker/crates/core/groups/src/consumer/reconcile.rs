@@ -1,50 +1,50 @@
-//! How a member gets to its target assignment (`CurrentAssignmentBuilder`): it gives up what it is
-//! not to keep, then it enters the new epoch, and gets what is free. What others still have it gets
-//! when they have given it up.
+//! Reconciles a member with its target assignment (`CurrentAssignmentBuilder`). The member first
+//! revokes partitions, then moves to the new epoch and receives the free partitions. It receives
+//! the rest as other members release them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::Uuid;
 
-use super::target::Target;
+use super::target::MemberTarget;
 use super::{Group, Member};
 use crate::assignment::{CurrentAssignment, MemberState, OwnedPartitions, Partitions};
 use crate::cluster::{Cluster, Topic};
 use crate::error::GroupError;
 
 impl Group {
-    /// The next current assignment of a member; `owned` are the partitions that it says it has.
+    /// Computes the member's next assignment. `owned` is the set of partitions that it reports.
     pub(super) fn reconcile(
         &self,
         member: &Member,
-        target: &Target,
+        target: &MemberTarget,
         owned: Option<&Partitions>,
         subscription_changed: bool,
         cluster: &dyn Cluster,
     ) -> Result<CurrentAssignment, GroupError> {
         let current = &member.current;
-        let is_waited_for = match current.state {
+        let stays_in_epoch = match current.state {
             MemberState::Stable => current.epoch == target.epoch,
-            MemberState::UnrevokedPartitions => has_any(owned, &current.revoking),
+            MemberState::UnrevokedPartitions => owns_any(owned, &current.revoking),
             MemberState::UnreleasedPartitions => false,
-            // The last assignment that it received is unknown: it has to begin anew.
+            // The member's last assignment is unknown, so it must rejoin without partitions.
             MemberState::Unknown(_) if owned.is_some_and(Partitions::is_empty) => false,
             MemberState::Unknown(_) => return Err(GroupError::FencedMemberEpoch),
         };
-        if is_waited_for && !subscription_changed {
+        if stays_in_epoch && !subscription_changed {
             return Ok(current.clone());
         }
         let subscribed = self.subscribed_topics(member, cluster);
         let subscribed: BTreeSet<Uuid> = subscribed.into_iter().map(|topic| topic.id).collect();
-        Ok(if is_waited_for {
-            leave_topics(current, &subscribed, owned)
+        Ok(if stays_in_epoch {
+            revoke_unsubscribed(current, &subscribed, owned)
         } else {
-            self.follow(current, target, &subscribed, owned)
+            self.next_assignment(current, target, &subscribed, owned)
         })
     }
 
-    /// The topics that a member is subscribed to, as far as there are any of the names.
+    /// The existing topics that a member subscribes to, by name or pattern.
     pub(super) fn subscribed_topics(&self, member: &Member, cluster: &dyn Cluster) -> Vec<Topic> {
         let matched = member.pattern().and_then(|pattern| self.matched.get(pattern));
         let names = member.subscription.subscribed_topic_names.iter();
@@ -52,10 +52,10 @@ impl Group {
         names.filter_map(|name| cluster.topic_named(name)).collect()
     }
 
-    fn follow(
+    fn next_assignment(
         &self,
         current: &CurrentAssignment,
-        target: &Target,
+        target: &MemberTarget,
         subscribed: &BTreeSet<Uuid>,
         owned: Option<&Partitions>,
     ) -> CurrentAssignment {
@@ -64,7 +64,7 @@ impl Group {
             partitions.is_some_and(|partitions| partitions.contains(partition))
         };
         let (mut assigned, revoking) = split(&current.assigned, is_target);
-        if has_any(owned, &revoking) && !is_seeded(Bug::TakeWithoutWaiting) {
+        if owns_any(owned, &revoking) && !is_seeded(Bug::TakeWithoutWaiting) {
             return CurrentAssignment {
                 epoch: current.epoch,
                 previous_epoch: current.epoch,
@@ -95,8 +95,8 @@ impl Group {
     }
 }
 
-/// Takes away the topics that a member has left, before there is a new target assignment.
-fn leave_topics(
+/// Revokes unsubscribed topics without waiting for a new target assignment.
+fn revoke_unsubscribed(
     current: &CurrentAssignment,
     subscribed: &BTreeSet<Uuid>,
     owned: Option<&Partitions>,
@@ -109,7 +109,7 @@ fn leave_topics(
     for (topic, partitions) in left {
         revoking.entry(topic).or_default().extend(partitions);
     }
-    if !has_any(owned, &revoking) {
+    if !owns_any(owned, &revoking) {
         return CurrentAssignment { assigned, previous_epoch: current.epoch, ..current.clone() };
     }
     CurrentAssignment {
@@ -121,7 +121,7 @@ fn leave_topics(
     }
 }
 
-/// Those that are kept, and the others.
+/// Splits `owned` into the partitions that satisfy `keeps` and the rest.
 fn split(
     owned: &OwnedPartitions,
     keeps: impl Fn(&Uuid, &i32) -> bool,
@@ -136,8 +136,8 @@ fn split(
     (kept, others)
 }
 
-/// Whether a member still has any of the partitions: it does until it says otherwise.
-fn has_any(owned: Option<&Partitions>, partitions: &OwnedPartitions) -> bool {
+/// Whether the member still owns any of `partitions`. Assumed if it reported nothing.
+fn owns_any(owned: Option<&Partitions>, partitions: &OwnedPartitions) -> bool {
     let has = |topic: &Uuid, partition: &i32| {
         owned.is_none_or(|owned| owned.get(topic).is_some_and(|owned| owned.contains(partition)))
     };

@@ -4,36 +4,36 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::Uuid;
 
-use super::advance::Change;
-use super::{Group, Member, Plan};
+use super::advance::MemberUpdate;
+use super::{Group, GroupUpdate, Member};
 use crate::assignment::Partitions;
 use crate::assignors::{Assignor, Subscriber, Subscriptions};
 use crate::config::Config;
+use crate::context::GroupContext;
 use crate::record::{ConsumerRecord, TargetEpoch};
-use crate::surroundings::Surroundings;
 
-/// What a member is to have, and the epoch that this is for.
-pub(super) struct Target {
+/// A member's target partitions and their assignment epoch.
+pub(super) struct MemberTarget {
     pub(super) epoch: i32,
     pub(super) partitions: Partitions,
 }
 
 impl Group {
-    /// The target of a member that changes. If the group has a newer epoch than its target
-    /// assignment, a new one is computed for all: unless the last one is too recent. Then members
-    /// that come one after the other share the next.
+    /// Returns the target of the updated member. If the group epoch is ahead, recomputes the
+    /// targets of all members, at most once per assignment interval so that joins in quick
+    /// succession are batched.
     pub(super) fn target(
         &self,
-        change: &Change,
+        change: &MemberUpdate,
         epoch: i32,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
-    ) -> Target {
-        let Change { after, replaces, .. } = change;
-        if self.target_epoch >= epoch || !self.may_assign(surroundings) {
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
+    ) -> MemberTarget {
+        let MemberUpdate { after, replaces, .. } = change;
+        if self.target_epoch >= epoch || !self.may_assign(context) {
             let target = self.targets.get(replaces.as_ref().unwrap_or(&after.id));
             let partitions = target.cloned().unwrap_or_default();
-            return Target { epoch: self.target_epoch, partitions };
+            return MemberTarget { epoch: self.target_epoch, partitions };
         }
         let mut members: BTreeMap<&str, &Member> =
             self.members.iter().map(|(id, member)| (id.as_str(), member)).collect();
@@ -41,13 +41,13 @@ impl Group {
             members.remove(replaced.as_str());
         }
         members.insert(&after.id, after);
-        let assignor = preferred_assignor(members.values().copied(), surroundings.config);
+        let assignor = preferred_assignor(members.values().copied(), context.config);
         let none = Partitions::new();
         let assigned = |member: &Member| {
             let replaced = replaces.as_ref().filter(|_| member.id == after.id);
             self.targets.get(replaced.unwrap_or(&member.id)).unwrap_or(&none)
         };
-        let subscriptions = self.subscriptions(&members, assigned, surroundings);
+        let subscriptions = self.subscriptions(&members, assigned, context);
         let mut partitions = Partitions::new();
         for (subscriber, target) in
             subscriptions.members.iter().zip(assignor.assign(&subscriptions))
@@ -57,31 +57,30 @@ impl Group {
             }
             if self.targets.get(subscriber.id) != Some(&target) {
                 let record = ConsumerRecord::Target(subscriber.id.to_owned(), Some(target));
-                plan.records.push(record);
+                changes.records.push(record);
             }
         }
-        let assignment_timestamp = surroundings.wall_ms();
+        let assignment_timestamp = context.wall_ms();
         let complete = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
-        plan.records.push(ConsumerRecord::TargetEpoch(Some(complete)));
-        Target { epoch, partitions }
+        changes.records.push(ConsumerRecord::TargetEpoch(Some(complete)));
+        MemberTarget { epoch, partitions }
     }
 
-    /// Whether `consumer.assignment.interval.ms` is over.
-    pub(super) fn may_assign(&self, surroundings: Surroundings<'_>) -> bool {
+    /// Whether `consumer.assignment.interval.ms` has elapsed.
+    pub(super) fn may_assign(&self, context: GroupContext<'_>) -> bool {
         let name = "consumer.assignment.interval.ms";
-        let interval_ms = surroundings.cluster.group_config(&self.id, name);
-        let interval_ms =
-            interval_ms.unwrap_or(surroundings.config.consumer.assignment_interval_ms);
-        surroundings.may_assign(self.target_since_ms, interval_ms)
+        let interval_ms = context.cluster.group_config(&self.id, name);
+        let interval_ms = interval_ms.unwrap_or(context.config.consumer.assignment_interval_ms);
+        context.may_assign(self.target_since_ms, interval_ms)
     }
 
-    /// Members that ask for the same topics share one set of them, so that their names are looked
-    /// up once.
+    /// Builds the assignor input. Identical subscriptions share a topic set, so that names are
+    /// looked up once.
     fn subscriptions<'a>(
         &self,
         members: &BTreeMap<&'a str, &'a Member>,
         assigned: impl Fn(&'a Member) -> &'a Partitions,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Subscriptions<'a> {
         let mut known = BTreeMap::<(&[String], Option<&str>), usize>::new();
         let mut sets: Vec<BTreeSet<Uuid>> = Vec::new();
@@ -90,7 +89,7 @@ impl Group {
         for member in members.values().copied() {
             let names = member.subscription.subscribed_topic_names.as_slice();
             let set = *known.entry((names, member.pattern())).or_insert_with(|| {
-                let subscribed = self.subscribed_topics(member, surroundings.cluster);
+                let subscribed = self.subscribed_topics(member, context.cluster);
                 topics.extend(subscribed.iter().map(|topic| (topic.id, topic.partitions)));
                 sets.push(subscribed.iter().map(|topic| topic.id).collect());
                 sets.len() - 1
@@ -109,15 +108,15 @@ impl Group {
     }
 }
 
-/// The assignor that most members ask for.
+/// The assignor requested by the most members.
 pub(super) fn preferred_assignor<'a>(
     members: impl Iterator<Item = &'a Member>,
     config: &Config,
 ) -> Assignor {
     let mut votes = BTreeMap::<Assignor, usize>::new();
     for member in members {
-        let asked = member.subscription.server_assignor.as_deref();
-        if let Some(assignor) = asked.and_then(Assignor::from_name) {
+        let requested = member.subscription.server_assignor.as_deref();
+        if let Some(assignor) = requested.and_then(Assignor::from_name) {
             *votes.entry(assignor).or_default() += 1;
         }
     }

@@ -15,41 +15,41 @@ use barnabas_wire::api::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 
-use crate::bench::{Bench, GROUP, Topics, id, set_topics};
+use crate::fixture::{Fixture, GROUP, Topics, id, set_topics};
 use crate::{Client, Config, ConsumerConfig, MemberHeartbeat, Randomness, Step};
 
 const REBALANCE_MS: i32 = 60_000;
 
-/// A coordinator that assigns at once, with a topic `t` of four partitions.
-fn start() -> Bench {
+/// Creates a coordinator with no assignment interval and a topic `t` of four partitions.
+fn start() -> Fixture {
     let consumer = ConsumerConfig { assignment_interval_ms: 0, ..ConsumerConfig::default() };
-    let mut bench = Bench::with(Config { consumer, ..Config::default() });
-    set_topics(&mut bench, 1, &[("t", 4)]);
-    bench
+    let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
+    set_topics(&mut fixture, 1, &[("t", 4)]);
+    fixture
 }
 
-fn send(bench: &mut Bench, request: &ConsumerGroupHeartbeatRequest) -> MemberHeartbeat {
+fn send(fixture: &mut Fixture, request: &ConsumerGroupHeartbeatRequest) -> MemberHeartbeat {
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 1 };
-    let now_ms = bench.now_ms;
-    if let Some(response) = bench.coordinator.quiet_heartbeat(request, &client, now_ms) {
+    let now_ms = fixture.now_ms;
+    if let Some(response) = fixture.coordinator.quiet_heartbeat(request, &client, now_ms) {
         return MemberHeartbeat { response, unmatched: Vec::new() };
     }
     let (random, mut step) = (Randomness([7; 16]), Step::default());
-    let answer = bench.coordinator.member_heartbeat(request, &client, random, now_ms, &mut step);
-    bench.take(step);
-    answer
+    let result = fixture.coordinator.member_heartbeat(request, &client, random, now_ms, &mut step);
+    fixture.take(step);
+    result
 }
 
-fn describe(bench: &Bench) -> DescribedGroup {
-    bench.coordinator.describe_consumer_group(GROUP).expect("a consumer group")
+fn describe(fixture: &Fixture) -> DescribedGroup {
+    fixture.coordinator.describe_consumer_group(GROUP).expect("a consumer group")
 }
 
-/// What the log says, and what the coordinator knows, are the same.
-fn check_log(bench: &Bench) {
-    let mut replayed = bench.replayed();
+/// Asserts that replaying the log reproduces the in-memory state.
+fn check_log(fixture: &Fixture) {
+    let mut replayed = fixture.replayed();
     replayed.set_cluster(Arc::new(Topics { version: 1, topics: vec![("t", 4), ("u", 2)] }));
     let replayed = replayed.describe_consumer_group(GROUP).expect("in the log");
-    let known = describe(bench);
+    let known = describe(fixture);
     assert_eq!(
         (replayed.group_epoch, &replayed.group_state),
         (known.group_epoch, &known.group_state)
@@ -73,11 +73,11 @@ impl Consumer {
         Self { id, instance_id: None, topics, pattern: None, epoch: 0, owned: Vec::new() }
     }
 
-    fn fixed(id: &'static str, instance_id: &str) -> Self {
+    fn new_static(id: &'static str, instance_id: &str) -> Self {
         Self { instance_id: Some(instance_id.to_owned()), ..Self::new(id) }
     }
 
-    /// A heartbeat with all that there is to say: the first one, or one after a change.
+    /// A heartbeat with all fields set, as sent when joining or after a change.
     fn complete(&self) -> ConsumerGroupHeartbeatRequest {
         ConsumerGroupHeartbeatRequest {
             rebalance_timeout_ms: REBALANCE_MS,
@@ -98,23 +98,23 @@ impl Consumer {
         }
     }
 
-    fn join(&mut self, bench: &mut Bench) -> ConsumerGroupHeartbeatResponse {
+    fn join(&mut self, fixture: &mut Fixture) -> ConsumerGroupHeartbeatResponse {
         self.epoch = 0;
         self.owned.clear();
-        let answer = send(bench, &self.complete());
-        self.take(&answer.response);
-        answer.response
+        let result = send(fixture, &self.complete());
+        self.take(&result.response);
+        result.response
     }
 
-    fn beat(&mut self, bench: &mut Bench) -> ErrorCode {
-        let answer = send(bench, &self.short());
-        self.take(&answer.response);
-        answer.response.error_code
+    fn heartbeat(&mut self, fixture: &mut Fixture) -> ErrorCode {
+        let result = send(fixture, &self.short());
+        self.take(&result.response);
+        result.response.error_code
     }
 
-    fn leave(&self, bench: &mut Bench, epoch: i32) -> ErrorCode {
+    fn leave(&self, fixture: &mut Fixture, epoch: i32) -> ErrorCode {
         let request = ConsumerGroupHeartbeatRequest { member_epoch: epoch, ..self.short() };
-        send(bench, &request).response.error_code
+        send(fixture, &request).response.error_code
     }
 
     fn take(&mut self, response: &ConsumerGroupHeartbeatResponse) {
@@ -127,18 +127,17 @@ impl Consumer {
         }
     }
 
-    /// Its partitions of all topics.
+    /// The owned partitions of all topics.
     fn partitions(&self) -> Vec<i32> {
         self.owned.iter().flat_map(|topic| topic.partitions.iter().copied()).collect()
     }
 }
 
-/// Lets all members send heartbeats until nothing moves any more. Nobody has a partition that
-/// somebody else still has.
-fn settle(bench: &mut Bench, consumers: &mut [&mut Consumer]) {
+/// Sends heartbeats until the group is stable, asserting that no partition ever has two owners.
+fn settle(fixture: &mut Fixture, consumers: &mut [&mut Consumer]) {
     for _ in 0..5 {
         for index in 0..consumers.len() {
-            assert_eq!(consumers[index].beat(bench), ErrorCode::NONE);
+            assert_eq!(consumers[index].heartbeat(fixture), ErrorCode::NONE);
             let mut owned: Vec<_> = consumers
                 .iter()
                 .flat_map(|consumer| &consumer.owned)
@@ -152,5 +151,5 @@ fn settle(bench: &mut Bench, consumers: &mut [&mut Consumer]) {
             assert_eq!(owned.len(), count, "two members have the same partition");
         }
     }
-    assert_eq!(describe(bench).group_state, "Stable");
+    assert_eq!(describe(fixture).group_state, "Stable");
 }

@@ -1,4 +1,4 @@
-//! Looking at groups and deleting them.
+//! Describing, listing and deleting groups.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +11,16 @@ use barnabas_wire::api::share_group_describe::DescribedGroup as DescribedShareGr
 use super::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::step::Step;
+use crate::output::Step;
 
-/// The first version of DescribeGroups that calls an unknown group an error (KIP-1043).
+/// The first DescribeGroups version that returns an error for an unknown group (KIP-1043).
 const UNKNOWN_GROUP_IS_ERROR_SINCE: i16 = 6;
 
 impl Coordinator {
-    /// DescribeGroups for one group, in `version` of the API; authorized operations are the
-    /// shell's to fill in.
+    /// Handles DescribeGroups for one group. The caller fills in the authorized operations.
     #[must_use]
     pub fn describe_group(&self, name: &str, version: i16) -> DescribedGroup {
-        // Clients ask about the other groups with the APIs of their protocols.
+        // The other group types have their own describe APIs.
         if let Some(group) = self.group(name).and_then(Group::as_classic) {
             return group.describe();
         }
@@ -37,10 +36,11 @@ impl Coordinator {
         dead
     }
 
-    /// ConsumerGroupDescribe for one group.
+    /// Handles ConsumerGroupDescribe for one group.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, also for a group of another kind.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND if the group is unknown or of another type.
     pub fn describe_consumer_group(
         &self,
         name: &str,
@@ -50,20 +50,21 @@ impl Coordinator {
         Ok(group.describe(&*self.cluster, &self.config))
     }
 
-    /// ShareGroupDescribe for one group.
+    /// Handles ShareGroupDescribe for one group.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, also for a group of another kind.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND if the group is unknown or of another type.
     pub fn describe_share_group(&self, name: &str) -> Result<DescribedShareGroup, GroupError> {
         let group = self.group(name).and_then(Group::as_share);
         Ok(group.ok_or(GroupError::GroupIdNotFound)?.describe(&*self.cluster))
     }
 
-    /// ListGroups: those in one of the asked states and of one of the asked types; no filter
-    /// means all. Case does not matter.
+    /// Handles ListGroups. State and type filters are case-insensitive; an empty filter matches all
+    /// groups.
     #[must_use]
     pub fn list_groups(&self, request: &ListGroupsRequest) -> Vec<ListedGroup> {
-        // A request may name millions, and each group is compared with them.
+        // Use sets: a filter may have millions of entries and is checked for every group.
         let (states, types) = (filter(&request.states_filter), filter(&request.types_filter));
         self.groups
             .values()
@@ -74,21 +75,22 @@ impl Coordinator {
             .collect()
     }
 
-    /// DeleteGroups for one group: only without members; its offsets go with it. The state of a
-    /// share group is deleted before, see [`Self::begin_share_deletion`].
+    /// Deletes an empty group and its offsets. Share group state must be deleted first; see
+    /// [`Self::begin_share_deletion`].
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
     pub fn delete_group(&mut self, name: &str, step: &mut Step) -> Result<(), GroupError> {
         let group = self.group(name).ok_or(GroupError::GroupIdNotFound)?;
         group.check_delete()?;
         let tombstones = group.tombstones(name).map_err(|_| GroupError::InvalidRequest)?;
-        let forgotten = self.offsets.remove_where(name, |_, _, _| true);
-        step.records.extend(forgotten.map_err(|_| GroupError::InvalidRequest)?);
+        let removed = self.offsets.remove_where(name, |_, _, _| true);
+        step.records.extend(removed.map_err(|_| GroupError::InvalidRequest)?);
         step.records.extend(tombstones);
         let (group, timers) = self.group_and_timers(name)?;
         group.cancel_timers(timers);
-        self.forget_group(name);
+        self.remove_group(name);
         Ok(())
     }
 }

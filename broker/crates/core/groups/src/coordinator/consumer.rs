@@ -1,5 +1,4 @@
-//! The requests of members of consumer groups, with either protocol, and the way of groups from one
-//! protocol to the other.
+//! Request handling for consumer groups, in both protocols, and migration between the protocols.
 
 use std::collections::BTreeMap;
 
@@ -12,48 +11,48 @@ use barnabas_wire::api::sync_group::SyncGroupRequest;
 use bytes::Bytes;
 
 use super::Coordinator;
-use crate::classic::{self, Joining, MEMBER_ID_REQUIRED_SINCE, join_error};
-use crate::consumer::{self, Beat, LEAVES_FOR_NOW, Member, Plan};
+use crate::classic::{self, JoinAttempt, MEMBER_ID_REQUIRED_SINCE, join_error};
+use crate::consumer::{self, GroupUpdate, HeartbeatInput, Member, STATIC_LEAVE_EPOCH};
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
 use crate::member_id::Randomness;
+use crate::output::{Client, Reply, Step, Ticket};
 use crate::record::{self, ConsumerRecord, Record, RecordError};
-use crate::step::{Client, Reply, Step, Ticket};
-use crate::surroundings::Surroundings;
 
-/// The answer to a ConsumerGroupHeartbeat.
+/// The result of a ConsumerGroupHeartbeat.
 #[derive(Debug, Default)]
 pub struct MemberHeartbeat {
-    /// For the member.
+    /// The response to send.
     pub response: ConsumerGroupHeartbeatResponse,
-    /// Patterns that are to be matched with the names of all topics that the member may see, for
-    /// [`Coordinator::take_matches`].
+    /// Patterns to resolve against the topics that the member is authorized to see. Pass the result
+    /// to [`Coordinator::take_matches`].
     pub unmatched: Vec<String>,
 }
 
-/// A consumer group that takes the place of a classic one, or of none.
+/// A consumer group that is newly created or upgraded from a classic group.
 struct Conversion {
     group: consumer::Group,
     records: Vec<Record>,
 }
 
 impl Coordinator {
-    /// The answer to a heartbeat that changes nothing, if it is one.
+    /// Fast path for a heartbeat that changes nothing. Returns `None` if full handling is needed.
     pub fn quiet_heartbeat(
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
     ) -> Option<ConsumerGroupHeartbeatResponse> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id).ok()?;
-        let beat = Beat { request, client, member_id: &request.member_id };
-        let response = group.quiet_heartbeat(beat, surroundings)?;
-        group.keep_session(group.member(&request.member_id)?, surroundings, &mut self.timers);
+        let heartbeat = HeartbeatInput { request, client, member_id: &request.member_id };
+        let response = group.quiet_heartbeat(heartbeat, context)?;
+        group.renew_session(group.member(&request.member_id)?, context, &mut self.timers);
         Some(response)
     }
 
-    /// ConsumerGroupHeartbeat: a member joins, stays or leaves.
+    /// Handles ConsumerGroupHeartbeat.
     pub fn member_heartbeat(
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
@@ -63,11 +62,11 @@ impl Coordinator {
         step: &mut Step,
     ) -> MemberHeartbeat {
         let checked = consumer::check_request(request, client.version, &self.config);
-        let answer = checked.and_then(|()| match request.member_epoch {
-            0.. => self.stay(request, client, random, now_ms, step),
+        let result = checked.and_then(|()| match request.member_epoch {
+            0.. => self.join_or_heartbeat(request, client, random, now_ms, step),
             _ => self.leave_consumer_group(request, now_ms, step),
         });
-        answer.unwrap_or_else(|error| MemberHeartbeat {
+        result.unwrap_or_else(|error| MemberHeartbeat {
             response: ConsumerGroupHeartbeatResponse {
                 error_code: error.code(),
                 error_message: Some(error.to_string()),
@@ -77,11 +76,12 @@ impl Coordinator {
         })
     }
 
-    /// The names of topics that match each pattern of a group, among the topics of `version`.
+    /// Records the topics that match each pattern of a group as of topics version `version`.
     ///
     /// # Errors
-    /// INVALID_REGULAR_EXPRESSION: a pattern matches more topics than the log takes. Nothing is
-    /// changed.
+    ///
+    /// Fails with INVALID_REGULAR_EXPRESSION, changing nothing, if the matches do not fit in a
+    /// record.
     pub fn take_matches(
         &mut self,
         name: &str,
@@ -90,15 +90,15 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
-        let plan = find(&self.groups, name)?.take_matches(matches, version, surroundings);
-        let records = self.encode(name, &plan.records);
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
+        let changes = find(&self.groups, name)?.take_matches(matches, version, context);
+        let records = self.encode(name, &changes.records);
         step.records.extend(records.map_err(|_| GroupError::InvalidRegularExpression)?);
-        self.execute(name, plan, None, now_ms);
+        self.execute(name, changes, None, now_ms);
         Ok(())
     }
 
-    fn stay(
+    fn join_or_heartbeat(
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
         client: &Client,
@@ -114,17 +114,17 @@ impl Coordinator {
             Some(conversion) => &conversion.group,
             None => find(&self.groups, name)?,
         };
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
-        let mut plan = Plan::default();
-        let beat = Beat { request, client, member_id };
-        let (member, response) = group.heartbeat(beat, surroundings, &mut plan)?;
-        let records = self.encode(name, &plan.records)?;
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
+        let mut changes = GroupUpdate::default();
+        let heartbeat = HeartbeatInput { request, client, member_id };
+        let (member, response) = group.heartbeat(heartbeat, context, &mut changes)?;
+        let records = self.encode(name, &changes.records)?;
         if let Some(conversion) = conversion {
             self.convert(name, conversion, now_ms, step);
         }
         step.records.extend(records);
-        let unmatched = plan.unmatched.clone();
-        self.execute(name, plan, Some(&member), now_ms);
+        let unmatched = changes.unmatched.clone();
+        self.execute(name, changes, Some(&member), now_ms);
         Ok(MemberHeartbeat { response, unmatched })
     }
 
@@ -138,13 +138,13 @@ impl Coordinator {
         let group = find(&self.groups, name)?;
         let member = group.find_member(&request.member_id, request.instance_id.as_deref())?;
         let member = member.to_owned();
-        if request.member_epoch == LEAVES_FOR_NOW {
-            let mut plan = Plan::default();
-            group.leave_for_now(&member, &mut plan);
+        if request.member_epoch == STATIC_LEAVE_EPOCH {
+            let mut changes = GroupUpdate::default();
+            group.leave_temporarily(&member, &mut changes);
             let timer = group.rebalance_timer(&member);
-            step.records.extend(self.encode(name, &plan.records)?);
+            step.records.extend(self.encode(name, &changes.records)?);
             self.timers.cancel(&timer);
-            self.execute(name, plan, None, now_ms);
+            self.execute(name, changes, None, now_ms);
         } else {
             self.remove_consumer_members(name, std::slice::from_ref(&member), now_ms, step);
         }
@@ -156,34 +156,34 @@ impl Coordinator {
         Ok(MemberHeartbeat { response, unmatched: Vec::new() })
     }
 
-    /// JoinGroup of a member with the classic protocol.
+    /// Handles JoinGroup from a classic member.
     pub(super) fn join_consumer_group(
         &mut self,
-        joining: &Joining<'_>,
+        joining: &JoinAttempt<'_>,
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let Joining { request, client, ticket, random } = *joining;
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let JoinAttempt { request, client, ticket, random } = *joining;
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
-        group.check_join(request, surroundings)?;
+        group.check_join(request, context)?;
         let new_id = random.member_id(request.group_instance_id.as_ref().unwrap_or(&client.id));
         let is_new = request.member_id.is_empty();
         let member_id = if is_new { &new_id } else { &request.member_id };
         let is_dynamic = request.group_instance_id.is_none();
         if is_new && is_dynamic && client.version >= MEMBER_ID_REQUIRED_SINCE {
-            // Nothing is kept for it: any id is as good as this one.
+            // No pending member is tracked, because any id is accepted on the next join.
             let response = join_error(GroupError::MemberIdRequired, member_id);
             step.replies.push((ticket, Reply::Join(response)));
             return Ok(());
         }
-        let mut plan = Plan::default();
-        let (member, response) = group.join(request, client, member_id, surroundings, &mut plan)?;
-        // Patterns are matched with what a member with the consumer protocol may see.
-        plan.unmatched.clear();
+        let mut changes = GroupUpdate::default();
+        let (member, response) = group.join(request, client, member_id, context, &mut changes)?;
+        // Patterns are resolved only with the ACLs of a consumer-protocol member.
+        changes.unmatched.clear();
         let timer = group.rebalance_timer(&member.id);
-        step.records.extend(self.encode(&request.group_id, &plan.records)?);
-        self.execute(&request.group_id, plan, Some(&member), now_ms);
+        step.records.extend(self.encode(&request.group_id, &changes.records)?);
+        self.execute(&request.group_id, changes, Some(&member), now_ms);
         let timeout_ms = i64::from(member.subscription.rebalance_timeout_ms);
         self.timers.schedule(timer, now_ms + timeout_ms);
         step.replies.push((ticket, Reply::Join(response)));
@@ -191,7 +191,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// SyncGroup of a member with the classic protocol.
+    /// Handles SyncGroup from a classic member.
     pub(super) fn sync_consumer_group(
         &mut self,
         request: &SyncGroupRequest,
@@ -199,7 +199,7 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
         let synced = group.sync(request, &*self.cluster);
         let Some(member) = group.member(&request.member_id) else {
@@ -209,7 +209,7 @@ impl Coordinator {
         match synced {
             Ok(response) => {
                 self.timers.cancel(&timer);
-                group.keep_session(member, surroundings, &mut self.timers);
+                group.renew_session(member, context, &mut self.timers);
                 step.replies.push((ticket, Reply::Sync(response)));
                 Ok(())
             }
@@ -223,16 +223,16 @@ impl Coordinator {
         }
     }
 
-    /// Heartbeat of a member with the classic protocol.
+    /// Handles Heartbeat from a classic member.
     pub(super) fn classic_member_heartbeat(
         &mut self,
         request: &HeartbeatRequest,
         now_ms: i64,
     ) -> Result<(), GroupError> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
-        let (member, has_to_join) = group.classic_heartbeat(request, surroundings)?;
-        group.keep_session(member, surroundings, &mut self.timers);
+        let (member, has_to_join) = group.classic_heartbeat(request, context)?;
+        group.renew_session(member, context, &mut self.timers);
         if !has_to_join {
             return Ok(());
         }
@@ -241,7 +241,7 @@ impl Coordinator {
         Err(GroupError::RebalanceInProgress)
     }
 
-    /// LeaveGroup: members with the classic protocol, or those that an administrator removes.
+    /// Handles LeaveGroup from a classic member or an admin client.
     pub(super) fn remove_from_consumer_group(
         &mut self,
         name: &str,
@@ -263,8 +263,7 @@ impl Coordinator {
         outcomes
     }
 
-    /// Removes members. If only members with the classic protocol are left, the group becomes a
-    /// classic one.
+    /// Removes members, and downgrades the group if only classic members remain.
     pub(super) fn remove_consumer_members(
         &mut self,
         name: &str,
@@ -272,16 +271,16 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
-        let plan = group.remove_members(members, surroundings);
-        if plan.records.is_empty() {
+        let changes = group.remove_members(members, context);
+        if changes.records.is_empty() {
             return;
         }
-        let records = self.encode(name, &plan.records);
+        let records = self.encode(name, &changes.records);
         debug_assert!(records.is_ok(), "tombstones and an epoch fit in records");
         step.records.extend(records.unwrap_or_default());
-        self.execute(name, plan, None, now_ms);
+        self.execute(name, changes, None, now_ms);
         self.downgrade(name, now_ms, step);
     }
 
@@ -294,13 +293,13 @@ impl Coordinator {
     }
 
     pub(super) fn start_consumer_timers(&mut self, name: &str, now_ms: i64) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         if let Ok(group) = find(&self.groups, name) {
-            group.start_timers(surroundings, &mut self.timers);
+            group.start_timers(context, &mut self.timers);
         }
     }
 
-    /// An empty consumer group makes way for a classic one, with its offsets.
+    /// Replaces an empty consumer group with a classic group, keeping the offsets.
     pub(super) fn replace_by_classic(
         &mut self,
         name: &str,
@@ -316,14 +315,14 @@ impl Coordinator {
         Ok(())
     }
 
-    /// The group that a member joins, if there is no consumer group of the name yet.
+    /// Prepares a consumer group for a joining member. Returns `None` if it already exists.
     fn conversion(&self, name: &str, joins: bool) -> Result<Option<Conversion>, GroupError> {
         let mut conversion = Conversion { group: consumer::Group::new(name), records: Vec::new() };
         match self.groups.get(name) {
             Some(Group::Consumer(_)) => return Ok(None),
             Some(Group::Share(_) | Group::Streams(_)) => return Err(GroupError::GroupIdNotFound),
             _ if !joins => return Err(GroupError::GroupIdNotFound),
-            None => self.check_room(name)?,
+            None => self.check_capacity(name)?,
             Some(Group::Classic(classic)) => {
                 let records = classic.to_consumer(&*self.cluster, &self.config)?;
                 let tombstone = record::group(name, None);
@@ -335,7 +334,7 @@ impl Coordinator {
         Ok(Some(conversion))
     }
 
-    /// Members that wait for a rebalance of the classic group have to join again.
+    /// Installs the consumer group. Classic members with pending requests must rejoin.
     fn convert(&mut self, name: &str, conversion: Conversion, now_ms: i64, step: &mut Step) {
         if let Some(mut classic) = self.groups.remove(name) {
             classic.cancel_timers(&mut self.timers);
@@ -347,35 +346,35 @@ impl Coordinator {
         self.start_consumer_timers(name, now_ms);
     }
 
-    /// Makes a classic group of a consumer group, if it has only members for that.
+    /// Converts a consumer group to a classic group if all members use the classic protocol.
     fn downgrade(&mut self, name: &str, now_ms: i64, step: &mut Step) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
-        let Some(metadata) = group.to_classic(surroundings) else { return };
+        let Some(metadata) = group.to_classic(context) else { return };
         let (tombstones, group_record) =
             (self.encode(name, &group.tombstones()), record::group(name, Some(&metadata)));
         let (Ok(tombstones), Ok(group_record)) = (tombstones, group_record) else { return };
-        // Too many members for one record stay a consumer group.
+        // Skip the downgrade if the members do not fit in one record.
         if size(&group_record) > self.config.record_max_bytes {
             return;
         }
-        let is_unassigned = group.is_unassigned();
+        let needs_rebalance = group.needs_rebalance();
         group.cancel_timers(&mut self.timers);
         step.records.extend(tombstones);
         step.records.push(group_record);
         let classic = classic::Group::from_metadata(name, &metadata);
         self.groups.insert(name.to_owned(), Group::Classic(classic));
         if let Ok((classic, mut context)) = self.classic_and_context(name, now_ms, step) {
-            classic.converted(is_unassigned, &mut context);
+            classic.converted(needs_rebalance, &mut context);
         }
     }
 
-    /// Takes over a plan whose records are written. `member` has sent the request.
-    fn execute(&mut self, name: &str, plan: Plan, member: Option<&Member>, now_ms: i64) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+    /// Applies changes whose records have been emitted. `member` is the sender of the request.
+    fn execute(&mut self, name: &str, changes: GroupUpdate, member: Option<&Member>, now_ms: i64) {
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = self.groups.get_mut(name).and_then(Group::as_consumer_mut);
         let Some(group) = group else { return };
-        for record in &plan.records {
+        for record in &changes.records {
             if let ConsumerRecord::Member(removed, None) = record {
                 self.timers.cancel(&group.session_timer(removed));
                 self.timers.cancel(&group.rebalance_timer(removed));
@@ -385,22 +384,25 @@ impl Coordinator {
         }
         let current = |member: &Member| group.member(&member.id).map(|known| &known.current);
         let has_moved = member.is_some_and(|member| current(member) != Some(&member.current));
-        group.execute(plan, surroundings);
+        group.execute(changes, context);
         if let Some(member) = member {
-            group.keep_session(member, surroundings, &mut self.timers);
+            group.renew_session(member, context, &mut self.timers);
             if has_moved {
-                group.watch_revocation(member, surroundings, &mut self.timers);
+                group.update_rebalance_timer(member, context, &mut self.timers);
             }
         }
     }
 
-    /// The records of a group; an error if the log does not take one of them.
+    /// Encodes the records of a group. Fails if any is too large for the log.
     fn encode(&self, name: &str, records: &[ConsumerRecord]) -> Result<Vec<Record>, GroupError> {
-        records.iter().map(|record| self.fitting(record::consumer(name, record))).collect()
+        records
+            .iter()
+            .map(|record| self.check_record_size(record::consumer(name, record)))
+            .collect()
     }
 
-    /// A record, if the log takes it.
-    pub(super) fn fitting(
+    /// Returns the record if it is within the log's size limit.
+    pub(super) fn check_record_size(
         &self,
         record: Result<Record, RecordError>,
     ) -> Result<Record, GroupError> {

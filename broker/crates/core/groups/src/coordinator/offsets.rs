@@ -1,4 +1,4 @@
-//! What is asked about offsets, and how they expire.
+//! Offset requests and offset expiry.
 
 mod commit;
 mod delete;

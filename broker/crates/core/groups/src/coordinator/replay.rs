@@ -8,20 +8,22 @@ use crate::record::{self, ConsumerRecord, Decoded, RecordError, ShareRecord, Str
 use crate::{classic, consumer, share, streams};
 
 impl Coordinator {
-    /// Takes over one record of the log. Returns what it said, so that the caller can log what it
-    /// does not know; such a record changes nothing.
+    /// Applies one log record and returns it decoded, so that the caller can log unknown records,
+    /// which are skipped.
     ///
     /// # Errors
-    /// [`RecordError::Malformed`]; nothing is changed.
+    ///
+    /// Fails with [`RecordError::Malformed`], leaving the state unchanged.
     pub fn replay(&mut self, key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> {
         self.replay_from(None, key, value)
     }
 
-    /// The same for a record that a producer has in a transaction: an offset in it counts from
-    /// [`Self::end_transaction`] on, if the transaction is committed.
+    /// Applies a transactional record. Its offset stays pending until [`Self::end_transaction`]
+    /// commits it.
     ///
     /// # Errors
-    /// [`RecordError::Malformed`]; nothing is changed.
+    ///
+    /// Fails with [`RecordError::Malformed`], leaving the state unchanged.
     pub fn replay_transactional(
         &mut self,
         producer_id: i64,
@@ -31,7 +33,7 @@ impl Coordinator {
         self.replay_from(Some(producer_id), key, value)
     }
 
-    /// The log has a marker that ends a producer's transaction.
+    /// Applies a producer's commit or abort marker.
     pub fn end_transaction(&mut self, producer_id: i64, is_committed: bool) {
         self.offsets.end_transaction(producer_id, is_committed);
     }
@@ -75,18 +77,18 @@ impl Coordinator {
         Ok(decoded)
     }
 
-    /// Each kind of group writes tombstones of its own when it makes way for the other: they leave
-    /// the other alone.
+    /// Applies a consumer group record. Tombstones written during a migration must not affect the
+    /// group of another type that now has the id.
     fn replay_consumer(&mut self, name: &str, record: &ConsumerRecord) {
-        let is_there = self.group(name).is_some_and(|group| group.as_consumer().is_some());
-        if !is_there && record.is_tombstone() {
+        let exists = self.group(name).is_some_and(|group| group.as_consumer().is_some());
+        if !exists && record.is_tombstone() {
             return;
         }
         if *record == ConsumerRecord::Group(None) {
             self.groups.remove(name);
             return;
         }
-        if !is_there {
+        if !exists {
             let group = Group::Consumer(consumer::Group::new(name));
             self.groups.insert(name.to_owned(), group);
         }
@@ -97,15 +99,15 @@ impl Coordinator {
 
     /// As [`Self::replay_consumer`], for a share group.
     fn replay_share(&mut self, name: &str, record: &ShareRecord) {
-        let is_there = self.group(name).is_some_and(|group| group.as_share().is_some());
-        if !is_there && record.is_tombstone() {
+        let exists = self.group(name).is_some_and(|group| group.as_share().is_some());
+        if !exists && record.is_tombstone() {
             return;
         }
         if *record == ShareRecord::Group(None) {
             self.groups.remove(name);
             return;
         }
-        if !is_there {
+        if !exists {
             self.groups.insert(name.to_owned(), Group::Share(share::Group::new(name)));
         }
         if let Some(group) = self.groups.get_mut(name).and_then(Group::as_share_mut) {
@@ -115,15 +117,15 @@ impl Coordinator {
 
     /// As [`Self::replay_consumer`], for a streams group.
     fn replay_streams(&mut self, name: &str, record: &StreamsRecord) {
-        let is_there = self.group(name).is_some_and(|group| group.as_streams().is_some());
-        if !is_there && record.is_tombstone() {
+        let exists = self.group(name).is_some_and(|group| group.as_streams().is_some());
+        if !exists && record.is_tombstone() {
             return;
         }
         if *record == StreamsRecord::Group(None) {
             self.groups.remove(name);
             return;
         }
-        if !is_there {
+        if !exists {
             self.groups.insert(name.to_owned(), Group::Streams(streams::Group::new(name)));
         }
         if let Some(group) = self.groups.get_mut(name).and_then(Group::as_streams_mut) {

@@ -1,4 +1,4 @@
-//! The requests of members with the classic protocol.
+//! Request handling for the classic protocol.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::heartbeat::{HeartbeatRequest, HeartbeatResponse};
@@ -9,17 +9,18 @@ use barnabas_wire::api::leave_group::{
 use barnabas_wire::api::sync_group::SyncGroupRequest;
 
 use super::Coordinator;
-use crate::classic::{self, Joining, join_error, sync_error};
+use crate::classic::{self, JoinAttempt, join_error, sync_error};
 use crate::error::GroupError;
 use crate::group::Group;
 use crate::member_id::Randomness;
-use crate::step::{Client, Reply, Step, Ticket};
+use crate::output::{Client, Reply, Step, Ticket};
 
-/// Versions of LeaveGroup from this on name several members.
+/// The first LeaveGroup version with a list of members.
 const BATCHED_LEAVE_SINCE: i16 = 3;
 
 impl Coordinator {
-    /// JoinGroup; the answer comes by `ticket`, now or when the rebalance is over.
+    /// Handles JoinGroup. The response is delivered under `ticket`, immediately or when the join
+    /// phase completes.
     pub fn join(
         &mut self,
         request: &JoinGroupRequest,
@@ -29,7 +30,7 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) {
-        let joining = Joining { request, client, ticket, random };
+        let joining = JoinAttempt { request, client, ticket, random };
         let outcome = self.check_join(request).and_then(|()| {
             if self.has_consumer_members(&request.group_id) {
                 return self.join_consumer_group(&joining, now_ms, step);
@@ -42,7 +43,7 @@ impl Coordinator {
             let joined = group.join(&joining, &mut context);
             match (created, &joined) {
                 (true, Ok(())) => group.write_created(&mut context),
-                (true, Err(_)) => self.forget_group(&request.group_id),
+                (true, Err(_)) => self.remove_group(&request.group_id),
                 (false, _) => {}
             }
             joined
@@ -53,7 +54,8 @@ impl Coordinator {
         }
     }
 
-    /// SyncGroup; the answer comes by `ticket`, now or when the leader has assigned.
+    /// Handles SyncGroup. The response is delivered under `ticket`, immediately or when the
+    /// leader's assignment arrives.
     pub fn sync(
         &mut self,
         request: &SyncGroupRequest,
@@ -73,7 +75,7 @@ impl Coordinator {
         }
     }
 
-    /// Heartbeat.
+    /// Handles Heartbeat.
     pub fn heartbeat(&mut self, request: &HeartbeatRequest, now_ms: i64) -> HeartbeatResponse {
         let mut step = Step::default();
         let outcome = non_empty(&request.group_id).and_then(|()| {
@@ -90,7 +92,7 @@ impl Coordinator {
         }
     }
 
-    /// LeaveGroup, in `version` of the API.
+    /// Handles LeaveGroup.
     pub fn leave(
         &mut self,
         request: &LeaveGroupRequest,
@@ -137,7 +139,7 @@ impl Coordinator {
         response
     }
 
-    /// Checks what does not depend on the group.
+    /// Validates the fields that do not depend on group state.
     fn check_join(&self, request: &JoinGroupRequest) -> Result<(), GroupError> {
         non_empty(&request.group_id)?;
         let allowed = self.config.min_session_timeout_ms..=self.config.max_session_timeout_ms;
@@ -147,7 +149,7 @@ impl Coordinator {
         classic::check_sizes(request)
     }
 
-    /// Makes the classic group of a JoinGroup if there is none; says whether it did.
+    /// Ensures that a classic group exists for a JoinGroup. Returns whether the group is new.
     fn prepare_group(
         &mut self,
         request: &JoinGroupRequest,
@@ -168,7 +170,7 @@ impl Coordinator {
             self.replace_by_classic(&request.group_id, now_ms, step)?;
             return Ok(false);
         }
-        self.check_room(&request.group_id)?;
+        self.check_capacity(&request.group_id)?;
         let group = Group::Classic(classic::Group::new(&request.group_id));
         self.groups.insert(request.group_id.clone(), group);
         Ok(true)

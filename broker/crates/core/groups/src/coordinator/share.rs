@@ -1,4 +1,4 @@
-//! The requests of members of share groups, and what the share coordinator is asked for them.
+//! Request handling for share groups, and initialization of their state in the share coordinator.
 
 mod offsets;
 
@@ -11,50 +11,51 @@ use barnabas_wire::api::share_group_heartbeat::{
 
 use super::Coordinator;
 use crate::assignment::Partitions;
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
+use crate::output::{Client, Step};
 use crate::record::{self, Record, ShareRecord};
-use crate::share::{self, Plan};
-use crate::step::{Client, Step};
-use crate::surroundings::Surroundings;
+use crate::share::{self, GroupUpdate};
 
-/// The start offset of a partition whose leader is to decide, by `share.auto.offset.reset`.
+/// Sentinel start offset: the partition leader applies `share.auto.offset.reset`.
 const UNDECIDED: i64 = -1;
 
-/// The answer to a ShareGroupHeartbeat.
+/// The result of a ShareGroupHeartbeat.
 #[derive(Debug, Default)]
 pub struct ShareHeartbeat {
-    /// For the member.
+    /// The response to send.
     pub response: ShareGroupHeartbeatResponse,
-    /// What the share coordinator is to be asked for, for [`Coordinator::take_share_states`].
+    /// The state to initialize in the share coordinator. Pass the result to
+    /// [`Coordinator::take_share_states`].
     pub uninitialized: InitialStates,
 }
 
-/// The state with which partitions of a share group begin.
+/// The initial state of share partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InitialStates {
     /// The epoch of the group.
     pub epoch: i32,
-    /// The first offset of each partition; -1 if its leader is to decide.
+    /// The start offset of each partition, or -1 to let its leader choose.
     pub start_offsets: BTreeMap<Uuid, BTreeMap<i32, i64>>,
 }
 
 impl Coordinator {
-    /// The answer to a heartbeat that changes nothing, if it is one.
+    /// Fast path for a heartbeat that changes nothing. Returns `None` if full handling is needed.
     pub fn quiet_share_heartbeat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
     ) -> Option<ShareGroupHeartbeatResponse> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id).ok()?;
-        let response = group.quiet_heartbeat(request, client, surroundings)?;
-        group.keep_session(&request.member_id, surroundings, &mut self.timers);
+        let response = group.quiet_heartbeat(request, client, context)?;
+        group.renew_session(&request.member_id, context, &mut self.timers);
         Some(response)
     }
 
-    /// ShareGroupHeartbeat: a member joins, stays or leaves.
+    /// Handles ShareGroupHeartbeat.
     pub fn share_heartbeat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
@@ -62,11 +63,11 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) -> ShareHeartbeat {
-        let answer = share::check_request(request).and_then(|()| match request.member_epoch {
-            0.. => self.stay_in_share_group(request, client, now_ms, step),
+        let result = share::check_request(request).and_then(|()| match request.member_epoch {
+            0.. => self.share_join_or_heartbeat(request, client, now_ms, step),
             _ => self.leave_share_group(request, now_ms, step),
         });
-        answer.unwrap_or_else(|error| ShareHeartbeat {
+        result.unwrap_or_else(|error| ShareHeartbeat {
             response: ShareGroupHeartbeatResponse {
                 error_code: error.code(),
                 error_message: Some(error.to_string()),
@@ -76,23 +77,24 @@ impl Coordinator {
         })
     }
 
-    /// The share coordinator has answered: partitions have got their state, or have not. Members
-    /// get the former with their next heartbeats. The latter are asked for again.
+    /// Records the result of a state initialization. Later heartbeats assign the initialized
+    /// partitions and retry the rejected partitions.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND: the group was deleted meanwhile.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND if the group has been deleted.
     pub fn take_share_states(
         &mut self,
         name: &str,
         initialized: &Partitions,
-        refused: &Partitions,
+        rejected: &Partitions,
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish(initialized);
-        states.abandon(refused);
-        self.execute_share(name, Plan::of_states(states), now_ms, step)
+        states.abandon(rejected);
+        self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)
     }
 
     pub(super) fn is_share_group(&self, name: &str) -> bool {
@@ -100,9 +102,9 @@ impl Coordinator {
     }
 
     pub(super) fn start_share_timers(&mut self, name: &str, now_ms: i64) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         if let Ok(group) = find(&self.groups, name) {
-            group.start_timers(surroundings, &mut self.timers);
+            group.start_timers(context, &mut self.timers);
         }
     }
 
@@ -113,15 +115,15 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
-        let plan = group.remove_member(member, surroundings)?;
+        let changes = group.remove_member(member, context)?;
         let timer = group.session_timer(member);
         self.timers.cancel(&timer);
-        self.execute_share(name, plan, now_ms, step)
+        self.execute_share(name, changes, now_ms, step)
     }
 
-    fn stay_in_share_group(
+    fn share_join_or_heartbeat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
@@ -129,20 +131,20 @@ impl Coordinator {
         step: &mut Step,
     ) -> Result<ShareHeartbeat, GroupError> {
         let name = &request.group_id;
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
-        let mut plan = Plan::default();
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
+        let mut changes = GroupUpdate::default();
         let response = if request.member_epoch == 0 && self.group(name).is_none() {
-            self.check_room(name)?;
-            share::Group::new(name).heartbeat(request, client, surroundings, &mut plan)?
+            self.check_capacity(name)?;
+            share::Group::new(name).heartbeat(request, client, context, &mut changes)?
         } else {
-            find(&self.groups, name)?.heartbeat(request, client, surroundings, &mut plan)?
+            find(&self.groups, name)?.heartbeat(request, client, context, &mut changes)?
         };
-        let uninitialized = plan.uninitialized.iter();
+        let uninitialized = changes.uninitialized.iter();
         let start_offsets = uninitialized.map(|(topic, it)| (*topic, undecided(it))).collect();
-        self.execute_share(name, plan, now_ms, step)?;
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        self.execute_share(name, changes, now_ms, step)?;
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
-        group.keep_session(&request.member_id, surroundings, &mut self.timers);
+        group.renew_session(&request.member_id, context, &mut self.timers);
         let uninitialized = InitialStates { epoch: group.epoch(), start_offsets };
         Ok(ShareHeartbeat { response, uninitialized })
     }
@@ -162,25 +164,25 @@ impl Coordinator {
         Ok(ShareHeartbeat { response, ..ShareHeartbeat::default() })
     }
 
-    /// Takes over a plan, unless the log does not take its records. The group may be a new one.
+    /// Emits and applies the changes, creating the group if needed. Fails if a record is too large.
     fn execute_share(
         &mut self,
         name: &str,
-        plan: Plan,
+        changes: GroupUpdate,
         now_ms: i64,
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let encode = |record: &ShareRecord| self.fitting(record::share(name, record));
-        let records: Result<Vec<Record>, _> = plan.records.iter().map(encode).collect();
+        let encode = |record: &ShareRecord| self.check_record_size(record::share(name, record));
+        let records: Result<Vec<Record>, _> = changes.records.iter().map(encode).collect();
         step.records.extend(records?);
         let is_rebalance =
-            plan.records.iter().any(|record| matches!(record, ShareRecord::Group(Some(_))));
+            changes.records.iter().any(|record| matches!(record, ShareRecord::Group(Some(_))));
         self.events.share_rebalances += u64::from(is_rebalance);
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = self.groups.entry(name.to_owned());
         let group = group.or_insert_with(|| Group::Share(share::Group::new(name)));
         if let Some(group) = group.as_share_mut() {
-            group.execute(plan, surroundings);
+            group.execute(changes, context);
         }
         Ok(())
     }

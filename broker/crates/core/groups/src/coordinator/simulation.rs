@@ -1,8 +1,8 @@
-//! Members that join, leave, crash and come back in an order that a seed decides.
+//! Property test: members join, leave, crash and restart in random order.
 //!
-//! Checked after every event: a member that is given an assignment got it from the leader of the
-//! generation that it joined; nobody is answered twice or forgotten; and a coordinator built from
-//! the log alone has the same groups and offsets.
+//! Invariants checked after every event: each assignment is from the leader of the member's
+//! generation; every request gets exactly one response; and replaying the log yields the same
+//! groups and offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,12 @@ use barnabas_wire::{ErrorCode, Uuid};
 use proptest::prelude::*;
 
 use crate::Ticket;
-use crate::bench::{Bench, GROUP, join, join_static, sync};
+use crate::fixture::{Fixture, GROUP, join, join_static, sync};
 
 const CLIENTS: usize = 5;
-/// How long a correct coordinator may take to bring any set of live members to rest: sessions end,
-/// the rebalance times out twice, and the first delay is the longest.
-const REST_MS: i64 = 400_000;
+/// Upper bound on convergence time: session expiry, two rebalance timeouts and the longest initial
+/// delay.
+const CONVERGENCE_MS: i64 = 400_000;
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -24,7 +24,7 @@ enum Event {
     Leave(usize),
     Crash(usize),
     Commit(usize),
-    Pass(i64),
+    Wait(i64),
     Restart,
 }
 
@@ -34,7 +34,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => (0..CLIENTS).prop_map(Event::Leave),
         1 => (0..CLIENTS).prop_map(Event::Crash),
         2 => (0..CLIENTS).prop_map(Event::Commit),
-        4 => (1..4_000_i64).prop_map(Event::Pass),
+        4 => (1..4_000_i64).prop_map(Event::Wait),
         1 => Just(Event::Restart),
     ]
 }
@@ -56,15 +56,15 @@ enum Waiting {
     Sync(Ticket),
 }
 
-struct World {
-    bench: Bench,
+struct Simulation {
+    fixture: Fixture,
     members: Vec<Member>,
-    /// Whom the leader of each generation gave something. A generation that was not settled before
-    /// the coordinator moved is counted anew, so it may have had two leaders.
+    /// The members that got an assignment in each generation. A generation that was not persisted
+    /// before a failover is reused, so it may have had two leaders.
     assigned: BTreeMap<i32, BTreeSet<String>>,
 }
 
-impl World {
+impl Simulation {
     fn new() -> Self {
         let member = |index: usize| Member {
             // Two of the five are static.
@@ -72,7 +72,7 @@ impl World {
             ..Member::default()
         };
         let members = (0..CLIENTS).map(member).collect();
-        Self { bench: Bench::new(), members, assigned: BTreeMap::new() }
+        Self { fixture: Fixture::new(), members, assigned: BTreeMap::new() }
     }
 
     fn apply(&mut self, event: Event) {
@@ -81,36 +81,36 @@ impl World {
             Event::Leave(index) => {
                 let id = self.members[index].id.clone();
                 if !id.is_empty() {
-                    self.bench.leave(&[(&id, None)]);
+                    self.fixture.leave(&[(&id, None)]);
                     self.run(index);
-                    self.forget(index);
+                    self.reset(index);
                 }
             }
-            Event::Crash(index) => self.forget(index),
+            Event::Crash(index) => self.reset(index),
             Event::Commit(index) => {
                 let Member { id, generation, .. } = &self.members[index];
                 let (id, generation) = (id.clone(), *generation);
-                self.bench.commit(&id, generation, i64::from(generation));
+                self.fixture.commit(&id, generation, i64::from(generation));
             }
-            Event::Pass(ms) => self.bench.wait(ms),
+            Event::Wait(ms) => self.fixture.wait(ms),
             Event::Restart => self.restart(),
         }
     }
 
-    /// The client looks for an answer, then does what a consumer does next.
+    /// Polls for the client's response, then takes a consumer's next action.
     fn run(&mut self, index: usize) {
         match std::mem::take(&mut self.members[index].waiting) {
             Waiting::Nothing => self.heartbeat_or_join(index),
-            Waiting::Join(ticket) => match self.bench.joined(ticket) {
+            Waiting::Join(ticket) => match self.fixture.joined(ticket) {
                 None => self.members[index].waiting = Waiting::Join(ticket),
                 Some(response) => self.joined(index, &response),
             },
-            Waiting::Sync(ticket) => match self.bench.synced(ticket) {
+            Waiting::Sync(ticket) => match self.fixture.synced(ticket) {
                 None => self.members[index].waiting = Waiting::Sync(ticket),
                 Some(response) if response.error_code == ErrorCode::NONE => {
                     self.assigned(index, &response.assignment);
                 }
-                Some(response) => self.refused(index, response.error_code),
+                Some(response) => self.handle_error(index, response.error_code),
             },
         }
     }
@@ -118,9 +118,9 @@ impl World {
     fn heartbeat_or_join(&mut self, index: usize) {
         let Member { id, generation, stable, .. } = &self.members[index];
         if *stable {
-            let error = self.bench.heartbeat(&id.clone(), *generation);
+            let error = self.fixture.heartbeat(&id.clone(), *generation);
             if error != ErrorCode::NONE {
-                self.refused(index, error);
+                self.handle_error(index, error);
             }
             return;
         }
@@ -128,7 +128,7 @@ impl World {
             Some(instance) => join_static(id, instance),
             None => join(id),
         };
-        let ticket = self.bench.send_join(&request, 9);
+        let ticket = self.fixture.send_join(&request, 9);
         self.members[index].waiting = Waiting::Join(ticket);
     }
 
@@ -139,7 +139,7 @@ impl World {
                 self.members[index].id.clone_from(&response.member_id);
                 return;
             }
-            error => return self.refused(index, error),
+            error => return self.handle_error(index, error),
         }
         let member = &mut self.members[index];
         member.id.clone_from(&response.member_id);
@@ -150,12 +150,12 @@ impl World {
             self.assigned.entry(member.generation).or_default().extend(assigned.clone());
         }
         let request = sync(&member.id, member.generation, &assigned);
-        let ticket = self.bench.send_sync(&request);
+        let ticket = self.fixture.send_sync(&request);
         self.members[index].waiting = Waiting::Sync(ticket);
     }
 
-    /// The assignment is the one that the leader of this very generation made, for this member or,
-    /// if static, for its earlier incarnation.
+    /// Asserts that the assignment was computed in this generation for this member or, if static,
+    /// its earlier incarnation.
     fn assigned(&mut self, index: usize, assignment: &[u8]) {
         let member = &mut self.members[index];
         member.stable = true;
@@ -169,7 +169,7 @@ impl World {
         assert!(self.assigned[&member.generation].contains(owner));
     }
 
-    fn refused(&mut self, index: usize, error: ErrorCode) {
+    fn handle_error(&mut self, index: usize, error: ErrorCode) {
         let member = &mut self.members[index];
         member.stable = false;
         match error {
@@ -177,36 +177,36 @@ impl World {
             | ErrorCode::ILLEGAL_GENERATION
             | ErrorCode::NOT_COORDINATOR => {}
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_INSTANCE_ID => member.id.clear(),
-            other => panic!("a consumer cannot go on after {other:?}"),
+            other => panic!("fatal error for a consumer: {other:?}"),
         }
     }
 
-    fn forget(&mut self, index: usize) {
+    fn reset(&mut self, index: usize) {
         let instance = self.members[index].instance.take();
         self.members[index] = Member { instance, ..Member::default() };
     }
 
-    /// The coordinator moves: waiting requests are answered, the next one starts from the log.
+    /// Simulates a failover: fails pending requests and loads a new coordinator from the log.
     fn restart(&mut self) {
-        let next = self.bench.replayed();
-        let before = std::mem::replace(&mut self.bench.coordinator, next);
+        let next = self.fixture.replayed();
+        let before = std::mem::replace(&mut self.fixture.coordinator, next);
         let step = before.unload();
         assert!(step.records.is_empty());
-        self.bench.take(step);
+        self.fixture.take(step);
         let mut step = crate::Step::default();
-        let now_ms = self.bench.now_ms;
-        self.bench.coordinator.loaded(now_ms, &mut step);
-        self.bench.take(step);
+        let now_ms = self.fixture.now_ms;
+        self.fixture.coordinator.loaded(now_ms, &mut step);
+        self.fixture.take(step);
     }
 
     fn check_log(&self) {
-        let replayed = self.bench.replayed();
-        let live = &self.bench.coordinator;
+        let replayed = self.fixture.replayed();
+        let live = &self.fixture.coordinator;
         assert_eq!(
             replayed.offsets_now(GROUP).all(|_| Uuid::ZERO),
             live.offsets_now(GROUP).all(|_| Uuid::ZERO)
         );
-        let state = self.bench.state();
+        let state = self.fixture.state();
         if state == "Stable" || state == "Empty" {
             let mut expected = live.describe_group(GROUP, 5);
             let replayed = replayed.describe_group(GROUP, 5);
@@ -221,21 +221,21 @@ impl World {
         }
     }
 
-    /// Left alone, all clients end in one generation with everybody in it.
+    /// Runs without faults and asserts that all clients converge on one generation.
     fn settle(&mut self) {
-        let end = self.bench.now_ms + REST_MS;
-        while self.bench.now_ms < end {
+        let end = self.fixture.now_ms + CONVERGENCE_MS;
+        while self.fixture.now_ms < end {
             for index in 0..CLIENTS {
                 self.run(index);
             }
-            self.bench.wait(1_000);
+            self.fixture.wait(1_000);
         }
         let generations: Vec<_> = self.members.iter().map(|m| (m.stable, m.generation)).collect();
         assert!(
             generations.iter().all(|now| *now == (true, generations[0].1)),
-            "not at rest: {generations:?}"
+            "group did not converge: {generations:?}"
         );
-        let described = self.bench.coordinator.describe_group(GROUP, 5);
+        let described = self.fixture.coordinator.describe_group(GROUP, 5);
         assert_eq!((described.group_state.as_str(), described.members.len()), ("Stable", CLIENTS));
     }
 }
@@ -244,13 +244,13 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn members_come_to_rest_whatever_happened(events in prop::collection::vec(event(), 1..120)) {
-        let mut world = World::new();
+    fn group_converges_after_any_history(events in prop::collection::vec(event(), 1..120)) {
+        let mut simulation = Simulation::new();
         for event in events {
-            world.apply(event);
-            world.check_log();
+            simulation.apply(event);
+            simulation.check_log();
         }
-        world.settle();
-        world.check_log();
+        simulation.settle();
+        simulation.check_log();
     }
 }

@@ -1,4 +1,4 @@
-//! The requests of members of streams groups, and what happens to these groups with time.
+//! Request and timer handling for streams groups.
 
 use std::collections::BTreeMap;
 
@@ -9,52 +9,52 @@ use barnabas_wire::api::streams_group_heartbeat::{
 };
 
 use super::Coordinator;
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
+use crate::output::{Client, Step};
 use crate::record::{self, Record, StreamsRecord};
-use crate::step::{Client, Step};
-use crate::streams::{self, Beat, LEAVES, Member, Plan, check_request};
-use crate::surroundings::Surroundings;
+use crate::streams::{self, GroupUpdate, HeartbeatInput, LEAVE_EPOCH, Member, check_request};
 
-/// The answer to a StreamsGroupHeartbeat.
+/// The result of a StreamsGroupHeartbeat.
 #[derive(Debug, Default)]
 pub struct StreamsHeartbeat {
-    /// For the member.
+    /// The response to send.
     pub response: StreamsGroupHeartbeatResponse,
-    /// Internal topics of the application that are to be made, if the member may have them made.
+    /// Internal topics to create, if the member is authorized to create them.
     pub missing_topics: Vec<CreatableTopic>,
 }
 
 impl StreamsHeartbeat {
-    /// Adds to the response why internal topics are still missing.
+    /// Appends `reason` to the response's status about missing internal topics.
     pub fn explain_missing(&mut self, reason: &str) {
         streams::explain_missing(&mut self.response, reason);
     }
 }
 
 impl Coordinator {
-    /// The answer to a heartbeat that changes nothing in the log, if it is one.
+    /// Fast path for a heartbeat that writes no records. Returns `None` if full handling is needed.
     pub fn quiet_streams_heartbeat(
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
     ) -> Option<StreamsHeartbeat> {
-        check_request(request).ok().filter(|()| request.member_epoch > LEAVES)?;
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        check_request(request).ok().filter(|()| request.member_epoch > LEAVE_EPOCH)?;
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id).ok()?;
         let is_waiting = self.timers.has(&group.assign_timer());
-        let mut plan = Plan::default();
-        let beat = Beat { request, client, is_waiting };
-        let (member, response) = group.heartbeat(beat, surroundings, &mut plan).ok()?;
-        if !plan.records.is_empty() {
+        let mut changes = GroupUpdate::default();
+        let heartbeat = HeartbeatInput { request, client, is_waiting };
+        let (member, response) = group.heartbeat(heartbeat, context, &mut changes).ok()?;
+        if !changes.records.is_empty() {
             return None;
         }
-        self.execute_streams(&request.group_id, plan, Some(&member), now_ms);
+        self.execute_streams(&request.group_id, changes, Some(&member), now_ms);
         Some(self.with_missing_topics(&request.group_id, response))
     }
 
-    /// StreamsGroupHeartbeat: a member joins, stays or leaves.
+    /// Handles StreamsGroupHeartbeat.
     pub fn streams_heartbeat(
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
@@ -62,11 +62,11 @@ impl Coordinator {
         now_ms: i64,
         step: &mut Step,
     ) -> StreamsHeartbeat {
-        let answer = check_request(request).and_then(|()| match request.member_epoch {
-            LEAVES => self.leave_streams_group(request, now_ms, step),
-            _ => self.stay_in_streams_group(request, client, now_ms, step),
+        let result = check_request(request).and_then(|()| match request.member_epoch {
+            LEAVE_EPOCH => self.leave_streams_group(request, now_ms, step),
+            _ => self.streams_join_or_heartbeat(request, client, now_ms, step),
         });
-        answer.unwrap_or_else(|error| StreamsHeartbeat {
+        result.unwrap_or_else(|error| StreamsHeartbeat {
             response: StreamsGroupHeartbeatResponse {
                 error_code: error.code(),
                 error_message: Some(error.to_string()),
@@ -76,15 +76,16 @@ impl Coordinator {
         })
     }
 
-    /// StreamsGroupDescribe for one group.
+    /// Handles StreamsGroupDescribe for one group.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, also for a group of another kind.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND if the group is unknown or of another type.
     pub fn describe_streams_group(&self, name: &str) -> Result<DescribedGroup, GroupError> {
         Ok(find(&self.groups, name)?.describe(&*self.cluster))
     }
 
-    fn stay_in_streams_group(
+    fn streams_join_or_heartbeat(
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
@@ -97,15 +98,15 @@ impl Coordinator {
             Some(group) => group,
             None => find(&self.groups, name)?,
         };
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
-        let delay_ms = Some(group.initial_delay_ms(surroundings)).filter(|_| group.is_empty());
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
+        let delay_ms = Some(group.initial_delay_ms(context)).filter(|_| group.is_empty());
         let delay_ms = delay_ms.filter(|delay_ms| *delay_ms > 0);
         let timer = group.assign_timer();
         let is_waiting = delay_ms.is_some() || self.timers.has(&timer);
-        let mut plan = Plan::default();
-        let beat = Beat { request, client, is_waiting };
-        let (member, response) = group.heartbeat(beat, surroundings, &mut plan)?;
-        let records = self.encode_streams(name, &plan.records)?;
+        let mut changes = GroupUpdate::default();
+        let heartbeat = HeartbeatInput { request, client, is_waiting };
+        let (member, response) = group.heartbeat(heartbeat, context, &mut changes)?;
+        let records = self.encode_streams(name, &changes.records)?;
         if let Some(created) = created {
             self.insert_streams_group(name, created, step)?;
         }
@@ -113,7 +114,7 @@ impl Coordinator {
         if let Some(delay_ms) = delay_ms {
             self.timers.schedule_once(timer, now_ms + i64::from(delay_ms));
         }
-        self.execute_streams(name, plan, Some(&member), now_ms);
+        self.execute_streams(name, changes, Some(&member), now_ms);
         Ok(self.with_missing_topics(name, response))
     }
 
@@ -126,11 +127,11 @@ impl Coordinator {
         let (name, member) = (&request.group_id, &request.member_id);
         let group = find(&self.groups, name)?;
         group.member(member).ok_or(GroupError::UnknownMemberId)?;
-        let mut plan = group.remove_member(member);
+        let mut changes = group.remove_member(member);
         if request.shutdown_application {
-            plan.request_shutdown(member);
+            changes.request_shutdown(member);
         }
-        self.write_streams(name, plan, now_ms, step);
+        self.write_streams(name, changes, now_ms, step);
         let response = StreamsGroupHeartbeatResponse {
             member_id: member.clone(),
             member_epoch: request.member_epoch,
@@ -139,7 +140,7 @@ impl Coordinator {
         Ok(StreamsHeartbeat { response, missing_topics: Vec::new() })
     }
 
-    /// A member was not heard of for too long.
+    /// Removes a member that has timed out.
     pub(super) fn remove_streams_member(
         &mut self,
         name: &str,
@@ -148,16 +149,16 @@ impl Coordinator {
         step: &mut Step,
     ) {
         let Ok(group) = find(&self.groups, name) else { return };
-        let plan = group.remove_member(member);
-        self.write_streams(name, plan, now_ms, step);
+        let changes = group.remove_member(member);
+        self.write_streams(name, changes, now_ms, step);
     }
 
-    /// The first members of a group have had time to join.
+    /// Computes the first assignment after the initial rebalance delay.
     pub(super) fn assign_streams_group(&mut self, name: &str, now_ms: i64, step: &mut Step) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
-        let plan = group.assign_first(surroundings);
-        self.write_streams(name, plan, now_ms, step);
+        let changes = group.assign_first(context);
+        self.write_streams(name, changes, now_ms, step);
     }
 
     pub(super) fn is_streams_group(&self, name: &str) -> bool {
@@ -169,14 +170,14 @@ impl Coordinator {
     }
 
     pub(super) fn start_streams_timers(&mut self, name: &str, now_ms: i64) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         if let Ok(group) = find(&self.groups, name) {
-            group.start_timers(surroundings, &mut self.timers);
+            group.start_timers(context, &mut self.timers);
         }
     }
 
-    /// The group that a member joins, if there is no streams group of the name yet. A classic group
-    /// without members makes way for it, and leaves its offsets.
+    /// Creates a streams group for a joining member, or returns `None` if it already exists. An
+    /// empty classic group is replaced, and its offsets are kept.
     fn new_streams_group(
         &self,
         name: &str,
@@ -190,7 +191,7 @@ impl Coordinator {
             }
             Some(_) => Err(GroupError::GroupIdNotFound),
             None => {
-                self.check_room(name)?;
+                self.check_capacity(name)?;
                 Ok(Some(streams::Group::new(name)))
             }
         }
@@ -211,21 +212,27 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Writes and takes over what removes members or assigns tasks.
-    fn write_streams(&mut self, name: &str, plan: Plan, now_ms: i64, step: &mut Step) {
-        // A member may get more tasks than a record takes: then the group keeps what it has.
-        // The next heartbeats try again, and return the error.
-        let Ok(records) = self.encode_streams(name, &plan.records) else { return };
+    /// Emits and applies a member removal or a task assignment.
+    fn write_streams(&mut self, name: &str, changes: GroupUpdate, now_ms: i64, step: &mut Step) {
+        // If a member's tasks do not fit in a record, leave the group unchanged. Later heartbeats
+        // retry and return the error.
+        let Ok(records) = self.encode_streams(name, &changes.records) else { return };
         step.records.extend(records);
-        self.execute_streams(name, plan, None, now_ms);
+        self.execute_streams(name, changes, None, now_ms);
     }
 
-    /// Takes over a plan whose records are written. `member` has sent the request.
-    fn execute_streams(&mut self, name: &str, plan: Plan, member: Option<&Member>, now_ms: i64) {
-        let surroundings = Surroundings { config: &self.config, cluster: &*self.cluster, now_ms };
+    /// Applies changes whose records have been emitted. `member` is the sender of the request.
+    fn execute_streams(
+        &mut self,
+        name: &str,
+        changes: GroupUpdate,
+        member: Option<&Member>,
+        now_ms: i64,
+    ) {
+        let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = self.groups.get_mut(name).and_then(Group::as_streams_mut);
         let Some(group) = group else { return };
-        for record in &plan.records {
+        for record in &changes.records {
             if let StreamsRecord::Member(removed, None) = record {
                 self.timers.cancel(&group.session_timer(removed));
                 self.timers.cancel(&group.rebalance_timer(removed));
@@ -235,16 +242,16 @@ impl Coordinator {
         }
         let current = |member: &Member| group.member(&member.id).map(|known| &known.current);
         let has_moved = member.is_some_and(|member| current(member) != Some(&member.current));
-        group.execute(plan);
+        group.execute(changes);
         if let Some(member) = member {
-            group.keep_session(&member.id, surroundings, &mut self.timers);
+            group.renew_session(&member.id, context, &mut self.timers);
             if has_moved {
-                group.watch_revocation(member, surroundings, &mut self.timers);
+                group.update_rebalance_timer(member, context, &mut self.timers);
             }
         }
     }
 
-    /// Names the topics that an application lacks, also to its later members.
+    /// Attaches the missing internal topics to the result of any member's heartbeat.
     fn with_missing_topics(
         &self,
         name: &str,
@@ -255,13 +262,13 @@ impl Coordinator {
         StreamsHeartbeat { response, missing_topics }
     }
 
-    /// The records of a group; an error if the log does not take one of them.
+    /// Encodes the records of a group. Fails if any is too large for the log.
     fn encode_streams(
         &self,
         name: &str,
         records: &[StreamsRecord],
     ) -> Result<Vec<Record>, GroupError> {
-        records.iter().map(|record| self.fitting(record::streams(name, record))).collect()
+        records.iter().map(|record| self.check_record_size(record::streams(name, record))).collect()
     }
 }
 

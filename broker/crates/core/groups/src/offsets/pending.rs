@@ -1,5 +1,5 @@
-//! Offsets committed in transactions that have not ended: they count once the transaction is
-//! committed (`OffsetMetadataManager.OpenTransactions`).
+//! Offsets of open transactions, which take effect on commit
+//! (`OffsetMetadataManager.OpenTransactions`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,17 +8,17 @@ use crate::committed_offset::CommittedOffset;
 /// Group, topic and partition.
 type Key = (String, String, i32);
 
-/// By what they are for, and by who committed them.
+/// Pending offsets, indexed by key and by producer.
 #[derive(Debug, Default)]
 pub(crate) struct PendingOffsets {
-    /// In the order of the log; a producer at most once.
+    /// Entries are in log order, with at most one per producer.
     by_key: BTreeMap<Key, Vec<(i64, CommittedOffset)>>,
     /// Invariant: has exactly the producers and keys of `by_key`.
     by_producer: BTreeMap<i64, BTreeSet<Key>>,
 }
 
 impl PendingOffsets {
-    /// A producer commits an offset in its transaction, in place of an earlier one.
+    /// Adds a pending offset, replacing the producer's earlier offset for the key.
     pub(crate) fn put(&mut self, producer_id: i64, key: Key, committed: CommittedOffset) {
         let offsets = self.by_key.entry(key.clone()).or_default();
         offsets.retain(|(producer, _)| *producer != producer_id);
@@ -26,19 +26,19 @@ impl PendingOffsets {
         self.by_producer.entry(producer_id).or_default().insert(key);
     }
 
-    /// An offset was committed without a transaction, or forgotten: the log has that after all that
-    /// is pending, so that none of it may count later. Returns whether anything was pending.
-    pub(crate) fn overrule(&mut self, group: &str, topic: &str, partition: i32) -> bool {
+    /// Discards the pending offsets of a partition after a non-transactional commit or a deletion,
+    /// which is later in the log and so wins. Returns whether there were any.
+    pub(crate) fn supersede(&mut self, group: &str, topic: &str, partition: i32) -> bool {
         if self.by_key.is_empty() {
             return false;
         }
         let key = (group.to_owned(), topic.to_owned(), partition);
         let Some(offsets) = self.by_key.remove(&key) else { return false };
-        self.forget(&key, offsets);
+        self.unindex(&key, offsets);
         true
     }
 
-    /// A transaction ends; returns its offsets that nothing later in the log has overruled.
+    /// Ends a transaction. On commit, returns its offsets that no later record has superseded.
     pub(crate) fn end(
         &mut self,
         producer_id: i64,
@@ -53,7 +53,7 @@ impl PendingOffsets {
             let later = offsets.split_off(at + 1);
             let committed = offsets.pop().map(|(_, committed)| committed);
             if is_committed {
-                self.forget(&key, offsets);
+                self.unindex(&key, offsets);
                 offsets = later;
             } else {
                 offsets.extend(later);
@@ -90,7 +90,7 @@ impl PendingOffsets {
         self.by_key.keys().map(|(group, ..)| group)
     }
 
-    fn forget(&mut self, key: &Key, offsets: Vec<(i64, CommittedOffset)>) {
+    fn unindex(&mut self, key: &Key, offsets: Vec<(i64, CommittedOffset)>) {
         for (producer_id, _) in offsets {
             if let Some(keys) = self.by_producer.get_mut(&producer_id) {
                 keys.remove(key);

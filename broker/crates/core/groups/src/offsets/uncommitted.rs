@@ -1,37 +1,38 @@
-//! What offsets were before changes that the other replicas do not have yet.
+//! Undo history for offset changes above the high watermark.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::committed_offset::CommittedOffset;
 
-/// Changes remembered at most: what one partition takes in while a replica is waited for.
+/// Maximum history length, sized for the commits that one partition receives while waiting for a
+/// replica.
 const CHANGES_MAX: usize = 10_000;
-/// Stands for a log end offset that is not known yet.
+/// Placeholder for a log end offset that is not known yet.
 const UNKNOWN_END: i64 = i64::MAX;
 
 /// The latest changes, the oldest first.
 #[derive(Debug)]
 pub(super) struct Uncommitted {
-    changes: VecDeque<Change>,
-    /// Where the log ended after changes that are not remembered.
-    forgotten_until: i64,
+    changes: VecDeque<OffsetChange>,
+    /// The log offset before which no history is available.
+    history_start: i64,
     /// Whether the log has been replayed.
     is_loaded: bool,
 }
 
 #[derive(Debug)]
-struct Change {
+struct OffsetChange {
     group: String,
     topic: String,
     partition: i32,
     before: Option<CommittedOffset>,
-    /// Where the log ends with this change in it.
+    /// The log end offset after this change.
     end_offset: i64,
 }
 
 impl Default for Uncommitted {
     fn default() -> Self {
-        Self { changes: VecDeque::new(), forgotten_until: UNKNOWN_END, is_loaded: false }
+        Self { changes: VecDeque::new(), history_start: UNKNOWN_END, is_loaded: false }
     }
 }
 
@@ -50,16 +51,22 @@ impl Uncommitted {
         }
         if self.changes.len() >= CHANGES_MAX {
             self.changes.clear();
-            self.forgotten_until = UNKNOWN_END;
+            self.history_start = UNKNOWN_END;
         }
         let (group, topic) = (group.to_owned(), topic.to_owned());
-        self.changes.push_back(Change { group, topic, partition, before, end_offset: UNKNOWN_END });
+        self.changes.push_back(OffsetChange {
+            group,
+            topic,
+            partition,
+            before,
+            end_offset: UNKNOWN_END,
+        });
     }
 
-    /// All changes so far are in the log, which ends at `end_offset`.
+    /// Notes that all changes so far have been appended, up to `end_offset`.
     pub(super) fn appended(&mut self, end_offset: i64, high_watermark: i64) {
-        if self.forgotten_until == UNKNOWN_END {
-            self.forgotten_until = end_offset;
+        if self.history_start == UNKNOWN_END {
+            self.history_start = end_offset;
         }
         let new = self.changes.iter_mut().rev();
         for change in new.take_while(|change| change.end_offset == UNKNOWN_END) {
@@ -70,14 +77,14 @@ impl Uncommitted {
         }
     }
 
-    /// What the offsets of a group were when the log ended at the high watermark, where that
-    /// differs from now; none if it is not known.
+    /// The values at `high_watermark` of the group's offsets that have changed since, or `None` if
+    /// the history does not reach that far.
     pub(super) fn before(
         &self,
         group: &str,
         high_watermark: i64,
     ) -> Option<BTreeMap<(&str, i32), Option<&CommittedOffset>>> {
-        if high_watermark < self.forgotten_until {
+        if high_watermark < self.history_start {
             return None;
         }
         let mut before = BTreeMap::new();

@@ -1,25 +1,25 @@
-//! Translates the syntax of RE2J into that of the `regex` crate.
+//! Translates RE2J syntax to that of the `regex` crate.
 //!
-//! The two differ in classes (RE2J has no nesting and no set operations), in braces that are no
-//! repetition, and in escapes. Operators and the balance of groups are left to the engine.
+//! The two differ in classes (RE2J has no nesting or set operations), literal braces and escapes.
+//! The `regex` crate validates operators and balanced groups.
 
 use super::unicode::{NOT_ASCII, ascii_members};
 
-/// The names that may stand in `[:name:]`.
+/// The names allowed in `[:name:]`.
 const POSIX_CLASSES: [&str; 14] = [
     "alnum", "alpha", "ascii", "blank", "cntrl", "digit", "graph", "lower", "print", "punct",
     "space", "upper", "word", "xdigit",
 ];
 
-/// The characters in the names that a pattern is matched with.
+/// The character set of the names to match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Alphabet {
     Ascii,
     Any,
 }
 
-/// The same pattern for the engine; none if RE2J rejects one of its parts. The result is at most
-/// ten times as long.
+/// Translates a pattern, or returns `None` if RE2J would reject it. The result is at most ten times
+/// as long.
 pub(super) fn translate(text: &str, alphabet: Alphabet) -> Option<String> {
     let mut parser = Translator { rest: text, alphabet, output: String::new() };
     while let Some(next) = parser.take() {
@@ -35,7 +35,7 @@ pub(super) fn translate(text: &str, alphabet: Alphabet) -> Option<String> {
     Some(parser.output)
 }
 
-/// Each method starts behind the character that introduces its construct.
+/// Each method starts after the character that introduces its construct.
 struct Translator<'a> {
     rest: &'a str,
     alphabet: Alphabet,
@@ -196,7 +196,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// No group captures: only whole names are matched.
+    /// Emits a non-capturing group, since only whole names are matched.
     fn group(&mut self) -> Option<()> {
         if self.skip("?P<") || self.skip("?<") {
             let is_valid = |it: char| it.is_ascii_alphanumeric() || it == '_';

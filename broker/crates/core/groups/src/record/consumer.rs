@@ -1,5 +1,4 @@
-//! The records of a consumer group (types 3 to 8, and 16). Each has one aspect of the group or of
-//! a member.
+//! Consumer group records (types 3 to 8, and 16).
 
 mod current;
 mod group;
@@ -27,29 +26,27 @@ pub(super) const TARGET: i16 = 7;
 pub(super) const CURRENT: i16 = 8;
 pub(super) const PATTERN: i16 = 16;
 
-/// What a record says about a consumer group. Without a value, it takes back what earlier ones of
-/// its kind said.
+/// A consumer group record. A `None` value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerRecord {
-    /// Members or their topics have changed; without a value, the group is deleted.
+    /// The group epoch. A tombstone deletes the group.
     Group(Option<GroupEpoch>),
-    /// Whether an Apache Kafka before 4.1 has left its view of the topics in the log. Only its
-    /// removal is written.
+    /// Whether the topic metadata record of Apache Kafka before 4.1 is present. Only its tombstone
+    /// is ever written.
     TopicMetadata(bool),
-    /// What a member wants.
+    /// A member's subscription.
     Member(String, Option<MemberSubscription>),
     /// The target assignment is complete for an epoch.
     TargetEpoch(Option<TargetEpoch>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(String, Option<Partitions>),
-    /// What a member has.
+    /// A member's current assignment.
     Current(String, Option<CurrentAssignment>),
     /// The topics that match a regular expression.
     Pattern(String, Option<MatchedTopics>),
 }
 
 impl ConsumerRecord {
-    /// Whether it only takes back what others said.
     pub(crate) fn is_tombstone(&self) -> bool {
         match self {
             Self::Group(value) => value.is_none(),
@@ -89,7 +86,7 @@ pub(super) fn decode(
     ))
 }
 
-/// A record about a consumer group.
+/// Encodes a consumer group record.
 pub(crate) fn consumer(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
     match record {
         ConsumerRecord::Group(value) => of_group(GROUP, group, value.as_ref()),

@@ -1,9 +1,8 @@
-//! GroupMetadata (type 2): the last settled state of a classic group.
+//! GroupMetadata (type 2): the last stable or empty state of a classic group.
 
 use barnabas_wire::Message;
 use bytes::Bytes;
 
-/// Names the group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub(super) struct GroupMetadataKey {
@@ -16,13 +15,13 @@ pub(super) struct GroupMetadataKey {
 pub struct GroupMetadataValue {
     /// `consumer`, `connect`, …; empty for a group that never had members.
     pub protocol_type: String,
-    /// Counts the rebalances.
+    /// The generation id, incremented by each rebalance.
     pub generation: i32,
     /// The chosen protocol.
     pub protocol: Option<String>,
     /// Member id of the leader.
     pub leader: Option<String>,
-    /// When the group came into this state.
+    /// When the group entered this state.
     #[field(versions = "2+", default = -1, ignorable)]
     pub current_state_timestamp: i64,
     /// The members; none when the group is empty.
@@ -32,14 +31,14 @@ pub struct GroupMetadataValue {
 /// A member of a stable group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct MemberMetadata {
-    /// Id that the coordinator gave.
+    /// The id assigned by the coordinator.
     pub member_id: String,
     /// `group.instance.id` of a static member.
     #[field(versions = "3+", default = None, ignorable)]
     pub group_instance_id: Option<String>,
     /// `client.id`.
     pub client_id: String,
-    /// Address as Java prints it.
+    /// The client address in Java format, such as `/127.0.0.1`.
     pub client_host: String,
     /// Milliseconds; -1 in old records.
     #[field(versions = "1+", default = -1, ignorable)]
@@ -48,6 +47,6 @@ pub struct MemberMetadata {
     pub session_timeout: i32,
     /// The member's metadata for the chosen protocol.
     pub subscription: Bytes,
-    /// What the leader assigned to it.
+    /// The assignment computed by the leader.
     pub assignment: Bytes,
 }

@@ -4,7 +4,6 @@ use barnabas_wire::{Message, Uuid};
 
 use crate::committed_offset::CommittedOffset;
 
-/// Names a partition of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub(super) struct LegacyOffsetCommitKey {
@@ -13,15 +12,13 @@ pub(super) struct LegacyOffsetCommitKey {
     pub partition: i32,
 }
 
-/// What was committed.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub struct LegacyOffsetCommitValue {
     /// The next offset to be consumed.
     pub offset: i64,
-    /// The client's note.
+    /// The metadata string supplied by the client.
     pub metadata: String,
-    /// When it was committed.
     pub commit_timestamp: i64,
 }
 

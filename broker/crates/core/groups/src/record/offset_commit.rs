@@ -4,7 +4,6 @@ use barnabas_wire::{Message, Uuid};
 
 use crate::committed_offset::CommittedOffset;
 
-/// Names a partition of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 pub(super) struct OffsetCommitKey {
@@ -13,7 +12,6 @@ pub(super) struct OffsetCommitKey {
     pub partition: i32,
 }
 
-/// What was committed.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0-4", flexible = "4+")]
 pub struct OffsetCommitValue {
@@ -22,14 +20,13 @@ pub struct OffsetCommitValue {
     /// Leader epoch of the last consumed record.
     #[field(versions = "3+", default = -1, ignorable)]
     pub leader_epoch: i32,
-    /// The client's note.
+    /// The metadata string supplied by the client.
     pub metadata: String,
-    /// When it was committed.
     pub commit_timestamp: i64,
-    /// When it expires, if the client said so.
+    /// The explicit expiry time requested by the client, or -1.
     #[field(versions = "1", default = -1, ignorable)]
     pub expire_timestamp: i64,
-    /// The topic that had the name at the time.
+    /// The topic id at commit time.
     #[field(versions = "4+", tag = 0, ignorable)]
     pub topic_id: Uuid,
 }

@@ -1,5 +1,5 @@
-//! Records about a group in which the coordinator assigns. Their keys name the group, and perhaps a
-//! part of it.
+//! Record keys shared by consumer, share and streams groups. A key has the group id and optionally
+//! a part: a member id or regular expression.
 
 use barnabas_wire::{DecodeError, Decoder, Message};
 
@@ -11,7 +11,7 @@ struct GroupKey {
     group: String,
 }
 
-/// Names a member or a regular expression of a group.
+/// The key of a per-member or per-pattern record.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
 struct PartKey {
@@ -19,18 +19,18 @@ struct PartKey {
     part: String,
 }
 
-/// The key of a record about a group, without its type.
+/// Decodes the group id that follows the record type.
 pub(super) fn group_of(key: &mut Decoder) -> Result<String, DecodeError> {
     Ok(GroupKey::decode(key, 0)?.group)
 }
 
-/// The key of a record about a part of a group, without its type: both names.
+/// Decodes the group id and part that follow the record type.
 pub(super) fn part_of(key: &mut Decoder) -> Result<(String, String), DecodeError> {
     let PartKey { group, part } = PartKey::decode(key, 0)?;
     Ok((group, part))
 }
 
-/// A record about a group.
+/// Encodes a group-level record.
 pub(super) fn of_group<V: Message>(
     record_type: i16,
     group: &str,
@@ -40,7 +40,7 @@ pub(super) fn of_group<V: Message>(
     Ok(Record { key, value: value.map(|value| encode(0, value, 0)).transpose()? })
 }
 
-/// A record about a part of a group.
+/// Encodes a per-member or per-pattern record.
 pub(super) fn of_part<V: Message>(
     record_type: i16,
     (group, part): (&str, &str),

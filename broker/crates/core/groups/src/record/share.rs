@@ -1,4 +1,4 @@
-//! The records of a share group (types 10 to 15). Each has one aspect of the group or of a member.
+//! Share group records (types 10 to 15).
 
 mod current;
 mod group;
@@ -27,26 +27,24 @@ const TARGET: i16 = 13;
 const CURRENT: i16 = 14;
 pub(super) const STATES: i16 = 15;
 
-/// What a record says about a share group. Without a value, it takes back what earlier ones of its
-/// kind said.
+/// A share group record. A `None` value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShareRecord {
-    /// What a member wants.
+    /// A member's subscription.
     Member(String, Option<ShareSubscription>),
-    /// Members or their topics have changed; without a value, the group is deleted.
+    /// The group epoch. A tombstone deletes the group.
     Group(Option<ShareGroupEpoch>),
     /// The target assignment is complete for an epoch.
     TargetEpoch(Option<TargetEpoch>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(String, Option<Partitions>),
-    /// What a member has.
+    /// A member's current assignment.
     Current(String, Option<ShareAssignment>),
     /// The partitions for which the share coordinator keeps state.
     States(Option<ShareStates>),
 }
 
 impl ShareRecord {
-    /// Whether it only takes back what others said.
     pub(crate) fn is_tombstone(&self) -> bool {
         match self {
             Self::Member(_, value) => value.is_none(),
@@ -85,7 +83,7 @@ pub(super) fn decode(
     ))
 }
 
-/// A record about a share group.
+/// Encodes a share group record.
 pub(crate) fn share(group: &str, record: &ShareRecord) -> Result<Record, RecordError> {
     match record {
         ShareRecord::Member(member, value) => of_part(MEMBER, (group, member), value.as_ref()),

@@ -1,5 +1,4 @@
-//! The records of a streams group (types 17 and 19 to 23). Each has one aspect of the group or of a
-//! member.
+//! Streams group records (types 17 and 19 to 23).
 
 mod current;
 mod group;
@@ -28,26 +27,24 @@ pub(super) const TARGET: i16 = 21;
 pub(super) const CURRENT: i16 = 22;
 pub(super) const TOPOLOGY: i16 = 23;
 
-/// What a record says about a streams group. Without a value, it takes back what earlier ones of
-/// its kind said.
+/// A streams group record. A `None` value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamsRecord {
-    /// Members, their topics or configs have changed; without a value, the group is deleted.
+    /// The group epoch. A tombstone deletes the group.
     Group(Option<StreamsEpoch>),
-    /// What the application consists of.
+    /// The application's topology.
     Topology(Option<StreamsTopology>),
-    /// What a member says about itself.
+    /// A member's metadata.
     Member(String, Option<StreamsMember>),
     /// The target assignment is complete for an epoch.
     TargetEpoch(Option<TargetEpoch>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(String, Option<Roles<Tasks>>),
-    /// What a member has.
+    /// A member's current assignment.
     Current(String, Option<CurrentTasks>),
 }
 
 impl StreamsRecord {
-    /// Whether it only takes back what others said.
     pub(crate) fn is_tombstone(&self) -> bool {
         match self {
             Self::Group(value) => value.is_none(),
@@ -85,7 +82,7 @@ pub(super) fn decode(
     ))
 }
 
-/// A record about a streams group.
+/// Encodes a streams group record.
 pub(crate) fn streams(group: &str, record: &StreamsRecord) -> Result<Record, RecordError> {
     match record {
         StreamsRecord::Group(value) => of_group(GROUP, group, value.as_ref()),

@@ -9,16 +9,15 @@ use crate::assignment::Partitions;
 #[message(versions = "0", flexible = "0+")]
 pub struct TargetEpoch {
     pub assignment_epoch: i32,
-    /// When it was assigned; 0 when not known.
+    /// When the assignment was computed, or 0 if unknown.
     #[field(tag = 0)]
     pub assignment_timestamp: i64,
 }
 
-/// What a member is to have.
+/// A member's target assignment.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct TargetAssignmentValue {
-    /// By topic.
     pub topic_partitions: Vec<TopicPartitions>,
 }
 

@@ -7,7 +7,7 @@ fn hex(bytes: &Bytes) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The bytes of hexadecimal digits, whatever is between them.
+/// Decodes hex digits, ignoring other characters.
 pub(super) fn bytes(hex: &str) -> Bytes {
     let digits: Vec<u8> = hex.chars().filter_map(|it| it.to_digit(16)).map(|it| it as u8).collect();
     digits.chunks(2).map(|pair| (pair[0] << 4) | pair[1]).collect()
@@ -76,7 +76,7 @@ fn a_group_is_written_as_version_3() {
 }
 
 #[test]
-fn what_is_written_is_read() {
+fn offset_record_round_trips() {
     let with_id = CommittedOffset { topic_id: Uuid([1; 16]), ..committed() };
     for value in [Some(&with_id), None] {
         let record = offset("g", "t", 7, value).unwrap();

@@ -1,4 +1,4 @@
-//! How a group looks from outside.
+//! ShareGroupDescribe and ListGroups for share groups.
 
 use barnabas_wire::api::list_groups::ListedGroup;
 use barnabas_wire::api::share_group_describe::{
@@ -8,7 +8,7 @@ use barnabas_wire::api::share_group_describe::{
 use super::{Group, Member};
 use crate::cluster::Cluster;
 
-/// The name of this kind of group, and of its protocol.
+/// The group type name, also used as the protocol type.
 pub(crate) const GROUP_TYPE: &str = "share";
 /// The only assignor of share groups.
 const ASSIGNOR: &str = "simple";
@@ -39,13 +39,13 @@ impl Group {
         self.members.len()
     }
 
-    /// Kafka's name of the state: nobody ever waits for others.
+    /// Kafka's name for the state. Share groups have no rebalancing states.
     pub(crate) fn state_name(&self) -> &'static str {
         if self.members.is_empty() { "Empty" } else { "Stable" }
     }
 }
 
-/// Topics that are gone have no names, and are left out.
+/// Describes a member, omitting deleted topics.
 fn describe_member(member: &Member, cluster: &dyn Cluster) -> DescribedMember {
     let subscription = &member.subscription;
     let topics = member.current.assigned.iter().filter_map(|(topic_id, partitions)| {

@@ -1,4 +1,4 @@
-//! ShareGroupHeartbeat of a member that joins or stays.
+//! ShareGroupHeartbeat for joining and existing members.
 
 use std::collections::BTreeSet;
 
@@ -7,32 +7,32 @@ use barnabas_wire::api::share_group_heartbeat::{
     Assignment, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, TopicPartitions,
 };
 
-use super::{Group, Member, Plan};
+use super::{Group, GroupUpdate, Member};
 use crate::assignment::Partitions;
 use crate::cluster::Cluster;
+use crate::context::GroupContext;
 use crate::counts::Counts;
 use crate::error::GroupError;
+use crate::output::Client;
 use crate::record::{ShareAssignment, ShareGroupEpoch, ShareRecord};
 use crate::share_states::subtract;
-use crate::step::Client;
-use crate::surroundings::Surroundings;
 use crate::topics_hash::topics_hash;
 
 /// The epochs with which a member joins and leaves.
-const JOINS: i32 = 0;
-const LEAVES: i32 = -1;
-/// Clients make their ids: a UUID as text.
+const JOIN_EPOCH: i32 = 0;
+const LEAVE_EPOCH: i32 = -1;
+/// The length of a UUID string, which clients generate as their member id.
 const MEMBER_ID_MAX: usize = 36;
 
-/// Checks what does not depend on the group.
+/// Validates the fields that do not depend on group state.
 pub(crate) fn check_request(request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
     let names_topics = request.subscribed_topic_names.as_ref().is_some_and(|it| !it.is_empty());
     if request.group_id.is_empty()
         || request.member_id.is_empty()
         || request.member_id.chars().count() > MEMBER_ID_MAX
         || request.rack_id.as_ref().is_some_and(String::is_empty)
-        || request.member_epoch < LEAVES
-        || (request.member_epoch == JOINS && !names_topics)
+        || request.member_epoch < LEAVE_EPOCH
+        || (request.member_epoch == JOIN_EPOCH && !names_topics)
     {
         return Err(GroupError::InvalidRequest);
     }
@@ -40,43 +40,43 @@ pub(crate) fn check_request(request: &ShareGroupHeartbeatRequest) -> Result<(), 
 }
 
 impl Group {
-    /// Brings a member to its assignment.
+    /// Reconciles a member with its target assignment.
     pub(crate) fn heartbeat(
         &self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> Result<ShareGroupHeartbeatResponse, GroupError> {
-        let joins = request.member_epoch == JOINS;
-        let before = self.member_of(request, surroundings)?;
+        let joins = request.member_epoch == JOIN_EPOCH;
+        let before = self.member_of(request, context)?;
         let mut member = updated(&before, request, client);
         let is_known = self.members.contains_key(&member.id);
         if !is_known || member.subscription != before.subscription {
             let subscription = Some(member.subscription.clone());
-            plan.records.push(ShareRecord::Member(member.id.clone(), subscription));
+            changes.records.push(ShareRecord::Member(member.id.clone(), subscription));
         }
         let mut topics = self.topics.clone();
         member.topics().iter().for_each(|topic| topics.add(topic));
         before.topics().iter().for_each(|topic| topics.remove(topic));
         let names_changed = member.topics() != before.topics();
-        let epoch = self.next_epoch(&topics, names_changed, surroundings, plan);
-        let target = self.target(&member, &topics, epoch, surroundings, plan);
+        let epoch = self.next_epoch(&topics, names_changed, context, changes);
+        let target = self.target(&member, &topics, epoch, context, changes);
         if names_changed || member.current.epoch != target.epoch {
             let previous_epoch = if member.current.epoch == target.epoch {
                 member.current.previous_epoch
             } else {
                 member.current.epoch
             };
-            let assigned = subscribed(target.partitions, &member, surroundings.cluster);
+            let assigned = subscribed(target.partitions, &member, context.cluster);
             member.current = ShareAssignment { epoch: target.epoch, previous_epoch, assigned };
         }
         if member.current != before.current {
             let current = Some(member.current.clone());
-            plan.records.push(ShareRecord::Current(member.id.clone(), current));
+            changes.records.push(ShareRecord::Current(member.id.clone(), current));
         }
-        self.initialize(&topics, surroundings, plan);
-        let mut response = self.response(&member, surroundings);
+        self.initialize(&topics, context, changes);
+        let mut response = self.response(&member, context);
         if joins
             || request.subscribed_topic_names.is_some()
             || member.current.assigned != before.current.assigned
@@ -86,16 +86,16 @@ impl Group {
         Ok(response)
     }
 
-    /// The answer to a heartbeat that says nothing new, while nothing else has changed either: this
-    /// costs the same in groups of any size.
+    /// Fast path for when neither the member nor the group has changed. The cost is independent of
+    /// the group size.
     pub(crate) fn quiet_heartbeat(
         &self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Option<ShareGroupHeartbeatResponse> {
         let member = self.members.get(&request.member_id)?;
-        let says_nothing = request.rack_id.is_none()
+        let is_unchanged = request.rack_id.is_none()
             && request.subscribed_topic_names.is_none()
             && client.id == member.subscription.client_id
             && client.host == member.subscription.client_host;
@@ -103,68 +103,64 @@ impl Group {
             && member.current.epoch == self.target_epoch
             && self.target_epoch >= self.epoch
             && self.states.initializing.is_empty()
-            && self.settled_with == Some(surroundings.cluster.topics_version());
-        (says_nothing && is_settled).then(|| self.response(member, surroundings))
+            && self.settled_with == Some(context.cluster.topics_version());
+        (is_unchanged && is_settled).then(|| self.response(member, context))
     }
 
-    fn response(
-        &self,
-        member: &Member,
-        surroundings: Surroundings<'_>,
-    ) -> ShareGroupHeartbeatResponse {
+    fn response(&self, member: &Member, context: GroupContext<'_>) -> ShareGroupHeartbeatResponse {
         let name = "share.heartbeat.interval.ms";
-        let interval_ms = surroundings.cluster.group_config(&self.id, name);
+        let interval_ms = context.cluster.group_config(&self.id, name);
         ShareGroupHeartbeatResponse {
             member_id: Some(member.id.clone()),
             member_epoch: member.current.epoch,
             heartbeat_interval_ms: interval_ms
-                .unwrap_or(surroundings.config.share.heartbeat_interval_ms),
+                .unwrap_or(context.config.share.heartbeat_interval_ms),
             ..ShareGroupHeartbeatResponse::default()
         }
     }
 
-    /// The member that a heartbeat is from: a new one if it joins. It has to know its epoch, or the
-    /// one before, because the answer with the new epoch may have been lost.
+    /// Looks up the sender of a heartbeat, creating the member if it is joining. The previous epoch
+    /// is also accepted, because the last response may have been lost.
     fn member_of(
         &self,
         request: &ShareGroupHeartbeatRequest,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Result<Member, GroupError> {
         let epoch = request.member_epoch;
         match self.members.get(&request.member_id) {
             Some(member)
-                if epoch == JOINS
+                if epoch == JOIN_EPOCH
                     || epoch == member.current.epoch
                     || (epoch < member.current.epoch && epoch == member.current.previous_epoch) =>
             {
                 Ok(member.clone())
             }
             Some(_) => Err(GroupError::FencedMemberEpoch),
-            None if self.members.len() >= surroundings.config.share.max_size => {
+            None if self.members.len() >= context.config.share.max_size => {
                 Err(GroupError::GroupMaxSizeReached)
             }
-            None if epoch == JOINS => Ok(Member::new(&request.member_id)),
+            None if epoch == JOIN_EPOCH => Ok(Member::new(&request.member_id)),
             None => Err(GroupError::UnknownMemberId),
         }
     }
 
-    /// The epoch of the group: a new one if subscriptions or topics have changed, or if partitions
-    /// with state are not assigned.
+    /// Returns the group epoch, bumped if subscriptions or topics have changed or initialized
+    /// partitions are unassigned.
     fn next_epoch(
         &self,
         topics: &Counts,
         names_changed: bool,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> i32 {
-        let metadata_hash = topics_hash(topics, surroundings.cluster);
-        let grows = names_changed
+        let metadata_hash = topics_hash(topics, context.cluster);
+        let must_bump = names_changed
             || metadata_hash != self.metadata_hash
-            || (self.target_epoch >= self.epoch && self.has_unassigned(surroundings.cluster));
-        if !grows {
+            || (self.target_epoch >= self.epoch && self.has_unassigned(context.cluster));
+        if !must_bump {
             return self.epoch;
         }
-        plan.grow_epoch(self.epoch, metadata_hash)
+        changes.bump_epoch(self.epoch, metadata_hash)
     }
 
     fn has_unassigned(&self, cluster: &dyn Cluster) -> bool {
@@ -173,32 +169,33 @@ impl Group {
         !self.is_empty() && !unassigned.is_empty()
     }
 
-    /// Notes the partitions for whose state the share coordinator is asked next.
-    fn initialize(&self, topics: &Counts, surroundings: Surroundings<'_>, plan: &mut Plan) {
-        let uninitialized = self.uninitialized(topics, surroundings);
+    /// Marks uninitialized partitions as initializing, for the caller to send to the share
+    /// coordinator.
+    fn initialize(&self, topics: &Counts, context: GroupContext<'_>, changes: &mut GroupUpdate) {
+        let uninitialized = self.uninitialized(topics, context);
         if uninitialized.is_empty() {
             return;
         }
         let mut states = self.states.clone();
         for (topic, partitions) in &uninitialized {
-            let known = surroundings.cluster.topic(*topic);
+            let known = context.cluster.topic(*topic);
             states.begin(*topic, known.as_ref().map_or("", |topic| &*topic.name), partitions);
         }
-        plan.records.push(ShareRecord::States(Some(states)));
-        plan.uninitialized = uninitialized;
+        changes.records.push(ShareRecord::States(Some(states)));
+        changes.uninitialized = uninitialized;
     }
 }
 
-impl Plan {
-    /// The group gets the epoch that follows `epoch`.
-    pub(super) fn grow_epoch(&mut self, epoch: i32, metadata_hash: i64) -> i32 {
+impl GroupUpdate {
+    /// Records and returns the group epoch after `epoch`.
+    pub(super) fn bump_epoch(&mut self, epoch: i32, metadata_hash: i64) -> i32 {
         let epoch = epoch.saturating_add(1);
         self.records.push(ShareRecord::Group(Some(ShareGroupEpoch { epoch, metadata_hash })));
         epoch
     }
 }
 
-/// The member with what it says now.
+/// Returns the member with the fields of the request applied.
 fn updated(member: &Member, request: &ShareGroupHeartbeatRequest, client: &Client) -> Member {
     let mut updated = member.clone();
     let subscription = &mut updated.subscription;
@@ -215,7 +212,7 @@ fn updated(member: &Member, request: &ShareGroupHeartbeatRequest, client: &Clien
     updated
 }
 
-/// What a member may have of a target assignment, which may be older than its subscription.
+/// Restricts a target assignment to the member's subscription, which may be newer.
 fn subscribed(mut target: Partitions, member: &Member, cluster: &dyn Cluster) -> Partitions {
     let topics = member.topics().iter().filter_map(|name| cluster.topic_named(name));
     let topics: BTreeSet<Uuid> = topics.map(|topic| topic.id).collect();

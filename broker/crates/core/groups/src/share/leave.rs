@@ -1,41 +1,41 @@
-//! Members that leave, or are removed because nothing was heard of them.
+//! Removal of members that leave or time out.
 
-use super::{Group, Plan};
+use super::{Group, GroupUpdate};
+use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::record::ShareRecord;
-use crate::surroundings::Surroundings;
 use crate::topics_hash::topics_hash;
 
 impl Group {
-    /// Removes a member; the next heartbeats share what it had.
+    /// Removes a member. Later heartbeats reassign its partitions.
     pub(crate) fn remove_member(
         &self,
         id: &str,
-        surroundings: Surroundings<'_>,
-    ) -> Result<Plan, GroupError> {
+        context: GroupContext<'_>,
+    ) -> Result<GroupUpdate, GroupError> {
         let member = self.members.get(id).ok_or(GroupError::UnknownMemberId)?;
-        let mut plan = Plan::default();
-        plan.remove_member(id);
+        let mut changes = GroupUpdate::default();
+        changes.remove_member(id);
         let mut topics = self.topics.clone();
         member.topics().iter().for_each(|topic| topics.remove(topic));
-        plan.grow_epoch(self.epoch, topics_hash(&topics, surroundings.cluster));
-        Ok(plan)
+        changes.bump_epoch(self.epoch, topics_hash(&topics, context.cluster));
+        Ok(changes)
     }
 
-    /// Takes the group out of the log.
+    /// The tombstones that delete the group.
     pub(crate) fn tombstones(&self) -> Vec<ShareRecord> {
-        let mut plan = Plan::default();
-        self.members.keys().for_each(|member| plan.remove_member(member));
-        plan.records.extend([
+        let mut changes = GroupUpdate::default();
+        self.members.keys().for_each(|member| changes.remove_member(member));
+        changes.records.extend([
             ShareRecord::TargetEpoch(None),
             ShareRecord::States(None),
             ShareRecord::Group(None),
         ]);
-        plan.records
+        changes.records
     }
 }
 
-impl Plan {
+impl GroupUpdate {
     fn remove_member(&mut self, id: &str) {
         self.records.extend([
             ShareRecord::Current(id.to_owned(), None),

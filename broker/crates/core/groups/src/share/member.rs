@@ -1,4 +1,4 @@
-//! One member.
+//! A member of a share group.
 
 use crate::record::{ShareAssignment, ShareSubscription};
 
@@ -10,13 +10,13 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// A member that has said nothing yet.
+    /// Creates a member with an empty subscription.
     pub(super) fn new(id: &str) -> Self {
         let subscription = ShareSubscription::default();
         Self { id: id.to_owned(), subscription, current: ShareAssignment::default() }
     }
 
-    /// The topics that it names, each once and in order.
+    /// The subscribed topics, sorted and deduplicated.
     pub(super) fn topics(&self) -> &[String] {
         &self.subscription.subscribed_topic_names
     }

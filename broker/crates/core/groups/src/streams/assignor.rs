@@ -15,16 +15,16 @@ use load::{Loads, Quota};
 /// A partition of a subtopology.
 type Task<'a> = (&'a str, i32);
 
-/// A member that gets tasks.
+/// The assignor input for one member.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate<'a> {
-    /// The process that it is a thread of.
+    /// The member's process id.
     pub(super) process: &'a str,
-    /// What it was to have so far.
+    /// The previous target assignment.
     pub(super) previous: &'a Roles<Tasks>,
 }
 
-/// Who was to have each task so far, by the index of the member.
+/// The previous owners of each task, as member indexes.
 #[derive(Default)]
 struct Previous<'a> {
     active: BTreeMap<Task<'a>, usize>,
@@ -34,13 +34,13 @@ struct Previous<'a> {
 struct Assignment<'a> {
     previous: Previous<'a>,
     loads: Loads<'a>,
-    /// Tasks of all roles that a member should get at most.
+    /// The per-member quota for tasks of all roles.
     total: Quota,
     targets: Vec<Roles<Tasks>>,
 }
 
-/// Shares the tasks of all subtopologies, and so many standby tasks for each that keeps a state.
-/// Returns what each member is to have, in the order of the members.
+/// Assigns all active tasks, plus `standbys` standby tasks per stateful task. Returns the target of
+/// each member, in member order.
 pub(super) fn assign<'a>(
     members: &[Candidate<'a>],
     subtopologies: &'a BTreeMap<String, SubtopologyTasks>,
@@ -56,7 +56,7 @@ pub(super) fn assign<'a>(
             .collect()
     };
     let (active, stateful) = (tasks(|_| true), tasks(|tasks| tasks.is_stateful));
-    // More copies than processes cannot be placed.
+    // There cannot be more replicas than processes.
     let standbys = usize::try_from(standbys).unwrap_or(0).min(members.len());
     let mut assignment = Assignment {
         previous: Previous::of(members),
@@ -87,7 +87,7 @@ impl<'a> Previous<'a> {
 impl<'a> Assignment<'a> {
     fn place_active(&mut self, mut tasks: Vec<Task<'a>>, members: usize) {
         let mut quota = Quota::new(tasks.len(), members);
-        // Members were given ranges of partitions: they are to lose the last ones.
+        // Members hold ranges of partitions. Sort so that they lose the highest partitions first.
         tasks.sort_unstable_by_key(|(subtopology, partition)| (*partition, *subtopology));
         tasks.retain(|task| {
             let member = self.previous.active.get(task).copied();
@@ -101,21 +101,21 @@ impl<'a> Assignment<'a> {
         tasks.sort_unstable();
         for task in tasks {
             if let Some(member) = self.loads.least_loaded_without(task) {
-                self.give_active(member, task, &mut quota);
+                self.assign_active(member, task, &mut quota);
             }
         }
     }
 
-    /// Gives an active task to a member that knows it, if that has not enough; whether it does.
+    /// Assigns an active task to a previous owner that is below quota. Returns whether it did.
     fn keep(&mut self, member: Option<usize>, task: Task<'a>, quota: &mut Quota) -> bool {
-        let member = member.filter(|member| quota.leaves_room(self.loads.of(*member)));
+        let member = member.filter(|member| quota.has_capacity(self.loads.of(*member)));
         if let Some(member) = member {
-            self.give_active(member, task, quota);
+            self.assign_active(member, task, quota);
         }
         member.is_some()
     }
 
-    fn give_active(
+    fn assign_active(
         &mut self,
         member: usize,
         (subtopology, partition): Task<'a>,
@@ -137,28 +137,29 @@ impl<'a> Assignment<'a> {
         }
         others.sort_unstable();
         for task in others.into_iter().rev() {
-            // No process is left that does not have it: there are fewer copies.
+            // If every process already has the task, the task gets fewer standbys.
             if let Some(member) = self.loads.least_loaded_without(task) {
-                self.give_standby(member, task);
+                self.assign_standby(member, task);
             }
         }
     }
 
-    /// The same for a standby task and a member that has its state.
+    /// Assigns a standby task to a previous owner that is below quota. Returns whether it did.
     fn keep_standby(&mut self, task: Task<'a>) -> bool {
         let may_take = |member: &usize| {
-            !self.loads.has_nearby(*member, task) && self.total.leaves_room(self.loads.of(*member))
+            !self.loads.process_has(*member, task)
+                && self.total.has_capacity(self.loads.of(*member))
         };
         let active = self.previous.active.get(&task).copied().filter(may_take);
         let standby = self.previous.standby.get(&task).into_iter().flatten().copied();
         let member = active.or_else(|| self.loads.least_loaded(standby.filter(may_take)));
         if let Some(member) = member {
-            self.give_standby(member, task);
+            self.assign_standby(member, task);
         }
         member.is_some()
     }
 
-    fn give_standby(&mut self, member: usize, (subtopology, partition): Task<'a>) {
+    fn assign_standby(&mut self, member: usize, (subtopology, partition): Task<'a>) {
         let load = self.loads.add(member, (subtopology, partition));
         self.total.note(load);
         let tasks = &mut self.targets[member].standby;

@@ -1,4 +1,4 @@
-//! Who may commit and fetch offsets.
+//! Member validation for offset commits and fetches.
 
 use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 use barnabas_wire::api::txn_offset_commit::TxnOffsetCommitRequest;
@@ -10,7 +10,7 @@ use crate::error::GroupError;
 const MEMBER_EPOCH_SINCE: i16 = 9;
 
 impl Group {
-    /// Whether an OffsetCommit in `version` is accepted.
+    /// Validates the member and epoch of an OffsetCommit.
     pub(crate) fn check_commit(
         &self,
         request: &OffsetCommitRequest,
@@ -31,7 +31,7 @@ impl Group {
         self.check_epoch(member, epoch, partitions)
     }
 
-    /// Whether a TxnOffsetCommit is accepted. Old clients do not say who they are.
+    /// Validates a TxnOffsetCommit. Old clients send no member id.
     pub(crate) fn check_transactional_commit(
         &self,
         request: &TxnOffsetCommitRequest,
@@ -50,7 +50,7 @@ impl Group {
         checked.map_err(|_| GroupError::IllegalGeneration)
     }
 
-    /// Whether an OffsetFetch of a member is answered; others do not say who they are.
+    /// Validates an OffsetFetch. Non-members send no member id and are always allowed.
     pub(crate) fn check_fetch(
         &self,
         member_id: Option<&str>,
@@ -64,21 +64,21 @@ impl Group {
         if member.current.epoch == epoch { Ok(()) } else { Err(GroupError::StaleMemberEpoch) }
     }
 
-    /// A member may be behind: the epoch in which it got a task is enough to commit offsets of what
-    /// the task reads.
+    /// Accepts an older member epoch if it is at least the assignment epoch of every task that
+    /// reads the partitions.
     fn check_epoch<'a>(
         &self,
         member: &Member,
         epoch: i32,
         mut partitions: impl Iterator<Item = (&'a str, i32)>,
     ) -> Result<(), GroupError> {
-        let has_since = |(topic, partition): (&str, i32)| {
+        let was_assigned = |(topic, partition): (&str, i32)| {
             let subtopology = self.subtopology_of(topic);
             let since = subtopology.and_then(|id| member.current.epoch_of(id, partition));
             since.is_some_and(|since| epoch >= since)
         };
         let is_current = epoch == member.current.epoch;
-        if is_current || (epoch < member.current.epoch && partitions.all(has_since)) {
+        if is_current || (epoch < member.current.epoch && partitions.all(was_assigned)) {
             return Ok(());
         }
         Err(GroupError::StaleMemberEpoch)

@@ -1,4 +1,4 @@
-//! How a group looks from outside.
+//! StreamsGroupDescribe and ListGroups for streams groups.
 
 use std::sync::Arc;
 
@@ -15,15 +15,15 @@ use crate::cluster::Cluster;
 use crate::record::StreamsTopology;
 use crate::tasks::{Roles, Tasks, without_epochs};
 
-/// The name of this kind of group, and of its protocol.
+/// The group type name, also used as the protocol type.
 pub(crate) const GROUP_TYPE: &str = "streams";
 
 impl Group {
     pub(crate) fn describe(&self, cluster: &dyn Cluster) -> DescribedGroup {
         let topology = self.topology.as_ref().map(|topology| {
-            // After a fail-over, nobody may have asked for them yet.
+            // After a failover the topics may not have been resolved yet.
             let topics = self.topics.clone().or_else(|| {
-                let topics = Topics::look(topology, cluster);
+                let topics = Topics::resolve(topology, cluster);
                 topics.ok().map(Arc::new)
             });
             describe_topology(topology, topics.as_deref().filter(|topics| topics.is_ready()))

@@ -1,5 +1,5 @@
-//! Interactive queries: members learn from each other where users can ask for the state of a
-//! partition (`EndpointToPartitionsManager`).
+//! Maps interactive query endpoints to the partitions that they serve
+//! (`EndpointToPartitionsManager`).
 
 use std::collections::BTreeMap;
 
@@ -8,23 +8,23 @@ use barnabas_wire::api::streams_group_heartbeat::{
     TopicPartition,
 };
 
-use super::{Group, Member, Plan, topics};
+use super::{Group, GroupUpdate, Member, topics};
 use crate::cluster::Cluster;
+use crate::context::GroupContext;
 use crate::record::StreamsTopology;
-use crate::surroundings::Surroundings;
 use crate::tasks::{OwnedTasks, Roles, Tasks};
 
 impl Group {
-    /// Adds to the response where the partitions are, unless the member knows that already.
+    /// Adds the endpoint mapping to the response, unless the member's copy is current.
     pub(super) fn add_endpoints(
         &self,
         member: &Member,
         (request, topology): (&StreamsGroupHeartbeatRequest, &StreamsTopology),
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
         response: &mut StreamsGroupHeartbeatResponse,
-        plan: &Plan,
+        changes: &GroupUpdate,
     ) {
-        let epoch = self.endpoints_epoch + i32::from(plan.moves_endpoints);
+        let epoch = self.endpoints_epoch + i32::from(changes.endpoints_changed);
         response.endpoint_information_epoch = epoch;
         if epoch == request.endpoint_information_epoch {
             return;
@@ -33,15 +33,15 @@ impl Group {
         let endpoints = tasks_by_endpoint(others.chain([member]));
         let endpoints = endpoints.into_iter().map(|((host, port), tasks)| EndpointToPartitions {
             user_endpoint: Endpoint { host: host.to_owned(), port },
-            active_partitions: partitions(&tasks.active, topology, surroundings.cluster),
-            standby_partitions: partitions(&tasks.standby, topology, surroundings.cluster),
+            active_partitions: partitions(&tasks.active, topology, context.cluster),
+            standby_partitions: partitions(&tasks.standby, topology, context.cluster),
         });
         response.partitions_by_user_endpoint = Some(endpoints.collect());
     }
 }
 
-/// The threads of a process are members with the same endpoint. Clients keep only one entry for
-/// each, so that it needs the tasks of all.
+/// Merges tasks by endpoint. The threads of a process share an endpoint, and clients keep only one
+/// entry per endpoint.
 fn tasks_by_endpoint<'a>(
     members: impl Iterator<Item = &'a Member>,
 ) -> BTreeMap<(&'a str, u16), Roles<Tasks>> {
@@ -61,7 +61,8 @@ fn add(tasks: &mut Tasks, owned: &OwnedTasks) {
     }
 }
 
-/// What the tasks read. Not every topic has a partition for each task of its subtopology.
+/// The input partitions of `tasks`. A topic may have fewer partitions than its subtopology has
+/// tasks.
 fn partitions(
     tasks: &Tasks,
     topology: &StreamsTopology,

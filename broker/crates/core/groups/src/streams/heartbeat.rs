@@ -1,4 +1,4 @@
-//! StreamsGroupHeartbeat of a member that joins or stays.
+//! StreamsGroupHeartbeat for joining and existing members.
 
 use std::sync::Arc;
 
@@ -6,87 +6,87 @@ use barnabas_wire::api::streams_group_heartbeat::{
     Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, Topology,
 };
 
-use super::request::JOINS;
+use super::request::JOIN_EPOCH;
 use super::status::Code;
 use super::target::Delay;
 use super::topics::Topics;
-use super::{Group, Member, NOT_VALIDATED, Plan, in_order};
+use super::{Group, GroupUpdate, Member, NOT_VALIDATED, in_order};
 use crate::config::Config;
+use crate::context::GroupContext;
 use crate::error::GroupError;
+use crate::output::Client;
 use crate::record::{AssignmentConfig, StreamsEpoch, StreamsRecord, StreamsTopology};
-use crate::step::Client;
-use crate::surroundings::Surroundings;
 use crate::tasks::{CurrentTasks, OwnedTasks, Roles, Tasks, from_wire, to_wire, without_epochs};
 
-/// The only config that the assignor obeys.
+/// The only assignor config.
 const STANDBYS: &str = "num.standby.replicas";
 
-/// A StreamsGroupHeartbeat and what comes with it.
+/// A StreamsGroupHeartbeat request with its context.
 #[derive(Clone, Copy)]
-pub(crate) struct Beat<'a> {
+pub(crate) struct HeartbeatInput<'a> {
     pub(crate) request: &'a StreamsGroupHeartbeatRequest,
     pub(crate) client: &'a Client,
-    /// The group still waits for its first members.
+    /// Whether the initial rebalance delay is still running.
     pub(crate) is_waiting: bool,
 }
 
 impl Group {
-    /// Brings a member closer to its assignment. Returns it as it is afterwards, and its answer.
+    /// Advances the member's reconciliation. Returns the updated member and the response.
     pub(crate) fn heartbeat(
         &self,
-        beat: Beat<'_>,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        heartbeat: HeartbeatInput<'_>,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> Result<(Member, StreamsGroupHeartbeatResponse), GroupError> {
-        let request = beat.request;
+        let request = heartbeat.request;
         let owned = owned(request);
-        let before = self.find_or_create(request, owned.as_ref(), surroundings.config)?;
-        let mut member = updated(&before, beat);
+        let before = self.find_or_create(request, owned.as_ref(), context.config)?;
+        let mut member = updated(&before, heartbeat);
         let is_new = !self.members.contains_key(&member.id);
         let has_changed = is_new || member.description != before.description;
         if has_changed {
             let description = Some(member.description.clone());
-            plan.records.push(StreamsRecord::Member(member.id.clone(), description));
+            changes.records.push(StreamsRecord::Member(member.id.clone(), description));
         }
-        let topology = self.settle_topology(request.topology.as_ref(), plan)?;
-        let topics = self.look_at_topics(&topology, surroundings, plan)?;
+        let topology = self.get_or_init_topology(request.topology.as_ref(), changes)?;
+        let topics = self.resolve_topics(&topology, context, changes)?;
         check_tasks(owned.as_ref(), &topics)?;
-        let standbys = self.standbys(surroundings);
-        let epoch = self.next_epoch(has_changed, (&topology, &topics), standbys, plan);
-        let delay = self.delay(epoch, beat.is_waiting, surroundings);
+        let standbys = self.standbys(context);
+        let epoch = self.next_epoch(has_changed, (&topology, &topics), standbys, changes);
+        let delay = self.delay(epoch, heartbeat.is_waiting, context);
         let target = match delay {
             None if epoch > self.target_epoch => {
-                self.assign(Some(&member), epoch, &topics, surroundings, plan)
+                self.assign(Some(&member), epoch, &topics, context, changes)
             }
-            _ => self.last_target(&member.id, beat.is_waiting),
+            _ => self.last_target(&member.id, heartbeat.is_waiting),
         };
         if !member.current.has_reached(target.epoch) {
             let current = self.reconcile(&member, &target, owned.as_ref())?;
             if current != member.current {
                 let record = StreamsRecord::Current(member.id.clone(), Some(current.clone()));
-                plan.records.push(record);
+                changes.records.push(record);
                 member.current = current;
             }
         }
         if request.shutdown_application {
-            plan.shutdown_requested_by = Some(member.id.clone());
+            changes.shutdown_requested_by = Some(member.id.clone());
         }
-        let mut response = self.response(&member, surroundings);
+        let mut response = self.response(&member, context);
         let reported = (request, owned.as_ref());
-        plan.moves_endpoints = add_tasks(&before, &member, reported, &mut response);
-        self.add_endpoints(&member, (request, &topology), surroundings, &mut response, plan);
-        response.status = Some(self.status(&member, (&topology, &topics), delay, plan));
+        changes.endpoints_changed = add_tasks(&before, &member, reported, &mut response);
+        self.add_endpoints(&member, (request, &topology), context, &mut response, changes);
+        response.status = Some(self.status(&member, (&topology, &topics), delay, changes));
         Ok((member, response))
     }
 
-    /// The member that sends a request: a new one if it joins.
+    /// Looks up the sender of a request, creating the member if it is joining.
     fn find_or_create(
         &self,
         request: &StreamsGroupHeartbeatRequest,
         owned: Option<&Roles<Tasks>>,
         config: &Config,
     ) -> Result<Member, GroupError> {
-        let joins = request.member_epoch == JOINS;
+        let joins = request.member_epoch == JOIN_EPOCH;
         match self.members.get(&request.member_id) {
             Some(member) => {
                 check_epoch(&member.current, request.member_epoch, owned)?;
@@ -100,11 +100,11 @@ impl Group {
         }
     }
 
-    /// The topology of the group. It is that of its first member, and stays.
-    fn settle_topology(
+    /// Returns the group's topology, which the first member sets and which cannot change.
+    fn get_or_init_topology(
         &self,
         sent: Option<&Topology>,
-        plan: &mut Plan,
+        changes: &mut GroupUpdate,
     ) -> Result<Arc<StreamsTopology>, GroupError> {
         let sent = sent.map(|topology| {
             let Topology { epoch, subtopologies } = topology.clone();
@@ -112,49 +112,50 @@ impl Group {
         });
         match (&self.topology, sent) {
             (Some(known), Some(sent)) if known.epoch <= sent.epoch && **known != sent => {
-                let reason = "the group has another topology, which cannot change: use another \
-                              application.id, or delete the group when it is empty";
+                let reason = "the topology of a group cannot be changed: use another \
+                     application.id, or delete the group when it is empty";
                 Err(GroupError::InvalidStreamsHeartbeat(reason))
             }
             (Some(known), _) => Ok(Arc::clone(known)),
             (None, Some(sent)) => {
-                plan.records.push(StreamsRecord::Topology(Some(sent.clone())));
+                changes.records.push(StreamsRecord::Topology(Some(sent.clone())));
                 Ok(Arc::new(sent))
             }
-            // The log has lost it: a member that joins again brings it back.
+            // The topology is missing from the log. Fence the member so that it rejoins and resends
+            // it.
             (None, None) => Err(GroupError::FencedMemberEpoch),
         }
     }
 
-    /// The topics of the application. They are looked at again when topics have changed.
-    fn look_at_topics(
+    /// Returns the application's topics, resolving them again if topic metadata has changed.
+    fn resolve_topics(
         &self,
         topology: &StreamsTopology,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
     ) -> Result<Arc<Topics>, GroupError> {
-        let version = surroundings.cluster.topics_version();
+        let version = context.cluster.topics_version();
         if let Some(topics) = self.topics.as_ref().filter(|topics| topics.version == version) {
             return Ok(Arc::clone(topics));
         }
-        let topics = Arc::new(Topics::look(topology, surroundings.cluster)?);
-        plan.topics = Some(Arc::clone(&topics));
+        let topics = Arc::new(Topics::resolve(topology, context.cluster)?);
+        changes.topics = Some(Arc::clone(&topics));
         Ok(topics)
     }
 
-    /// How many standby tasks each task with a state is to have.
-    pub(super) fn standbys(&self, surroundings: Surroundings<'_>) -> i32 {
-        let standbys = self.config(surroundings, "streams.num.standby.replicas");
-        standbys.unwrap_or(surroundings.config.streams.num_standby_replicas).max(0)
+    /// The number of standby replicas per stateful task.
+    pub(super) fn standbys(&self, context: GroupContext<'_>) -> i32 {
+        let standbys = self.config(context, "streams.num.standby.replicas");
+        standbys.unwrap_or(context.config.streams.num_standby_replicas).max(0)
     }
 
-    /// The epoch of the group: a new one if members, topics or configs have changed.
+    /// Returns the group epoch, bumped if members, topics or configs have changed.
     fn next_epoch(
         &self,
         member_has_changed: bool,
         (topology, topics): (&StreamsTopology, &Topics),
         standbys: i32,
-        plan: &mut Plan,
+        changes: &mut GroupUpdate,
     ) -> i32 {
         let validated = if topics.is_ready() { topology.epoch } else { NOT_VALIDATED };
         let configs =
@@ -167,7 +168,7 @@ impl Group {
             return self.epoch;
         }
         let epoch = self.epoch.saturating_add(1);
-        plan.records.push(StreamsRecord::Group(Some(StreamsEpoch {
+        changes.records.push(StreamsRecord::Group(Some(StreamsEpoch {
             epoch,
             metadata_hash: topics.hash,
             validated_topology_epoch: validated,
@@ -179,14 +180,14 @@ impl Group {
     fn response(
         &self,
         member: &Member,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> StreamsGroupHeartbeatResponse {
-        let interval_ms = self.config(surroundings, "streams.heartbeat.interval.ms");
+        let interval_ms = self.config(context, "streams.heartbeat.interval.ms");
         StreamsGroupHeartbeatResponse {
             member_id: member.id.clone(),
             member_epoch: member.current.epoch,
             heartbeat_interval_ms: interval_ms
-                .unwrap_or(surroundings.config.streams.heartbeat_interval_ms),
+                .unwrap_or(context.config.streams.heartbeat_interval_ms),
             ..StreamsGroupHeartbeatResponse::default()
         }
     }
@@ -196,7 +197,7 @@ impl Group {
         member: &Member,
         (topology, topics): (&StreamsTopology, &Topics),
         delay: Option<Delay>,
-        plan: &Plan,
+        changes: &GroupUpdate,
     ) -> Vec<Status> {
         let (own, common) = (member.description.topology_epoch, topology.epoch);
         let stale = (own < common).then(|| {
@@ -204,11 +205,11 @@ impl Group {
                 "The member's topology epoch {own} is behind the group's topology epoch {common}."
             ))
         });
-        // Clients that hear of a delay stop working, also on the tasks that they keep.
+        // A client that receives this status stops processing, even the tasks that it keeps.
         let delay = delay.filter(|_| member.current.assigned.is_empty());
         let delayed = delay.map(|delay| Code::AssignmentDelayed.with(delay.reason()));
         let requested_by = self.shutdown_requested_by.as_ref();
-        let shutdown = requested_by.or(plan.shutdown_requested_by.as_ref()).map(|id| {
+        let shutdown = requested_by.or(changes.shutdown_requested_by.as_ref()).map(|id| {
             Code::ShutdownApplication.with(format!(
                 "Streams group member {id} encountered a fatal error and requested a shutdown for \
                  the entire application."
@@ -218,8 +219,8 @@ impl Group {
     }
 }
 
-/// A member has to know its epoch. The answer with that epoch may have been lost, so the previous
-/// epoch is accepted from a member that owns only tasks that are still assigned to it.
+/// Validates the member epoch. Because the last response may have been lost, the previous epoch is
+/// accepted if the member owns only tasks that are still assigned to it.
 fn check_epoch(
     current: &CurrentTasks,
     epoch: i32,
@@ -234,15 +235,15 @@ fn check_epoch(
         });
         within.each().into_iter().all(|is_within| *is_within)
     };
-    let has_missed_one =
+    let missed_response =
         epoch < current.epoch && epoch == current.previous_epoch && owned.is_some_and(is_assigned);
-    if epoch == JOINS || epoch == current.epoch || has_missed_one {
+    if epoch == JOIN_EPOCH || epoch == current.epoch || missed_response {
         return Ok(());
     }
     Err(GroupError::FencedMemberEpoch)
 }
 
-/// Refuses tasks that the application does not have.
+/// Rejects tasks that are not in the topology.
 fn check_tasks(owned: Option<&Roles<Tasks>>, topics: &Topics) -> Result<(), GroupError> {
     if !topics.is_ready() {
         return Ok(());
@@ -255,10 +256,12 @@ fn check_tasks(owned: Option<&Roles<Tasks>>, topics: &Topics) -> Result<(), Grou
     if exist {
         return Ok(());
     }
-    Err(GroupError::InvalidStreamsHeartbeat("the topology does not have all tasks of the member"))
+    Err(GroupError::InvalidStreamsHeartbeat(
+        "the member reported tasks that are not in the topology",
+    ))
 }
 
-/// The tasks that a member says it has.
+/// The tasks that a member reports as owned.
 fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Roles<Tasks>> {
     Some(Roles {
         active: from_wire(request.active_tasks.as_deref()?),
@@ -267,9 +270,9 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Roles<Tasks>> {
     })
 }
 
-/// Adds a member's tasks to the response when they have changed, when it has forgotten them, and
-/// when it says that it has others: an answer may have been lost. Returns whether the other members
-/// have to know where the tasks are.
+/// Adds the member's tasks to the response if they changed, if the member is joining, or if it
+/// reports different tasks (a response may have been lost). Returns whether the endpoint mapping
+/// changed.
 fn add_tasks(
     before: &Member,
     member: &Member,
@@ -277,7 +280,7 @@ fn add_tasks(
     response: &mut StreamsGroupHeartbeatResponse,
 ) -> bool {
     let assigned = &member.current.assigned;
-    let has_changed = request.member_epoch == JOINS || *assigned != before.current.assigned;
+    let has_changed = request.member_epoch == JOIN_EPOCH || *assigned != before.current.assigned;
     if !has_changed && owned.is_none_or(|owned| *owned == assigned.map(without_epochs)) {
         return false;
     }
@@ -288,9 +291,9 @@ fn add_tasks(
     has_changed && member.description.user_endpoint.is_some()
 }
 
-/// The member with what it says now.
-fn updated(member: &Member, beat: Beat<'_>) -> Member {
-    let Beat { request, client, .. } = beat;
+/// Returns the member with the fields of the request applied.
+fn updated(member: &Member, heartbeat: HeartbeatInput<'_>) -> Member {
+    let HeartbeatInput { request, client, .. } = heartbeat;
     let mut updated = member.clone();
     let description = &mut updated.description;
     description.client_id.clone_from(&client.id);

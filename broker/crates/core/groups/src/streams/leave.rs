@@ -1,27 +1,27 @@
-//! Members that leave, or are removed because nothing was heard of them.
+//! Removal of members that leave or time out.
 
 use std::collections::BTreeSet;
 
-use super::{Group, Plan};
+use super::{Group, GroupUpdate};
 use crate::record::{StreamsEpoch, StreamsRecord};
 
 impl Group {
-    /// Removes a member, if it is there; the next heartbeats share what it had.
-    pub(crate) fn remove_member(&self, id: &str) -> Plan {
-        let mut plan = Plan::default();
-        let Some(member) = self.members.get(id) else { return plan };
-        plan.records.extend(tombstones(id));
-        plan.records.push(StreamsRecord::Group(Some(StreamsEpoch {
+    /// Removes a member, if present. Later heartbeats reassign its tasks.
+    pub(crate) fn remove_member(&self, id: &str) -> GroupUpdate {
+        let mut changes = GroupUpdate::default();
+        let Some(member) = self.members.get(id) else { return changes };
+        changes.records.extend(tombstones(id));
+        changes.records.push(StreamsRecord::Group(Some(StreamsEpoch {
             epoch: self.epoch.saturating_add(1),
             metadata_hash: self.metadata_hash,
             validated_topology_epoch: self.validated_topology_epoch,
             last_assignment_configs: Some(self.assignment_configs.clone()),
         })));
-        plan.moves_endpoints = member.description.user_endpoint.is_some();
-        plan
+        changes.endpoints_changed = member.description.user_endpoint.is_some();
+        changes
     }
 
-    /// Takes the group out of the log.
+    /// The tombstones that delete the group.
     pub(crate) fn tombstones(&self) -> Vec<StreamsRecord> {
         let members: BTreeSet<&String> = self.members.keys().chain(self.targets.keys()).collect();
         let mut records: Vec<StreamsRecord> =
@@ -35,8 +35,8 @@ impl Group {
     }
 }
 
-impl Plan {
-    /// The member that leaves asks all others to stop.
+impl GroupUpdate {
+    /// Records that a leaving member requested an application shutdown.
     pub(crate) fn request_shutdown(&mut self, member: &str) {
         self.shutdown_requested_by = Some(member.to_owned());
     }

@@ -1,4 +1,4 @@
-//! One member.
+//! A member of a streams group.
 
 use crate::record::StreamsMember;
 use crate::tasks::CurrentTasks;
@@ -11,7 +11,7 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// A member that has said nothing yet.
+    /// Creates a member with default metadata.
     pub(super) fn new(id: &str) -> Self {
         let description = StreamsMember::default();
         Self { id: id.to_owned(), description, current: CurrentTasks::default() }

@@ -1,59 +1,59 @@
-//! How a member gets to its target assignment (`CurrentAssignmentBuilder`): it gives up what it is
-//! not to keep, then it enters the new epoch, and gets what is free. What is not free yet it gets
-//! later.
+//! Reconciles a member with its target assignment (`CurrentAssignmentBuilder`). The member first
+//! revokes tasks, then moves to the new epoch and receives the free tasks. It receives the rest as
+//! other members release them.
 //!
-//! Only one member works on an active task. A process keeps the state of a task in one directory:
-//! so only one of its members has the task, in whatever role.
+//! An active task has one owner. A process has one state directory per task, so at most one of its
+//! members may own the task, in any role.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::target::Target;
+use super::target::MemberTarget;
 use super::{Group, Member};
 use crate::assignment::MemberState;
 use crate::error::GroupError;
 use crate::tasks::{CurrentTasks, OwnedTasks, Roles, Tasks};
 
-/// Tasks that other members have.
+/// Tasks owned by other members.
 #[derive(Default)]
 struct Taken<'a> {
-    /// Active ones.
+    /// Active tasks in any process.
     active: BTreeSet<(&'a str, i32)>,
-    /// Those in the same process.
-    nearby: BTreeSet<(&'a str, i32)>,
+    /// Tasks of any role in the same process.
+    same_process: BTreeSet<(&'a str, i32)>,
 }
 
 impl Group {
-    /// The next current assignment of a member; `owned` are the tasks that it says it has.
+    /// Computes the member's next assignment. `owned` is the set of tasks that it reports.
     pub(super) fn reconcile(
         &self,
         member: &Member,
-        target: &Target,
+        target: &MemberTarget,
         owned: Option<&Roles<Tasks>>,
     ) -> Result<CurrentTasks, GroupError> {
         let current = &member.current;
         match current.state {
             MemberState::Stable if current.epoch == target.epoch => Ok(current.clone()),
-            MemberState::UnrevokedPartitions if has_any(owned, &current.revoking) => {
+            MemberState::UnrevokedPartitions if owns_any(owned, &current.revoking) => {
                 Ok(current.clone())
             }
-            // It has given up what it had to. It may have to give up more, for a later target.
+            // The revocation is complete, but a newer target may require another.
             MemberState::UnrevokedPartitions => {
-                Ok(self.follow(member, current.epoch + 1, target, owned))
+                Ok(self.next_assignment(member, current.epoch + 1, target, owned))
             }
-            // The last assignment that it received is unknown: it has to begin anew.
+            // The member's last assignment is unknown, so it must rejoin without tasks.
             MemberState::Unknown(_) if !owned.is_some_and(Roles::is_empty) => {
                 Err(GroupError::FencedMemberEpoch)
             }
-            _ => Ok(self.follow(member, current.epoch, target, owned)),
+            _ => Ok(self.next_assignment(member, current.epoch, target, owned)),
         }
     }
 
-    /// `epoch` is that of the member while it still has tasks to give up.
-    fn follow(
+    /// `epoch` is the member epoch to use if tasks must still be revoked.
+    fn next_assignment(
         &self,
         member: &Member,
         epoch: i32,
-        target: &Target,
+        target: &MemberTarget,
         owned: Option<&Roles<Tasks>>,
     ) -> CurrentTasks {
         let current = &member.current;
@@ -61,20 +61,20 @@ impl Group {
         let revoking = Roles { active: active.1, standby: standby.1, warmup: warmup.1 };
         let mut assigned = Roles { active: active.0, standby: standby.0, warmup: warmup.0 };
         let previous_epoch = current.epoch;
-        if has_any(owned, &revoking) {
+        if owns_any(owned, &revoking) {
             let state = MemberState::UnrevokedPartitions;
             return CurrentTasks { epoch, previous_epoch, state, assigned, revoking };
         }
         let missing = assigned.zip_with(&target.tasks, missing);
         let mut state = MemberState::Stable;
         if missing.each().into_iter().any(|tasks| !tasks.is_empty()) {
-            let taken = self.taken_from(member);
-            let is_free = |task: &(&str, i32)| !taken.nearby.contains(task);
+            let taken = self.owned_by_others(member);
+            let is_free = |task: &(&str, i32)| !taken.same_process.contains(task);
             let may_process = |task: &(&str, i32)| is_free(task) && !taken.active.contains(task);
             let has_all = [
-                take(&mut assigned.active, &missing.active, target.epoch, may_process),
-                take(&mut assigned.standby, &missing.standby, 0, is_free),
-                take(&mut assigned.warmup, &missing.warmup, 0, is_free),
+                assign_free(&mut assigned.active, &missing.active, target.epoch, may_process),
+                assign_free(&mut assigned.standby, &missing.standby, 0, is_free),
+                assign_free(&mut assigned.warmup, &missing.warmup, 0, is_free),
             ];
             if has_all.contains(&false) {
                 state = MemberState::UnreleasedPartitions;
@@ -84,15 +84,15 @@ impl Group {
         CurrentTasks { epoch: target.epoch, previous_epoch, state, assigned, revoking }
     }
 
-    /// What the other members have, also what they are giving up.
-    fn taken_from(&self, member: &Member) -> Taken<'_> {
+    /// The tasks of the other members, including those pending revocation.
+    fn owned_by_others(&self, member: &Member) -> Taken<'_> {
         let mut taken = Taken::default();
         for other in self.members.values().filter(|other| other.id != member.id) {
-            let is_near = other.description.process_id == member.description.process_id;
+            let is_same_process = other.description.process_id == member.description.process_id;
             for owned in [&other.current.assigned, &other.current.revoking] {
                 taken.active.extend(tasks_of(&owned.active));
-                if is_near {
-                    taken.nearby.extend(owned.each().into_iter().flat_map(tasks_of));
+                if is_same_process {
+                    taken.same_process.extend(owned.each().into_iter().flat_map(tasks_of));
                 }
             }
         }
@@ -106,15 +106,15 @@ fn tasks_of(owned: &OwnedTasks) -> impl Iterator<Item = (&str, i32)> {
     })
 }
 
-/// Those that stay, and the others.
+/// Splits `owned` into the tasks in `target` and the rest.
 fn split(owned: &OwnedTasks, target: &Tasks) -> (OwnedTasks, OwnedTasks) {
     let (mut kept, mut others) = (OwnedTasks::new(), OwnedTasks::new());
     for (subtopology, partitions) in owned {
         let target = target.get(subtopology);
         let stays = |partition: &i32| target.is_some_and(|target| target.contains(partition));
-        let (staying, leaving): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
+        let (heartbeat_request, leaving): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
             partitions.iter().partition(|(partition, _)| stays(partition));
-        for (side, partitions) in [(&mut kept, staying), (&mut others, leaving)] {
+        for (side, partitions) in [(&mut kept, heartbeat_request), (&mut others, leaving)] {
             if !partitions.is_empty() {
                 side.insert(subtopology.clone(), partitions);
             }
@@ -123,7 +123,7 @@ fn split(owned: &OwnedTasks, target: &Tasks) -> (OwnedTasks, OwnedTasks) {
     (kept, others)
 }
 
-/// What a member is to have and has not.
+/// The target tasks that are not assigned yet.
 fn missing<'t>(assigned: &OwnedTasks, target: &'t Tasks) -> Vec<(&'t str, i32)> {
     let has = |subtopology: &String, partition: &i32| {
         assigned.get(subtopology).is_some_and(|partitions| partitions.contains_key(partition))
@@ -135,8 +135,8 @@ fn missing<'t>(assigned: &OwnedTasks, target: &'t Tasks) -> Vec<(&'t str, i32)> 
     missing.map(|(subtopology, partition)| (subtopology.as_str(), *partition)).collect()
 }
 
-/// Gives a member the tasks that are free; whether all are.
-fn take(
+/// Assigns the missing tasks that are free. Returns whether all were.
+fn assign_free(
     assigned: &mut OwnedTasks,
     missing: &[(&str, i32)],
     since: i32,
@@ -153,8 +153,8 @@ fn take(
     has_all
 }
 
-/// Whether a member still has any of the tasks: it does until it says otherwise.
-fn has_any(owned: Option<&Roles<Tasks>>, tasks: &Roles<OwnedTasks>) -> bool {
+/// Whether the member still owns any of `tasks`. Assumed if it reported nothing.
+fn owns_any(owned: Option<&Roles<Tasks>>, tasks: &Roles<OwnedTasks>) -> bool {
     let Some(owned) = owned else {
         return tasks.each().into_iter().any(|tasks| !tasks.is_empty());
     };

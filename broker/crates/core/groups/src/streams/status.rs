@@ -1,9 +1,8 @@
-//! What a heartbeat response says about the group besides the member's tasks
-//! (`StreamsGroupHeartbeatResponse.Status`).
+//! Group status entries in heartbeat responses (`StreamsGroupHeartbeatResponse.Status`).
 
 use barnabas_wire::api::streams_group_heartbeat::{Status, StreamsGroupHeartbeatResponse};
 
-/// What a status is about; its number is Kafka's.
+/// Kafka's status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i8)]
 pub(crate) enum Code {
@@ -21,7 +20,7 @@ impl Code {
     }
 }
 
-/// Adds to the status of missing internal topics why they are still missing.
+/// Appends `reason` to the status about missing internal topics.
 pub(crate) fn explain_missing(response: &mut StreamsGroupHeartbeatResponse, reason: &str) {
     let code = Code::MissingInternalTopics as i8;
     let mut status = response.status.iter_mut().flatten();

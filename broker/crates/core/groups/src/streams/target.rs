@@ -2,13 +2,13 @@
 
 use super::assignor::{self, Candidate};
 use super::topics::Topics;
-use super::{Group, Member, Plan};
+use super::{Group, GroupUpdate, Member};
+use crate::context::GroupContext;
 use crate::record::{StreamsRecord, TargetEpoch};
-use crate::surroundings::Surroundings;
 use crate::tasks::{Roles, Tasks};
 
-/// What a member is to have, and the epoch that this is for.
-pub(super) struct Target {
+/// A member's target tasks and their assignment epoch.
+pub(super) struct MemberTarget {
     pub(super) epoch: i32,
     pub(super) tasks: Roles<Tasks>,
 }
@@ -16,8 +16,8 @@ pub(super) struct Target {
 /// Why there is no new target assignment yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Delay {
-    /// More members may join a new group.
-    FirstMembers,
+    /// The initial rebalance delay is still running.
+    InitialRebalance,
     /// The last assignment is too recent.
     Interval,
 }
@@ -25,7 +25,7 @@ pub(super) enum Delay {
 impl Delay {
     pub(super) fn reason(self) -> &'static str {
         match self {
-            Self::FirstMembers => {
+            Self::InitialRebalance => {
                 "Assignment delayed due to the configured initial rebalance delay."
             }
             Self::Interval => "Assignment delayed due to the configured assignment interval.",
@@ -34,49 +34,50 @@ impl Delay {
 }
 
 impl Group {
-    /// Why the target assignment for an epoch has to wait. Members that come one after the other
-    /// share the next.
+    /// Returns the reason to defer the target assignment for `epoch`, if any. Deferring batches
+    /// joins.
     pub(super) fn delay(
         &self,
         epoch: i32,
         is_waiting: bool,
-        surroundings: Surroundings<'_>,
+        context: GroupContext<'_>,
     ) -> Option<Delay> {
         if is_waiting {
-            return Some(Delay::FirstMembers);
+            return Some(Delay::InitialRebalance);
         }
-        let interval_ms = self.config(surroundings, "streams.assignment.interval.ms");
-        let interval_ms = interval_ms.unwrap_or(surroundings.config.streams.assignment_interval_ms);
-        let is_recent = !surroundings.may_assign(self.target_since_ms, interval_ms);
+        let interval_ms = self.config(context, "streams.assignment.interval.ms");
+        let interval_ms = interval_ms.unwrap_or(context.config.streams.assignment_interval_ms);
+        let is_recent = !context.may_assign(self.target_since_ms, interval_ms);
         (epoch > self.target_epoch && is_recent).then_some(Delay::Interval)
     }
 
-    /// The target of a member in the last assignment: none while the first one is still to come.
-    pub(super) fn last_target(&self, member: &str, is_waiting: bool) -> Target {
+    /// The member's existing target. Empty during the initial rebalance delay.
+    pub(super) fn last_target(&self, member: &str, is_waiting: bool) -> MemberTarget {
         let target = self.targets.get(member).filter(|_| !is_waiting);
-        Target { epoch: self.target_epoch, tasks: target.cloned().unwrap_or_default() }
+        MemberTarget { epoch: self.target_epoch, tasks: target.cloned().unwrap_or_default() }
     }
 
-    /// The first members have had time to join: the tasks are assigned.
-    pub(crate) fn assign_first(&self, surroundings: Surroundings<'_>) -> Plan {
-        let mut plan = Plan::default();
+    /// Computes the first assignment after the initial rebalance delay.
+    pub(crate) fn assign_first(&self, context: GroupContext<'_>) -> GroupUpdate {
+        let mut changes = GroupUpdate::default();
         if let Some(topics) = self.topics.as_ref().filter(|_| self.epoch > self.target_epoch)
             && !self.is_empty()
         {
-            self.assign(None, self.epoch, topics, surroundings, &mut plan);
+            self.assign(None, self.epoch, topics, context, &mut changes);
         }
-        plan
+        changes
     }
 
-    /// Assigns the tasks for an epoch to all members, and to one as it is now. Returns its target.
+    /// Computes all targets for `epoch`, using the updated state of `changed`, and returns that
+    /// member's target.
     pub(super) fn assign(
         &self,
         changed: Option<&Member>,
         epoch: i32,
         topics: &Topics,
-        surroundings: Surroundings<'_>,
-        plan: &mut Plan,
-    ) -> Target {
+        context: GroupContext<'_>,
+        changes: &mut GroupUpdate,
+    ) -> MemberTarget {
         let is_other = |member: &&Member| changed.is_none_or(|changed| changed.id != member.id);
         let mut members: Vec<&Member> =
             self.members.values().filter(is_other).chain(changed).collect();
@@ -90,7 +91,7 @@ impl Group {
             })
             .collect();
         let targets = if topics.is_ready() {
-            assignor::assign(&candidates, &topics.tasks, self.standbys(surroundings))
+            assignor::assign(&candidates, &topics.tasks, self.standbys(context))
         } else {
             vec![Roles::default(); candidates.len()]
         };
@@ -100,12 +101,12 @@ impl Group {
                 own.clone_from(&target);
             }
             if self.targets.get(&member.id) != Some(&target) {
-                plan.records.push(StreamsRecord::Target(member.id.clone(), Some(target)));
+                changes.records.push(StreamsRecord::Target(member.id.clone(), Some(target)));
             }
         }
-        let assignment_timestamp = surroundings.wall_ms();
+        let assignment_timestamp = context.wall_ms();
         let complete = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
-        plan.records.push(StreamsRecord::TargetEpoch(Some(complete)));
-        Target { epoch, tasks: own }
+        changes.records.push(StreamsRecord::TargetEpoch(Some(complete)));
+        MemberTarget { epoch, tasks: own }
     }
 }

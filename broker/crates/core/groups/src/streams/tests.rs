@@ -9,30 +9,30 @@ use barnabas_wire::api::streams_group_heartbeat::{
     KeyValue, StreamsGroupHeartbeatRequest, Subtopology, TaskIds, TopicInfo, Topology,
 };
 
-use crate::bench::{Bench, GROUP, set_topics};
+use crate::fixture::{Fixture, GROUP, set_topics};
 use crate::{Client, Config, Step, StreamsConfig, StreamsHeartbeat};
 
 const REBALANCE_MS: i32 = 60_000;
 const CHANGELOG: &str = "app-n-changelog";
 
-/// A coordinator that assigns at once, with the topics of an application that counts words.
-fn start() -> Bench {
+/// Creates a coordinator without assignment delays and the topics of a word count application.
+fn start() -> Fixture {
     start_with_standbys(0)
 }
 
-fn start_with_standbys(num_standby_replicas: i32) -> Bench {
+fn start_with_standbys(num_standby_replicas: i32) -> Fixture {
     let streams = StreamsConfig {
         initial_rebalance_delay_ms: 0,
         assignment_interval_ms: 0,
         num_standby_replicas,
         ..StreamsConfig::default()
     };
-    let mut bench = Bench::with(Config { streams, ..Config::default() });
-    set_topics(&mut bench, 1, &[("words", 4), (CHANGELOG, 4)]);
-    bench
+    let mut fixture = Fixture::with(Config { streams, ..Config::default() });
+    set_topics(&mut fixture, 1, &[("words", 4), (CHANGELOG, 4)]);
+    fixture
 }
 
-/// Counts words: one subtopology, with a state.
+/// A word count topology with one stateful subtopology.
 fn topology() -> Topology {
     let config = KeyValue { key: "cleanup.policy".into(), value: "compact".into() };
     let changelog =
@@ -60,7 +60,7 @@ fn joining(member: &str) -> StreamsGroupHeartbeatRequest {
     }
 }
 
-fn staying(member: &str, member_epoch: i32) -> StreamsGroupHeartbeatRequest {
+fn heartbeat_request(member: &str, member_epoch: i32) -> StreamsGroupHeartbeatRequest {
     StreamsGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: member.into(),
@@ -69,38 +69,38 @@ fn staying(member: &str, member_epoch: i32) -> StreamsGroupHeartbeatRequest {
     }
 }
 
-fn send(bench: &mut Bench, request: &StreamsGroupHeartbeatRequest) -> StreamsHeartbeat {
+fn send(fixture: &mut Fixture, request: &StreamsGroupHeartbeatRequest) -> StreamsHeartbeat {
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 0 };
-    let now_ms = bench.now_ms;
-    if let Some(answer) = bench.coordinator.quiet_streams_heartbeat(request, &client, now_ms) {
-        return answer;
+    let now_ms = fixture.now_ms;
+    if let Some(result) = fixture.coordinator.quiet_streams_heartbeat(request, &client, now_ms) {
+        return result;
     }
     let mut step = Step::default();
-    let answer = bench.coordinator.streams_heartbeat(request, &client, now_ms, &mut step);
-    bench.take(step);
-    answer
+    let result = fixture.coordinator.streams_heartbeat(request, &client, now_ms, &mut step);
+    fixture.take(step);
+    result
 }
 
-fn error(bench: &mut Bench, request: &StreamsGroupHeartbeatRequest) -> ErrorCode {
-    send(bench, request).response.error_code
+fn error(fixture: &mut Fixture, request: &StreamsGroupHeartbeatRequest) -> ErrorCode {
+    send(fixture, request).response.error_code
 }
 
 /// The status codes in the response.
-fn status(answer: &StreamsHeartbeat) -> Vec<i8> {
-    answer.response.status.iter().flatten().map(|status| status.status_code).collect()
+fn status(result: &StreamsHeartbeat) -> Vec<i8> {
+    result.response.status.iter().flatten().map(|status| status.status_code).collect()
 }
 
-fn describe(bench: &Bench) -> DescribedGroup {
-    bench.coordinator.describe_streams_group(GROUP).expect("a streams group")
+fn describe(fixture: &Fixture) -> DescribedGroup {
+    fixture.coordinator.describe_streams_group(GROUP).expect("a streams group")
 }
 
-/// Another broker takes over, with the default configs.
-fn fail_over(bench: &mut Bench) {
-    bench.coordinator = bench.replayed();
-    set_topics(bench, 9, &[("words", 4), (CHANGELOG, 4)]);
+/// Simulates a failover to a coordinator with the default configs.
+fn fail_over(fixture: &mut Fixture) {
+    fixture.coordinator = fixture.replayed();
+    set_topics(fixture, 9, &[("words", 4), (CHANGELOG, 4)]);
     let mut step = Step::default();
-    bench.coordinator.loaded(bench.now_ms, &mut step);
-    bench.take(step);
+    fixture.coordinator.loaded(fixture.now_ms, &mut step);
+    fixture.take(step);
 }
 
 /// A thread of the application that follows the coordinator's instructions.
@@ -112,26 +112,26 @@ struct Thread {
 }
 
 impl Thread {
-    fn join(bench: &mut Bench, id: &'static str) -> Self {
+    fn join(fixture: &mut Fixture, id: &'static str) -> Self {
         let mut thread = Self { id, epoch: 0, active: Vec::new(), standby: Vec::new() };
-        thread.take(&send(bench, &joining(id)));
+        thread.take(&send(fixture, &joining(id)));
         thread
     }
 
-    fn beat(&mut self, bench: &mut Bench) -> StreamsHeartbeat {
+    fn heartbeat(&mut self, fixture: &mut Fixture) -> StreamsHeartbeat {
         let request = StreamsGroupHeartbeatRequest {
             active_tasks: Some(self.active.clone()),
             standby_tasks: Some(self.standby.clone()),
             warmup_tasks: Some(Vec::new()),
-            ..staying(self.id, self.epoch)
+            ..heartbeat_request(self.id, self.epoch)
         };
-        let answer = send(bench, &request);
-        self.take(&answer);
-        answer
+        let result = send(fixture, &request);
+        self.take(&result);
+        result
     }
 
-    fn take(&mut self, answer: &StreamsHeartbeat) {
-        let response = &answer.response;
+    fn take(&mut self, result: &StreamsHeartbeat) {
+        let response = &result.response;
         assert_eq!(response.error_code, ErrorCode::NONE, "{:?}", response.error_message);
         self.epoch = response.member_epoch;
         if let Some(active) = &response.active_tasks {
@@ -145,12 +145,12 @@ impl Thread {
     }
 }
 
-/// Heartbeats of all, until nothing changes any more.
-fn settle(bench: &mut Bench, threads: &mut [Thread]) {
+/// Sends heartbeats until the group is stable.
+fn settle(fixture: &mut Fixture, threads: &mut [Thread]) {
     for _ in 0..6 {
         for thread in &mut *threads {
-            thread.beat(bench);
+            thread.heartbeat(fixture);
         }
     }
-    assert_eq!(describe(bench).group_state, "Stable");
+    assert_eq!(describe(fixture).group_state, "Stable");
 }

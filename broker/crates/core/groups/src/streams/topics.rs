@@ -1,6 +1,5 @@
-//! The topics of an application (`InternalTopicManager`): which are missing, and how many
-//! partitions each internal one needs. Repartition topics carry records from one subtopology to
-//! another, and changelog topics keep the state of a subtopology.
+//! Resolves an application's topics (`InternalTopicManager`): finds missing topics and derives the
+//! partition counts of repartition and changelog topics.
 
 mod copartition;
 mod repartition;
@@ -17,27 +16,28 @@ use crate::error::GroupError;
 use crate::record::StreamsTopology;
 use crate::topics_hash::topics_hash;
 
-/// Lets the controller decide.
+/// Selects the controller's default replication factor.
 const DEFAULT_REPLICAS: i16 = -1;
-/// Tasks that an application may have.
+/// Maximum number of tasks per application.
 const TASKS_MAX: i64 = 100_000;
-/// Topics that a status names.
-const SHOWN: usize = 3;
+/// Maximum number of topics listed in a status message.
+const LISTED_MAX: usize = 3;
 
-/// The topics of an application at one time.
+/// An application's topics, resolved against one metadata snapshot.
 #[derive(Debug, Default)]
 pub(crate) struct Topics {
-    /// The cluster that was looked at, see [`Cluster::topics_version`].
+    /// The snapshot's [`Cluster::topics_version`].
     pub(super) version: i64,
-    /// Another number when one of the topics changes.
+    /// The hash of the topics' metadata.
     pub(super) hash: i64,
-    /// What keeps the tasks from being assigned.
+    /// The problem that prevents task assignment, if any.
     pub(super) problem: Option<Status>,
-    /// The internal topics that have to be made.
+    /// The internal topics to create.
     pub(super) missing: Vec<CreatableTopic>,
-    /// The tasks of each subtopology, unless source topics are missing or do not fit.
+    /// The tasks of each subtopology. Empty if source topics are missing or incorrectly
+    /// partitioned.
     pub(super) tasks: BTreeMap<String, SubtopologyTasks>,
-    /// How many partitions each internal topic has to have.
+    /// The required partition count of each internal topic.
     partitions: BTreeMap<String, i32>,
 }
 
@@ -45,26 +45,25 @@ pub(crate) struct Topics {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SubtopologyTasks {
     pub(super) count: i32,
-    /// They keep a state, of which there can be copies.
+    /// Whether the tasks have state stores and so can have standbys.
     pub(super) is_stateful: bool,
 }
 
-/// The partitions of topics: those that exist have as many as they have, the others as many as was
-/// decided.
+/// Partition counts: actual for existing topics, derived for the rest.
 struct PartitionCounts<'a> {
     cluster: &'a dyn Cluster,
     decided: BTreeMap<&'a str, i32>,
 }
 
-/// Why the tasks of an application are not known.
-enum Trouble {
-    /// Its topics do not fit: somebody has to change them.
+/// The reason that an application's tasks cannot be determined.
+enum ResolveError {
+    /// Topics are missing or incorrectly partitioned, which the user must fix.
     Topics(Status),
-    /// It makes no sense.
+    /// The topology is invalid.
     Topology(GroupError),
 }
 
-impl From<GroupError> for Trouble {
+impl From<GroupError> for ResolveError {
     fn from(error: GroupError) -> Self {
         Self::Topology(error)
     }
@@ -78,21 +77,22 @@ impl PartitionCounts<'_> {
 }
 
 impl Topics {
-    /// Looks at the topics that an application uses.
+    /// Resolves the topics of `topology`.
     ///
     /// # Errors
-    /// STREAMS_INVALID_TOPOLOGY: no topics would do.
-    pub(super) fn look(
+    ///
+    /// Fails with STREAMS_INVALID_TOPOLOGY if no set of topics could satisfy the topology.
+    pub(super) fn resolve(
         topology: &StreamsTopology,
         cluster: &dyn Cluster,
     ) -> Result<Self, GroupError> {
         let mut topics = Self::default();
         match topics.decide(topology, cluster) {
             Ok(()) => {}
-            Err(Trouble::Topics(status)) => {
+            Err(ResolveError::Topics(status)) => {
                 topics = Self { problem: Some(status), ..Self::default() };
             }
-            Err(Trouble::Topology(error)) => return Err(error),
+            Err(ResolveError::Topology(error)) => return Err(error),
         }
         topics.version = cluster.topics_version();
         let mut names = Counts::default();
@@ -101,35 +101,39 @@ impl Topics {
         Ok(topics)
     }
 
-    /// Whether there are all topics, so that tasks can be assigned.
+    /// Whether all required topics exist, so that tasks can be assigned.
     pub(super) fn is_ready(&self) -> bool {
         self.problem.is_none()
     }
 
-    /// How many partitions an internal topic has to have.
+    /// The required partition count of an internal topic.
     pub(super) fn partitions_of(&self, topic: &TopicInfo) -> i32 {
         self.partitions.get(&topic.name).copied().unwrap_or(topic.partitions)
     }
 
-    fn decide(&mut self, topology: &StreamsTopology, cluster: &dyn Cluster) -> Result<(), Trouble> {
+    fn decide(
+        &mut self,
+        topology: &StreamsTopology,
+        cluster: &dyn Cluster,
+    ) -> Result<(), ResolveError> {
         let subtopologies = &topology.subtopologies;
         check_sources(subtopologies, cluster)?;
         let mut counts = PartitionCounts { cluster, decided: BTreeMap::new() };
         counts.decided = repartition::partitions(subtopologies, &counts)?;
         copartition::enforce(subtopologies, &mut counts)?;
         for subtopology in subtopologies {
-            let most = sources(subtopology).filter_map(|topic| counts.of(topic)).max();
-            let most = most.filter(|most| *most > 0);
-            let most = most.ok_or(GroupError::InvalidTopology("a subtopology reads no topic"))?;
+            let max = sources(subtopology).filter_map(|topic| counts.of(topic)).max();
+            let max = max.filter(|max| *max > 0);
+            let max = max.ok_or(GroupError::InvalidTopology("a subtopology reads no topic"))?;
             let is_stateful = !subtopology.state_changelog_topics.is_empty();
-            let tasks = SubtopologyTasks { count: most, is_stateful };
+            let tasks = SubtopologyTasks { count: max, is_stateful };
             self.tasks.insert(subtopology.subtopology_id.clone(), tasks);
             for changelog in &subtopology.state_changelog_topics {
-                counts.decided.insert(&changelog.name, most);
+                counts.decided.insert(&changelog.name, max);
             }
         }
         if self.tasks.values().map(|tasks| i64::from(tasks.count)).sum::<i64>() > TASKS_MAX {
-            return Err(GroupError::InvalidTopology("it has more than 100000 tasks").into());
+            return Err(GroupError::InvalidTopology("more than 100000 tasks").into());
         }
         self.find_missing(subtopologies, &counts)?;
         let decided = counts.decided.iter().map(|(topic, count)| ((*topic).to_owned(), *count));
@@ -141,7 +145,7 @@ impl Topics {
         &mut self,
         subtopologies: &[Subtopology],
         counts: &PartitionCounts<'_>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ResolveError> {
         let mut missing = BTreeMap::new();
         for topic in subtopologies.iter().flat_map(internal) {
             let name = topic.name.as_str();
@@ -153,7 +157,9 @@ impl Topics {
                         "Existing topic {name} has different number of partitions: expected \
                          {expected}, found {found}"
                     );
-                    return Err(Trouble::Topics(Code::IncorrectlyPartitionedTopics.with(detail)));
+                    return Err(ResolveError::Topics(
+                        Code::IncorrectlyPartitionedTopics.with(detail),
+                    ));
                 }
                 Some(_) => {}
                 None => drop(missing.insert(name, creatable(topic, expected))),
@@ -161,7 +167,7 @@ impl Topics {
         }
         if !missing.is_empty() {
             let names: Vec<&str> = missing.keys().copied().collect();
-            let detail = format!("Internal topics are missing: {}", shown(&names));
+            let detail = format!("Internal topics are missing: {}", summarize(&names));
             self.problem = Some(Code::MissingInternalTopics.with(detail));
             self.missing = missing.into_values().collect();
         }
@@ -175,18 +181,18 @@ pub(super) fn sources(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
     subtopology.source_topics.iter().map(String::as_str).chain(internal)
 }
 
-/// The topics that a subtopology needs for itself.
+/// The repartition source and changelog topics of a subtopology.
 fn internal(subtopology: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
     subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics)
 }
 
-/// The topics that a subtopology reads, or keeps its state in.
+/// The source and changelog topics of a subtopology.
 fn used(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
     let changelogs = subtopology.state_changelog_topics.iter().map(|topic| topic.name.as_str());
     sources(subtopology).chain(changelogs)
 }
 
-fn check_sources(subtopologies: &[Subtopology], cluster: &dyn Cluster) -> Result<(), Trouble> {
+fn check_sources(subtopologies: &[Subtopology], cluster: &dyn Cluster) -> Result<(), ResolveError> {
     let sources = subtopologies.iter().flat_map(|it| &it.source_topics);
     let missing = sources.filter(|topic| cluster.topic_named(topic).is_none());
     let mut missing: Vec<&str> = missing.map(String::as_str).collect();
@@ -195,8 +201,8 @@ fn check_sources(subtopologies: &[Subtopology], cluster: &dyn Cluster) -> Result
     if missing.is_empty() {
         return Ok(());
     }
-    let detail = format!("Source topics {} are missing.", shown(&missing));
-    Err(Trouble::Topics(Code::MissingSourceTopics.with(detail)))
+    let detail = format!("Source topics {} are missing.", summarize(&missing));
+    Err(ResolveError::Topics(Code::MissingSourceTopics.with(detail)))
 }
 
 fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
@@ -214,10 +220,10 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
     }
 }
 
-/// Some of the topics, and how many more there are.
-fn shown(topics: &[&str]) -> String {
-    let names = topics[..topics.len().min(SHOWN)].join(", ");
-    match topics.len().saturating_sub(SHOWN) {
+/// Formats the first few topics and the number omitted.
+fn summarize(topics: &[&str]) -> String {
+    let names = topics[..topics.len().min(LISTED_MAX)].join(", ");
+    match topics.len().saturating_sub(LISTED_MAX) {
         0 => names,
         more => format!("{names} and {more} additional topics"),
     }

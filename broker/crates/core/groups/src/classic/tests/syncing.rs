@@ -3,117 +3,117 @@ use barnabas_wire::api::sync_group::SyncGroupRequest;
 use bytes::Bytes;
 
 use crate::Config;
-use crate::bench::{Bench, GROUP, REBALANCE_MS, SESSION_MS, join, sync};
+use crate::fixture::{Fixture, GROUP, REBALANCE_MS, SESSION_MS, join, sync};
 
 #[test]
-fn the_leaders_assignment_reaches_everybody_and_the_log() {
-    let mut bench = Bench::new();
-    let members = bench.stable(3);
+fn assignment_is_distributed_and_persisted() {
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(3);
     for member in &members {
-        let again = bench.sync_now(&sync(member, 1, &[]));
+        let again = fixture.sync_now(&sync(member, 1, &[]));
         assert_eq!(again.assignment, Bytes::from(format!("1:{member}")));
         assert_eq!(again.protocol_name.as_deref(), Some("range"));
     }
-    let described = bench.coordinator.describe_group(GROUP, 5);
+    let described = fixture.coordinator.describe_group(GROUP, 5);
     assert_eq!(described.group_state, "Stable");
     assert_eq!(described.protocol_data, "range");
-    assert_eq!(bench.replayed().describe_group(GROUP, 5), described);
+    assert_eq!(fixture.replayed().describe_group(GROUP, 5), described);
 }
 
 #[test]
-fn wrong_syncs_are_refused() {
-    let mut bench = Bench::new();
-    let members = bench.stable(1);
-    assert_eq!(bench.sync_now(&sync("ghost", 1, &[])).error_code, ErrorCode::UNKNOWN_MEMBER_ID);
-    let old = bench.sync_now(&sync(&members[0], 0, &[]));
+fn rejects_invalid_syncs() {
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(1);
+    assert_eq!(fixture.sync_now(&sync("ghost", 1, &[])).error_code, ErrorCode::UNKNOWN_MEMBER_ID);
+    let old = fixture.sync_now(&sync(&members[0], 0, &[]));
     assert_eq!(old.error_code, ErrorCode::ILLEGAL_GENERATION);
     let other =
         SyncGroupRequest { protocol_name: Some("other".into()), ..sync(&members[0], 1, &[]) };
-    assert_eq!(bench.sync_now(&other).error_code, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
-    bench.start_member();
-    let during = bench.sync_now(&sync(&members[0], 1, &[]));
+    assert_eq!(fixture.sync_now(&other).error_code, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+    fixture.start_member();
+    let during = fixture.sync_now(&sync(&members[0], 1, &[]));
     assert_eq!(during.error_code, ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
 #[test]
-fn members_that_wait_for_the_leader_join_again_when_somebody_comes() {
-    let mut bench = Bench::new();
-    let members = bench.stable(2);
-    bench.send_join(&join(&members[0]), 9);
-    bench.send_join(&join(&members[1]), 9);
-    let waiting = bench.send_sync(&sync(&members[1], 2, &[]));
-    bench.start_member();
-    let answer = bench.synced(waiting).unwrap();
-    assert_eq!(answer.error_code, ErrorCode::REBALANCE_IN_PROGRESS);
+fn new_member_fails_pending_syncs() {
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(2);
+    fixture.send_join(&join(&members[0]), 9);
+    fixture.send_join(&join(&members[1]), 9);
+    let waiting = fixture.send_sync(&sync(&members[1], 2, &[]));
+    fixture.start_member();
+    let response = fixture.synced(waiting).unwrap();
+    assert_eq!(response.error_code, ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
 #[test]
-fn who_does_not_sync_in_time_is_removed() {
-    let mut bench = Bench::new();
-    let members = bench.stable(2);
-    bench.send_join(&join(&members[0]), 9);
-    bench.send_join(&join(&members[1]), 9);
-    bench.send_sync(&sync(&members[1], 2, &[]));
+fn removes_members_that_do_not_sync_in_time() {
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(2);
+    fixture.send_join(&join(&members[0]), 9);
+    fixture.send_join(&join(&members[1]), 9);
+    fixture.send_sync(&sync(&members[1], 2, &[]));
     for _ in 0..(REBALANCE_MS / 5_000) {
-        bench.wait(5_000);
-        bench.heartbeat(&members[0], 2);
+        fixture.wait(5_000);
+        fixture.heartbeat(&members[0], 2);
     }
-    assert_eq!(bench.heartbeat(&members[0], 2), ErrorCode::UNKNOWN_MEMBER_ID);
-    assert_eq!(bench.heartbeat(&members[1], 2), ErrorCode::REBALANCE_IN_PROGRESS);
+    assert_eq!(fixture.heartbeat(&members[0], 2), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(fixture.heartbeat(&members[1], 2), ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
 #[test]
-fn heartbeats_are_good_before_the_first_sync() {
-    let mut bench = Bench::new();
-    let (member, _) = bench.start_member();
-    bench.wait(3_000);
-    assert_eq!(bench.state(), "CompletingRebalance");
-    assert_eq!(bench.heartbeat(&member, 1), ErrorCode::NONE);
-    assert_eq!(bench.heartbeat(&member, 0), ErrorCode::ILLEGAL_GENERATION);
-    assert_eq!(bench.heartbeat("ghost", 1), ErrorCode::UNKNOWN_MEMBER_ID);
+fn accepts_heartbeats_before_first_sync() {
+    let mut fixture = Fixture::new();
+    let (member, _) = fixture.start_member();
+    fixture.wait(3_000);
+    assert_eq!(fixture.state(), "CompletingRebalance");
+    assert_eq!(fixture.heartbeat(&member, 1), ErrorCode::NONE);
+    assert_eq!(fixture.heartbeat(&member, 0), ErrorCode::ILLEGAL_GENERATION);
+    assert_eq!(fixture.heartbeat("ghost", 1), ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]
 fn a_silent_member_is_removed_after_its_session_timeout() {
-    let mut bench = Bench::new();
-    let members = bench.stable(2);
-    bench.wait(i64::from(SESSION_MS) - 1);
-    assert_eq!(bench.heartbeat(&members[0], 1), ErrorCode::NONE);
-    bench.wait(1);
-    assert_eq!(bench.heartbeat(&members[1], 1), ErrorCode::UNKNOWN_MEMBER_ID);
-    assert_eq!(bench.heartbeat(&members[0], 1), ErrorCode::REBALANCE_IN_PROGRESS);
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(2);
+    fixture.wait(i64::from(SESSION_MS) - 1);
+    assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::NONE);
+    fixture.wait(1);
+    assert_eq!(fixture.heartbeat(&members[1], 1), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
 #[test]
 fn a_group_that_all_members_abandoned_is_empty() {
-    let mut bench = Bench::new();
-    bench.stable(2);
-    bench.wait(i64::from(SESSION_MS));
-    assert_eq!(bench.state(), "Empty");
-    let replayed = bench.replayed().describe_group(GROUP, 5);
-    assert_eq!(replayed, bench.coordinator.describe_group(GROUP, 5));
+    let mut fixture = Fixture::new();
+    fixture.stable(2);
+    fixture.wait(i64::from(SESSION_MS));
+    assert_eq!(fixture.state(), "Empty");
+    let replayed = fixture.replayed().describe_group(GROUP, 5);
+    assert_eq!(replayed, fixture.coordinator.describe_group(GROUP, 5));
 }
 
 #[test]
 fn a_group_too_large_for_its_record_does_not_become_stable() {
-    let mut bench = Bench::with(Config { record_max_bytes: 50, ..Config::default() });
-    let (member, _) = bench.start_member();
-    bench.wait(3_000);
-    let refused = bench.sync_now(&sync(&member, 1, std::slice::from_ref(&member)));
-    assert_eq!(refused.error_code, ErrorCode::UNKNOWN_SERVER_ERROR);
-    assert_eq!(bench.state(), "PreparingRebalance");
+    let mut fixture = Fixture::with(Config { record_max_bytes: 50, ..Config::default() });
+    let (member, _) = fixture.start_member();
+    fixture.wait(3_000);
+    let rejected = fixture.sync_now(&sync(&member, 1, std::slice::from_ref(&member)));
+    assert_eq!(rejected.error_code, ErrorCode::UNKNOWN_SERVER_ERROR);
+    assert_eq!(fixture.state(), "PreparingRebalance");
 }
 
 #[test]
-fn waiting_members_are_answered_when_the_coordinator_moves() {
-    let mut bench = Bench::new();
-    let members = bench.stable(2);
-    bench.send_join(&join(&members[0]), 9);
-    bench.send_join(&join(&members[1]), 9);
-    bench.send_sync(&sync(&members[1], 2, &[]));
-    let step = bench.coordinator.unload();
+fn unload_fails_pending_requests() {
+    let mut fixture = Fixture::new();
+    let members = fixture.stable(2);
+    fixture.send_join(&join(&members[0]), 9);
+    fixture.send_join(&join(&members[1]), 9);
+    fixture.send_sync(&sync(&members[1], 2, &[]));
+    let step = fixture.coordinator.unload();
     let [(_, crate::Reply::Sync(response))] = step.replies.as_slice() else {
-        panic!("one sync waits: {:?}", step.replies);
+        panic!("expected one SyncGroup reply: {:?}", step.replies);
     };
     assert_eq!(response.error_code, ErrorCode::NOT_COORDINATOR);
 }

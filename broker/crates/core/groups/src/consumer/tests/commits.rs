@@ -3,8 +3,8 @@ use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 
 use super::{Consumer, id, settle, start};
 use crate::Step;
-use crate::bench::{Bench, GROUP, commit};
 use crate::error::GroupError;
+use crate::fixture::{Fixture, GROUP, commit};
 
 /// An OffsetCommit for partition 0 of `t`.
 fn request(member: &str, epoch: i32) -> OffsetCommitRequest {
@@ -13,34 +13,34 @@ fn request(member: &str, epoch: i32) -> OffsetCommitRequest {
     request
 }
 
-fn commit_in(bench: &mut Bench, member: &str, epoch: i32, version: i16) -> ErrorCode {
-    bench.commit_in(&request(member, epoch), version)
+fn commit_in(fixture: &mut Fixture, member: &str, epoch: i32, version: i16) -> ErrorCode {
+    fixture.commit_in(&request(member, epoch), version)
 }
 
 #[test]
-fn a_member_commits_with_its_epoch_or_that_of_the_partition() {
-    let mut bench = start();
+fn commit_accepts_member_epoch_or_assignment_epoch() {
+    let mut fixture = start();
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
-    a.join(&mut bench);
+    a.join(&mut fixture);
     let first = a.epoch;
-    b.join(&mut bench);
-    settle(&mut bench, &mut [&mut a, &mut b]);
+    b.join(&mut fixture);
+    settle(&mut fixture, &mut [&mut a, &mut b]);
     assert!(a.epoch > first && a.partitions().contains(&0));
-    assert_eq!(commit_in(&mut bench, "a", a.epoch, 9), ErrorCode::NONE);
-    assert_eq!(commit_in(&mut bench, "a", first, 9), ErrorCode::NONE);
-    assert_eq!(commit_in(&mut bench, "a", first - 1, 9), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit_in(&mut bench, "a", a.epoch + 1, 9), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit_in(&mut bench, "b", first, 9), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit_in(&mut bench, "x", first, 9), ErrorCode::UNKNOWN_MEMBER_ID);
-    assert_eq!(commit_in(&mut bench, "a", a.epoch, 8), ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(commit_in(&mut fixture, "a", a.epoch, 9), ErrorCode::NONE);
+    assert_eq!(commit_in(&mut fixture, "a", first, 9), ErrorCode::NONE);
+    assert_eq!(commit_in(&mut fixture, "a", first - 1, 9), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit_in(&mut fixture, "a", a.epoch + 1, 9), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit_in(&mut fixture, "b", first, 9), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit_in(&mut fixture, "x", first, 9), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(commit_in(&mut fixture, "a", a.epoch, 8), ErrorCode::UNSUPPORTED_VERSION);
 }
 
 #[test]
-fn offsets_are_read_with_the_epoch_of_the_member_or_without_a_member() {
-    let mut bench = start();
+fn fetch_requires_current_epoch_from_members() {
+    let mut fixture = start();
     let mut a = Consumer::new("a");
-    a.join(&mut bench);
-    let check = |member, epoch| bench.coordinator.check_fetch(GROUP, member, epoch);
+    a.join(&mut fixture);
+    let check = |member, epoch| fixture.coordinator.check_fetch(GROUP, member, epoch);
     assert_eq!(check(None, -1), Ok(()));
     assert_eq!(check(Some("a"), a.epoch), Ok(()));
     assert_eq!(check(Some("a"), a.epoch + 1), Err(GroupError::StaleMemberEpoch));
@@ -49,16 +49,16 @@ fn offsets_are_read_with_the_epoch_of_the_member_or_without_a_member() {
 
 #[test]
 fn an_empty_group_is_deleted_with_its_offsets() {
-    let mut bench = start();
+    let mut fixture = start();
     let mut a = Consumer::new("a");
-    a.join(&mut bench);
-    commit_in(&mut bench, "a", a.epoch, 9);
+    a.join(&mut fixture);
+    commit_in(&mut fixture, "a", a.epoch, 9);
     let mut step = Step::default();
-    let early = bench.coordinator.delete_group(GROUP, &mut step);
+    let early = fixture.coordinator.delete_group(GROUP, &mut step);
     assert_eq!(early, Err(GroupError::NonEmptyGroup));
-    a.leave(&mut bench, -1);
-    assert_eq!(bench.coordinator.delete_group(GROUP, &mut step), Ok(()));
-    bench.take(step);
-    let replayed = bench.replayed();
+    a.leave(&mut fixture, -1);
+    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
+    fixture.take(step);
+    let replayed = fixture.replayed();
     assert_eq!((replayed.groups_len(), replayed.offsets_len()), (0, 0));
 }

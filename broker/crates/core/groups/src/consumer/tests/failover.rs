@@ -1,65 +1,65 @@
-//! Another broker becomes the coordinator: it knows what is in the log.
+//! Coordinator failover: the new coordinator restores its state from the log.
 
 use barnabas_wire::ErrorCode;
 
 use super::{Consumer, REBALANCE_MS, send, set_topics, settle, start};
 use crate::Step;
-use crate::bench::Bench;
+use crate::fixture::Fixture;
 
-fn move_coordinator(bench: &mut Bench) {
-    bench.coordinator = bench.replayed();
-    set_topics(bench, 1, &[("t", 4)]);
+fn move_coordinator(fixture: &mut Fixture) {
+    fixture.coordinator = fixture.replayed();
+    set_topics(fixture, 1, &[("t", 4)]);
     let mut step = Step::default();
-    bench.coordinator.loaded(bench.now_ms, &mut step);
-    bench.take(step);
+    fixture.coordinator.loaded(fixture.now_ms, &mut step);
+    fixture.take(step);
 }
 
 #[test]
-fn members_go_on_with_a_rebalance() {
-    let mut bench = start();
+fn rebalance_continues_after_failover() {
+    let mut fixture = start();
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
-    a.join(&mut bench);
-    b.join(&mut bench);
-    a.beat(&mut bench);
+    a.join(&mut fixture);
+    b.join(&mut fixture);
+    a.heartbeat(&mut fixture);
     let epoch = b.epoch;
-    move_coordinator(&mut bench);
-    settle(&mut bench, &mut [&mut a, &mut b]);
+    move_coordinator(&mut fixture);
+    settle(&mut fixture, &mut [&mut a, &mut b]);
     assert_eq!((a.partitions().len(), b.partitions().len()), (2, 2));
-    assert_eq!((a.epoch, b.epoch), (epoch, epoch), "nobody has to begin anew");
+    assert_eq!((a.epoch, b.epoch), (epoch, epoch), "no member should have to rejoin");
 }
 
 #[test]
-fn a_member_still_has_to_give_up_partitions_in_time() {
-    let mut bench = start();
+fn revocation_timeout_applies_after_failover() {
+    let mut fixture = start();
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
-    a.join(&mut bench);
-    b.join(&mut bench);
-    let stubborn = a.short();
-    send(&mut bench, &stubborn);
-    move_coordinator(&mut bench);
+    a.join(&mut fixture);
+    b.join(&mut fixture);
+    let unrevoked = a.short();
+    send(&mut fixture, &unrevoked);
+    move_coordinator(&mut fixture);
     for _ in 0..REBALANCE_MS / 10_000 {
-        assert_eq!(send(&mut bench, &stubborn).response.error_code, ErrorCode::NONE);
-        b.beat(&mut bench);
-        bench.wait(10_000);
+        assert_eq!(send(&mut fixture, &unrevoked).response.error_code, ErrorCode::NONE);
+        b.heartbeat(&mut fixture);
+        fixture.wait(10_000);
     }
-    assert_eq!(send(&mut bench, &stubborn).response.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
-    settle(&mut bench, &mut [&mut b]);
+    assert_eq!(send(&mut fixture, &unrevoked).response.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
+    settle(&mut fixture, &mut [&mut b]);
     assert_eq!(b.partitions().len(), 4);
 }
 
 #[test]
-fn a_static_member_that_is_away_has_a_whole_session_to_come_back() {
-    let mut bench = start();
-    let (mut a, mut b) = (Consumer::fixed("a", "one"), Consumer::new("b"));
-    a.join(&mut bench);
-    b.join(&mut bench);
-    settle(&mut bench, &mut [&mut a, &mut b]);
+fn failover_restarts_session_of_departed_static_member() {
+    let mut fixture = start();
+    let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new("b"));
+    a.join(&mut fixture);
+    b.join(&mut fixture);
+    settle(&mut fixture, &mut [&mut a, &mut b]);
     let before = a.partitions();
-    a.leave(&mut bench, -2);
-    bench.wait(40_000);
-    move_coordinator(&mut bench);
-    bench.wait(40_000);
-    let mut back = Consumer::fixed("c", "one");
-    assert_eq!(back.join(&mut bench).error_code, ErrorCode::NONE);
-    assert_eq!(back.partitions(), before);
+    a.leave(&mut fixture, -2);
+    fixture.wait(40_000);
+    move_coordinator(&mut fixture);
+    fixture.wait(40_000);
+    let mut rejoined = Consumer::new_static("c", "one");
+    assert_eq!(rejoined.join(&mut fixture).error_code, ErrorCode::NONE);
+    assert_eq!(rejoined.partitions(), before);
 }

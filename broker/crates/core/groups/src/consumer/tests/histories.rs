@@ -1,5 +1,5 @@
-//! Members that join, leave and miss answers in an order that a seed decides, while the topic grows
-//! and the coordinator moves.
+//! Property test: members join, leave and lose responses in random order while the topic gains
+//! partitions and the coordinator fails over.
 
 use std::sync::Arc;
 
@@ -10,15 +10,15 @@ use proptest::prelude::*;
 
 use super::{Consumer, Topics, check_log, describe, send};
 use crate::Step;
-use crate::bench::Bench;
+use crate::fixture::Fixture;
 
 const MEMBERS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
-    Beat(usize),
-    /// A heartbeat whose answer is lost.
-    Miss(usize),
+    Heartbeat(usize),
+    /// A heartbeat whose response is lost.
+    LostResponse(usize),
     Leave(usize),
     Extend,
     Restart,
@@ -26,45 +26,45 @@ enum Event {
 
 fn event() -> impl Strategy<Value = Event> {
     prop_oneof![
-        12 => (0..MEMBERS.len()).prop_map(Event::Beat),
-        2 => (0..MEMBERS.len()).prop_map(Event::Miss),
+        12 => (0..MEMBERS.len()).prop_map(Event::Heartbeat),
+        2 => (0..MEMBERS.len()).prop_map(Event::LostResponse),
         1 => (0..MEMBERS.len()).prop_map(Event::Leave),
         1 => Just(Event::Extend),
         1 => Just(Event::Restart),
     ]
 }
 
-struct World {
-    bench: Bench,
+struct Simulation {
+    fixture: Fixture,
     members: Vec<Consumer>,
-    /// Who did not hear the last answer: these say everything again.
+    /// Members that lost their last response and so send a full heartbeat next.
     missed: [bool; MEMBERS.len()],
     partitions: i32,
 }
 
-impl World {
+impl Simulation {
     fn new() -> Self {
         let members = MEMBERS.map(Consumer::new).into();
         let missed = [false; MEMBERS.len()];
-        let mut world = Self { bench: Bench::new(), members, missed, partitions: 4 };
-        world.publish();
-        world
+        let mut simulation = Self { fixture: Fixture::new(), members, missed, partitions: 4 };
+        simulation.publish();
+        simulation
     }
 
     fn publish(&mut self) {
         let (version, topics) = (i64::from(self.partitions), vec![("t", self.partitions)]);
-        self.bench.coordinator.set_cluster(Arc::new(Topics { version, topics }));
+        self.fixture.coordinator.set_cluster(Arc::new(Topics { version, topics }));
     }
 
     fn apply(&mut self, event: Event) {
         match event {
-            Event::Beat(index) => self.beat(index),
-            Event::Miss(index) => {
+            Event::Heartbeat(index) => self.heartbeat(index),
+            Event::LostResponse(index) => {
                 self.send(index);
                 self.missed[index] = true;
             }
             Event::Leave(index) => {
-                self.members[index].leave(&mut self.bench, -1);
+                self.members[index].leave(&mut self.fixture, -1);
                 self.members[index].abandon();
             }
             Event::Extend => {
@@ -72,24 +72,24 @@ impl World {
                 self.publish();
             }
             Event::Restart => {
-                self.bench.coordinator = self.bench.replayed();
+                self.fixture.coordinator = self.fixture.replayed();
                 self.publish();
                 let mut step = Step::default();
-                self.bench.coordinator.loaded(self.bench.now_ms, &mut step);
-                self.bench.take(step);
+                self.fixture.coordinator.loaded(self.fixture.now_ms, &mut step);
+                self.fixture.take(step);
             }
         }
-        self.bench.wait(100);
+        self.fixture.wait(100);
     }
 
     fn send(&mut self, index: usize) -> ConsumerGroupHeartbeatResponse {
         let member = &self.members[index];
-        let says_all = member.epoch == 0 || self.missed[index];
-        let request = if says_all { member.complete() } else { member.short() };
-        send(&mut self.bench, &request).response
+        let is_full = member.epoch == 0 || self.missed[index];
+        let request = if is_full { member.complete() } else { member.short() };
+        send(&mut self.fixture, &request).response
     }
 
-    fn beat(&mut self, index: usize) {
+    fn heartbeat(&mut self, index: usize) {
         let response = self.send(index);
         self.missed[index] = false;
         if response.error_code == ErrorCode::NONE {
@@ -99,7 +99,7 @@ impl World {
         }
     }
 
-    /// How many partitions the members have together.
+    /// Counts the owned partitions, asserting that none has two owners.
     fn owned(&self) -> usize {
         let owned = self.members.iter().flat_map(Consumer::partitions);
         let mut owned: Vec<i32> = owned.collect();
@@ -112,7 +112,7 @@ impl World {
 }
 
 impl Consumer {
-    /// Gives up everything, to join again.
+    /// Drops all partitions in order to rejoin.
     fn abandon(&mut self) {
         self.epoch = 0;
         self.owned.clear();
@@ -123,21 +123,21 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn nobody_has_a_partition_of_another_and_in_the_end_all_are_assigned(
+    fn ownership_is_exclusive_and_assignment_converges(
         events in vec(event(), 1..80),
     ) {
-        let mut world = World::new();
+        let mut simulation = Simulation::new();
         for event in events {
-            world.apply(event);
-            world.owned();
+            simulation.apply(event);
+            simulation.owned();
         }
         for _ in 0..10 {
-            (0..MEMBERS.len()).for_each(|index| world.beat(index));
-            world.owned();
-            world.bench.wait(1_000);
+            (0..MEMBERS.len()).for_each(|index| simulation.heartbeat(index));
+            simulation.owned();
+            simulation.fixture.wait(1_000);
         }
-        prop_assert_eq!(world.owned(), usize::try_from(world.partitions).unwrap());
-        prop_assert_eq!(describe(&world.bench).group_state, "Stable");
-        check_log(&world.bench);
+        prop_assert_eq!(simulation.owned(), usize::try_from(simulation.partitions).unwrap());
+        prop_assert_eq!(describe(&simulation.fixture).group_state, "Stable");
+        check_log(&simulation.fixture);
     }
 }

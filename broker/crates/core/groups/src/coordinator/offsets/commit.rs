@@ -9,10 +9,10 @@ use barnabas_wire::api::offset_commit::{
 use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
+use crate::output::{Client, Step};
 use crate::record;
-use crate::step::{Client, Step};
 
-/// The first version that returns GROUP_ID_NOT_FOUND for a group that is gone.
+/// The first version that returns GROUP_ID_NOT_FOUND for an unknown group.
 const GROUP_ID_NOT_FOUND_SINCE: i16 = 9;
 
 impl Coordinator {
@@ -25,9 +25,9 @@ impl Coordinator {
         step: &mut Step,
     ) -> OffsetCommitResponse {
         let checked = self.check_commit(request, client, now_ms);
-        let asked = request.retention_time_ms;
+        let retention_ms = request.retention_time_ms;
         let committed_ms = now_ms + self.config().wall_ahead_ms;
-        let expires_ms = (asked != -1).then(|| committed_ms.saturating_add(asked));
+        let expires_ms = (retention_ms != -1).then(|| committed_ms.saturating_add(retention_ms));
         let topics = request.topics.iter().map(|topic| OffsetCommitResponseTopic {
             name: topic.name.clone(),
             topic_id: topic.topic_id,
@@ -95,7 +95,7 @@ impl Coordinator {
         }
         let (group, timers) = self.group_and_timers(&request.group_id)?;
         group.check_commit(request, client.version)?;
-        group.keep_session_by_commit(&request.member_id, now_ms, timers);
+        group.renew_session_on_commit(&request.member_id, now_ms, timers);
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! OffsetDelete, and what is forgotten with a topic.
+//! OffsetDelete, and offset removal on topic deletion.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +12,11 @@ use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
+use crate::output::Step;
 use crate::record;
-use crate::step::Step;
 
 impl Coordinator {
-    /// Forgets offsets of topics that the group is not subscribed to.
+    /// Deletes offsets of topics that the group is not subscribed to.
     pub fn delete_offsets(
         &mut self,
         request: &OffsetDeleteRequest,
@@ -29,22 +29,22 @@ impl Coordinator {
             return response;
         }
         for topic in &request.topics {
-            let mut answer =
+            let mut topic_response =
                 OffsetDeleteResponseTopic { name: topic.name.clone(), partitions: Vec::new() };
             for partition in &topic.partitions {
                 let index = partition.partition_index;
                 let outcome = self.delete_offset(&request.group_id, &topic.name, index, step);
-                answer.partitions.push(OffsetDeleteResponsePartition {
+                topic_response.partitions.push(OffsetDeleteResponsePartition {
                     partition_index: index,
                     error_code: outcome.map_or_else(GroupError::code, |()| ErrorCode::NONE),
                 });
             }
-            response.topics.push(answer);
+            response.topics.push(topic_response);
         }
         response
     }
 
-    /// Forgets the offsets of deleted topics, and none of others that have their names by now.
+    /// Deletes the offsets of deleted topics, but not of recreated topics with the same name.
     pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, step: &mut Step) {
         let is_deleted = |name: &str, _: i32, committed: &CommittedOffset| {
             if committed.topic_id == Uuid::ZERO {
@@ -53,8 +53,8 @@ impl Coordinator {
             topics.contains_key(&committed.topic_id)
         };
         for group in self.offsets().groups_with_any() {
-            let forgotten = self.offsets_mut().remove_where(&group, is_deleted);
-            step.records.extend(forgotten.unwrap_or_default());
+            let tombstones = self.offsets_mut().remove_where(&group, is_deleted);
+            step.records.extend(tombstones.unwrap_or_default());
         }
     }
 

@@ -1,12 +1,12 @@
-//! Offsets and groups that nobody has used for long (`GroupMetadataManager.cleanupGroupMetadata`).
+//! Expiry of unused offsets and groups (`GroupMetadataManager.cleanupGroupMetadata`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coordinator::Coordinator;
-use crate::step::Step;
+use crate::output::Step;
 
 impl Coordinator {
-    /// Forgets expired offsets, then empty groups without any, and looks again later.
+    /// Deletes expired offsets, then empty groups without offsets, and schedules the next check.
     pub(crate) fn expire_offsets(&mut self, now_ms: i64, step: &mut Step) {
         self.schedule_expiry(now_ms);
         let retention_ms = self.config().offsets_retention_ms;
@@ -23,11 +23,11 @@ impl Coordinator {
                     && !group.is_subscribed_to(topic)
                     && expiry.has_expired(committed, retention_ms, wall_ms)
             });
-            let forgotten = group.is_unused() && !offsets.has_any(&name) && pending.is_empty();
+            let is_dead = group.is_unused() && !offsets.has_any(&name) && pending.is_empty();
             step.records.extend(expired.unwrap_or_default());
-            if forgotten {
+            if is_dead {
                 step.records.extend(group.tombstones(&name).unwrap_or_default());
-                self.forget_group(&name);
+                self.remove_group(&name);
             }
         }
     }

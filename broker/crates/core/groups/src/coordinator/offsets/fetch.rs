@@ -1,8 +1,8 @@
 //! OffsetFetch (`OffsetMetadataManager.fetchOffsets`).
 //!
-//! With `require_stable`, and for consumers that go on from them, offsets are those of now: the
-//! answer leaves the shell only when everything appended before is committed. Without, they are
-//! those that are committed already.
+//! Requests with `require_stable`, and consumers that resume from the offsets, read the latest
+//! state; the caller holds the response until all earlier appends are committed. Other requests
+//! read the state as of the high watermark.
 
 use std::collections::BTreeMap;
 
@@ -20,20 +20,21 @@ use crate::offsets::Offsets;
 const NO_OFFSET: i64 = -1;
 const NO_EPOCH: i32 = -1;
 
-/// The offsets of one group at one time.
+/// A point-in-time view of a group's offsets.
 #[derive(Debug)]
 pub struct GroupOffsets<'a> {
     group: &'a str,
     now: &'a Offsets,
-    /// What differed at that time, by topic and partition.
+    /// Earlier values of the offsets that have changed since, by topic and partition.
     before: BTreeMap<(&'a str, i32), Option<&'a CommittedOffset>>,
 }
 
 impl Coordinator {
-    /// Whether an OffsetFetch is answered that names a member, by its id and epoch (KIP-848).
+    /// Validates the member id and epoch of an OffsetFetch (KIP-848).
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, ILLEGAL_GENERATION.
+    ///
+    /// Fails with UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or ILLEGAL_GENERATION.
     pub fn check_fetch(
         &self,
         group: &str,
@@ -43,14 +44,13 @@ impl Coordinator {
         self.group(group).map_or(Ok(()), |group| group.check_fetch(member_id, epoch))
     }
 
-    /// The offsets of a group as they are, with changes that may not be committed yet.
+    /// The latest offsets of a group, including changes above the high watermark.
     #[must_use]
     pub fn offsets_now<'a>(&'a self, group: &'a str) -> GroupOffsets<'a> {
         GroupOffsets { group, now: self.offsets(), before: BTreeMap::new() }
     }
 
-    /// The offsets of a group when the log ended at the high watermark; none if it is not known
-    /// what they were then.
+    /// The offsets of a group as of `high_watermark`, or `None` if that state is unknown.
     #[must_use]
     pub fn offsets_at<'a>(
         &'a self,
@@ -63,15 +63,15 @@ impl Coordinator {
 }
 
 impl GroupOffsets<'_> {
-    /// Those of the given partitions, -1 where there is none. Topics must carry their name; with an
-    /// id as well, an offset committed for another id is none.
+    /// Returns the offsets of the given partitions, -1 where there is none. Topics must have a
+    /// name. If they also have an id, offsets committed under another id are ignored.
     #[must_use]
     pub fn of(&self, topics: &[OffsetFetchRequestTopics]) -> Vec<OffsetFetchResponseTopics> {
         let of_topic = |topic: &OffsetFetchRequestTopics| {
             let partitions = topic.partition_indexes.iter().map(|partition| {
                 let committed = self.get(&topic.name, *partition);
                 let is_same = |known: &&CommittedOffset| same_topic(known.topic_id, topic.topic_id);
-                answer(*partition, committed.filter(is_same))
+                partition_response(*partition, committed.filter(is_same))
             });
             OffsetFetchResponseTopics {
                 name: topic.name.clone(),
@@ -82,8 +82,8 @@ impl GroupOffsets<'_> {
         topics.iter().map(of_topic).collect()
     }
 
-    /// All of them. `id_of` returns the id of a topic, zero if there is none: offsets of an earlier
-    /// topic of that name are left out.
+    /// Returns all offsets, except those of an earlier topic with the same name. `id_of` returns
+    /// the id of a topic, or zero if it does not exist.
     #[must_use]
     pub fn all(&self, id_of: impl Fn(&str) -> Uuid) -> Vec<OffsetFetchResponseTopics> {
         let mut topics: BTreeMap<&str, BTreeMap<i32, &CommittedOffset>> = BTreeMap::new();
@@ -102,7 +102,7 @@ impl GroupOffsets<'_> {
             let partitions: Vec<_> = partitions
                 .into_iter()
                 .filter(|(_, committed)| same_topic(committed.topic_id, topic_id))
-                .map(|(partition, committed)| answer(partition, Some(committed)))
+                .map(|(partition, committed)| partition_response(partition, Some(committed)))
                 .collect();
             let is_any = !partitions.is_empty();
             is_any.then(|| OffsetFetchResponseTopics {
@@ -121,30 +121,35 @@ impl GroupOffsets<'_> {
         }
     }
 
-    /// Takes back the answers for partitions for which a transaction that is open may yet commit
-    /// another offset (`require_stable`): the client asks again.
+    /// Sets UNSTABLE_OFFSET_COMMIT for partitions with a pending transactional commit
+    /// (`require_stable`), so that the client retries.
     pub fn withhold_unstable(&self, topics: &mut [OffsetFetchResponseTopics]) {
         let pending = self.now.pending(self.group).into_iter();
         for (name, partition) in pending.filter(|_| !is_seeded(Bug::ShowUnstableOffsets)) {
             for topic in topics.iter_mut().filter(|topic| topic.name == name) {
-                let of_it =
+                let matching =
                     topic.partitions.iter_mut().filter(|it| it.partition_index == partition);
-                of_it.for_each(|unstable| {
+                matching.for_each(|unstable| {
                     let error_code = ErrorCode::UNSTABLE_OFFSET_COMMIT;
-                    *unstable =
-                        OffsetFetchResponsePartitions { error_code, ..answer(partition, None) };
+                    *unstable = OffsetFetchResponsePartitions {
+                        error_code,
+                        ..partition_response(partition, None)
+                    };
                 });
             }
         }
     }
 }
 
-/// Whether an offset committed for one id answers a question for another; zero is "not known".
-fn same_topic(committed: Uuid, asked: Uuid) -> bool {
-    committed == Uuid::ZERO || asked == Uuid::ZERO || committed == asked
+/// Whether two topic ids match. Zero means unknown and matches any id.
+fn same_topic(committed: Uuid, requested: Uuid) -> bool {
+    committed == Uuid::ZERO || requested == Uuid::ZERO || committed == requested
 }
 
-fn answer(partition: i32, committed: Option<&CommittedOffset>) -> OffsetFetchResponsePartitions {
+fn partition_response(
+    partition: i32,
+    committed: Option<&CommittedOffset>,
+) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions {
         partition_index: partition,
         committed_offset: committed.map_or(NO_OFFSET, |committed| committed.offset),

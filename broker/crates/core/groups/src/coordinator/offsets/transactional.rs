@@ -1,4 +1,4 @@
-//! TxnOffsetCommit: offsets that count when a transaction is committed (KIP-447).
+//! TxnOffsetCommit: offsets that take effect when their transaction commits (KIP-447).
 
 #[cfg(test)]
 mod tests;
@@ -12,16 +12,14 @@ use barnabas_wire::{ErrorCode, Uuid};
 use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
+use crate::output::Step;
 use crate::record::{self, Record};
-use crate::step::Step;
 
 impl Coordinator {
-    /// The records of offsets that are committed in a transaction. Topics must exist; `id_of`
-    /// returns their ids.
+    /// Builds the records for a TxnOffsetCommit. Topics must exist; `id_of` returns their ids.
     ///
-    /// The offsets are unknown until the records are in the log: the transaction may have ended,
-    /// and then the log refuses them. Afterwards, the caller
-    /// [replays](Self::replay_transactional) the records.
+    /// The state is not changed, because the log rejects the records if the transaction has ended.
+    /// After the append, the caller [replays](Self::replay_transactional) them.
     pub fn transactional_offsets(
         &self,
         request: &TxnOffsetCommitRequest,
@@ -35,8 +33,8 @@ impl Coordinator {
             let topic_id = id_of(&topic.name);
             let partitions = topic.partitions.iter().map(|partition| {
                 let committed = committed(partition, committed_ms, topic_id);
-                let place = (topic.name.as_str(), partition.partition_index);
-                let record = checked.and_then(|()| self.record_of(request, place, &committed));
+                let key = (topic.name.as_str(), partition.partition_index);
+                let record = checked.and_then(|()| self.record_of(request, key, &committed));
                 let error_code = record.map_or_else(GroupError::code, |record| {
                     step.records.push(record);
                     ErrorCode::NONE
@@ -70,8 +68,8 @@ impl Coordinator {
     ) -> Result<(), GroupError> {
         let Some(group) = self.group(&request.group_id) else {
             if request.generation_id < 0 {
-                // The first record of it creates the group.
-                return self.check_room(&request.group_id);
+                // Replaying the first record creates the group.
+                return self.check_capacity(&request.group_id);
             }
             return Err(GroupError::IllegalGeneration);
         };

@@ -1,5 +1,5 @@
-//! What administrators do with the offsets of share groups: the share coordinator has them, and the
-//! group only notes for which partitions.
+//! Admin operations on share group offsets. The share coordinator stores the offsets; the group
+//! only tracks which partitions have them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,22 +18,23 @@ use crate::cluster::{Cluster, Topic};
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::share::{self, Plan};
-use crate::step::Step;
+use crate::output::Step;
+use crate::share::{self, GroupUpdate};
 
 impl Coordinator {
-    /// The partitions in which a share group has offsets; none if there is no such group.
+    /// The partitions in which a share group has offsets. Empty if the group does not exist.
     #[must_use]
     pub fn share_partitions(&self, name: &str) -> Partitions {
         let group = find(&self.groups, name);
         group.map_or_else(|_| Partitions::new(), |group| group.states().initialized.clone())
     }
 
-    /// AlterShareGroupOffsets: the answers for all partitions if the share coordinator agrees, and
-    /// what it is to be asked for. There may be no such group yet.
+    /// Handles AlterShareGroupOffsets, creating the group if needed. Returns the responses to send
+    /// if the share coordinator succeeds, and the state for it to initialize.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND for a group of another kind, NON_EMPTY_GROUP.
+    ///
+    /// Fails with NON_EMPTY_GROUP, or with GROUP_ID_NOT_FOUND for a group of another type.
     pub fn alter_share_offsets(
         &mut self,
         request: &AlterShareGroupOffsetsRequest,
@@ -45,15 +46,15 @@ impl Coordinator {
         let group = if self.group(name).is_some() {
             find(&self.groups, name)?
         } else {
-            self.check_room(name)?;
+            self.check_capacity(name)?;
             new = share::Group::new(name);
             &new
         };
         check_empty(group)?;
         let mut states = group.states().clone();
         let mut initial = InitialStates { epoch: group.epoch(), start_offsets: BTreeMap::new() };
-        let mut asked = Partitions::new();
-        let mut answers = Vec::with_capacity(request.topics.len());
+        let mut requested = Partitions::new();
+        let mut responses = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
             let known = self.cluster.topic_named(&topic.topic_name);
             let is_known = |index: i32| {
@@ -64,9 +65,9 @@ impl Coordinator {
                 altered.map(|it| (it.partition_index, it.start_offset)).collect();
             let partitions = topic.partitions.iter().map(|partition| {
                 let index = partition.partition_index;
-                answer(index, !is_known(index))
+                partition_response(index, !is_known(index))
             });
-            answers.push(AlterShareGroupOffsetsResponseTopic {
+            responses.push(AlterShareGroupOffsetsResponseTopic {
                 topic_name: topic.topic_name.clone(),
                 topic_id: known.as_ref().map_or(Uuid::ZERO, |known| known.id),
                 partitions: partitions.collect(),
@@ -74,22 +75,24 @@ impl Coordinator {
             if let Some(known) = known.filter(|_| !altered.is_empty()) {
                 let numbers: BTreeSet<i32> = altered.keys().copied().collect();
                 states.begin(known.id, &known.name, &numbers);
-                asked.entry(known.id).or_default().extend(numbers);
+                requested.entry(known.id).or_default().extend(numbers);
                 initial.start_offsets.entry(known.id).or_default().extend(altered);
             }
         }
-        if !asked.is_empty() {
-            let plan = Plan { uninitialized: asked, ..Plan::of_states(states) };
-            self.execute_share(name, plan, now_ms, step)?;
+        if !requested.is_empty() {
+            let changes =
+                GroupUpdate { uninitialized: requested, ..GroupUpdate::of_states(states) };
+            self.execute_share(name, changes, now_ms, step)?;
         }
-        Ok((answers, initial))
+        Ok((responses, initial))
     }
 
-    /// A share group is about to be deleted. Returns the partitions whose state the share
-    /// coordinator has to delete before; none for groups of other kinds.
+    /// Starts deleting a share group. Returns the partitions whose state the share coordinator must
+    /// delete first; empty for other group types.
     ///
     /// # Errors
-    /// NON_EMPTY_GROUP.
+    ///
+    /// Fails with NON_EMPTY_GROUP if the group has members.
     pub fn begin_share_deletion(
         &mut self,
         name: &str,
@@ -99,20 +102,21 @@ impl Coordinator {
         let Ok(group) = find(&self.groups, name) else { return Ok(Partitions::new()) };
         check_empty(group)?;
         let mut states = group.states().clone();
-        states.forget_topics(|topic| self.cluster.topic(*topic).is_none());
+        states.remove_topics(|topic| self.cluster.topic(*topic).is_none());
         let mut partitions = states.begin_deletion(|_| true);
-        complete(&mut partitions, &states.deleting, &*self.cluster);
+        add_unfinished(&mut partitions, &states.deleting, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, Plan::of_states(states), now_ms, step)?;
+            self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)?;
         }
         Ok(partitions)
     }
 
-    /// DeleteShareGroupOffsets: the answers for topics without offsets, and the partitions whose
-    /// state the share coordinator has to delete, for [`Self::end_share_offset_deletion`].
+    /// Starts DeleteShareGroupOffsets. Returns error responses for topics without offsets, and the
+    /// partitions whose state must be deleted before calling [`Self::end_share_offset_deletion`].
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
     pub fn begin_share_offset_deletion(
         &mut self,
         request: &DeleteShareGroupOffsetsRequest,
@@ -123,7 +127,7 @@ impl Coordinator {
         let group = find(&self.groups, name)?;
         check_empty(group)?;
         let mut states = group.states().clone();
-        let (mut chosen, mut refusals) = (BTreeSet::new(), Vec::new());
+        let (mut chosen, mut rejections) = (BTreeSet::new(), Vec::new());
         for topic in &request.topics {
             let known = self.cluster.topic_named(&topic.topic_name);
             let message = match known {
@@ -134,7 +138,7 @@ impl Coordinator {
                 Some(_) => "There is no offset information to delete.",
                 None => "This server does not host this topic-partition.",
             };
-            refusals.push(DeleteShareGroupOffsetsResponseTopic {
+            rejections.push(DeleteShareGroupOffsetsResponseTopic {
                 topic_name: topic.topic_name.clone(),
                 error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
                 error_message: Some(message.to_owned()),
@@ -142,17 +146,18 @@ impl Coordinator {
             });
         }
         let mut partitions = states.begin_deletion(|topic| chosen.contains(topic));
-        complete(&mut partitions, &chosen, &*self.cluster);
+        add_unfinished(&mut partitions, &chosen, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, Plan::of_states(states), now_ms, step)?;
+            self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)?;
         }
-        Ok((refusals, partitions))
+        Ok((rejections, partitions))
     }
 
-    /// The share coordinator has deleted the state of topics.
+    /// Records that the share coordinator has deleted the state of `topics`.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND: the group was deleted meanwhile.
+    ///
+    /// Fails with GROUP_ID_NOT_FOUND if the group has been deleted.
     pub fn end_share_offset_deletion(
         &mut self,
         name: &str,
@@ -162,10 +167,11 @@ impl Coordinator {
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish_deletion(topics);
-        self.execute_share(name, Plan::of_states(states), now_ms, step)
+        self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)
     }
 
-    /// Forgets that groups have state of deleted topics. The share coordinator deletes it itself.
+    /// Removes deleted topics from all share groups. The share coordinator deletes their state
+    /// independently.
     pub fn share_topics_deleted(
         &mut self,
         topics: &BTreeMap<Uuid, String>,
@@ -181,9 +187,9 @@ impl Coordinator {
         for name in groups {
             let Ok(group) = find(&self.groups, &name) else { continue };
             let mut states = group.states().clone();
-            states.forget_topics(|topic| topics.contains_key(topic));
-            // A record that is shorter than the last one fits.
-            let _ = self.execute_share(&name, Plan::of_states(states), now_ms, step);
+            states.remove_topics(|topic| topics.contains_key(topic));
+            // Cannot fail: the record is smaller than its predecessor.
+            let _ = self.execute_share(&name, GroupUpdate::of_states(states), now_ms, step);
         }
     }
 }
@@ -192,14 +198,17 @@ fn check_empty(group: &share::Group) -> Result<(), GroupError> {
     if group.is_empty() { Ok(()) } else { Err(GroupError::NonEmptyGroup) }
 }
 
-/// Adds all partitions of topics whose deletion has begun before, and may have failed.
-fn complete(partitions: &mut Partitions, topics: &BTreeSet<Uuid>, cluster: &dyn Cluster) {
+/// Adds all partitions of topics whose earlier deletion may have failed.
+fn add_unfinished(partitions: &mut Partitions, topics: &BTreeSet<Uuid>, cluster: &dyn Cluster) {
     for Topic { id, partitions: count, .. } in topics.iter().filter_map(|id| cluster.topic(*id)) {
         partitions.entry(id).or_insert_with(|| (0..count).collect());
     }
 }
 
-fn answer(partition_index: i32, is_unknown: bool) -> AlterShareGroupOffsetsResponsePartition {
+fn partition_response(
+    partition_index: i32,
+    is_unknown: bool,
+) -> AlterShareGroupOffsetsResponsePartition {
     let error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     AlterShareGroupOffsetsResponsePartition {
         partition_index,

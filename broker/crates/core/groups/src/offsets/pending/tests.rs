@@ -1,16 +1,16 @@
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestTopics;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::bench::{Bench, GROUP};
 use crate::config::Config;
 use crate::coordinator::Coordinator;
+use crate::fixture::{Fixture, GROUP};
 use crate::record::Record;
 
 /// The commit of an offset for partition 0 of topic `t`.
 fn record(offset: i64) -> Record {
-    let mut bench = Bench::new();
-    bench.commit("", -1, offset);
-    bench.log.pop().expect("a commit is a record")
+    let mut fixture = Fixture::new();
+    fixture.commit("", -1, offset);
+    fixture.log.pop().expect("a commit is a record")
 }
 
 fn transactional(coordinator: &mut Coordinator, producer_id: i64, offset: i64) {
@@ -23,15 +23,15 @@ fn plain(coordinator: &mut Coordinator, offset: i64) {
     coordinator.replay(key, value).unwrap();
 }
 
-/// The offset and error for a client that wants stable ones.
+/// Fetches the offset and error code with `require_stable`.
 fn stable(coordinator: &Coordinator) -> (i64, ErrorCode) {
-    let asked = OffsetFetchRequestTopics {
+    let requested = OffsetFetchRequestTopics {
         name: "t".into(),
         topic_id: Uuid::ZERO,
         partition_indexes: vec![0],
     };
     let offsets = coordinator.offsets_now(GROUP);
-    let mut found = offsets.of(&[asked]);
+    let mut found = offsets.of(&[requested]);
     offsets.withhold_unstable(&mut found);
     (found[0].partitions[0].committed_offset, found[0].partitions[0].error_code)
 }
@@ -39,7 +39,7 @@ fn stable(coordinator: &Coordinator) -> (i64, ErrorCode) {
 const UNSTABLE: (i64, ErrorCode) = (-1, ErrorCode::UNSTABLE_OFFSET_COMMIT);
 
 #[test]
-fn offsets_of_a_transaction_count_when_it_is_committed() {
+fn pending_offsets_take_effect_on_commit() {
     for (is_committed, expected) in [(true, 9), (false, 5)] {
         let mut coordinator = Coordinator::new(Config::default());
         plain(&mut coordinator, 5);
@@ -55,12 +55,12 @@ fn offsets_of_a_transaction_count_when_it_is_committed() {
 }
 
 #[test]
-fn the_newest_commit_in_the_log_counts() {
+fn latest_commit_in_log_wins() {
     let mut coordinator = Coordinator::new(Config::default());
     transactional(&mut coordinator, 1, 10);
     plain(&mut coordinator, 20);
     coordinator.end_transaction(1, true);
-    assert_eq!(stable(&coordinator), (20, ErrorCode::NONE), "the plain one came later");
+    assert_eq!(stable(&coordinator), (20, ErrorCode::NONE), "the plain commit is later");
 
     transactional(&mut coordinator, 1, 30);
     transactional(&mut coordinator, 2, 40);

@@ -1,4 +1,4 @@
-//! ConsumerGroupCurrentMemberAssignment (type 8): what a member has.
+//! ConsumerGroupCurrentMemberAssignment (type 8).
 
 use std::collections::BTreeMap;
 
@@ -6,19 +6,15 @@ use barnabas_wire::{Message, Uuid};
 
 use crate::assignment::{CurrentAssignment, MemberState, OwnedPartitions};
 
-/// What a member has, and what it gives up.
+/// A member's current assignment and pending revocations.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct CurrentAssignmentValue {
-    /// The epoch that the member has reached.
     pub member_epoch: i32,
-    /// The one before.
     pub previous_member_epoch: i32,
     /// 0 stable, 1 with unrevoked partitions, 2 with unreleased ones.
     pub state: i8,
-    /// What it may consume.
     pub assigned_partitions: Vec<TopicPartitions>,
-    /// What it was asked to give up.
     pub partitions_pending_revocation: Vec<TopicPartitions>,
 }
 
@@ -27,14 +23,14 @@ pub struct CurrentAssignmentValue {
 pub struct TopicPartitions {
     pub topic_id: Uuid,
     pub partitions: Vec<i32>,
-    /// The epoch in which the member got each; null in records of Apache Kafka before 4.3.
+    /// The assignment epoch of each partition. Null in records from Apache Kafka before 4.3.
     #[field(tag = 0, default = None)]
     pub assignment_epochs: Option<Vec<i32>>,
 }
 
 impl From<CurrentAssignmentValue> for CurrentAssignment {
     fn from(value: CurrentAssignmentValue) -> Self {
-        // A static member that is away has a negative epoch.
+        // A static member that has left temporarily has a negative epoch.
         let since = value.member_epoch.max(0);
         Self {
             epoch: value.member_epoch,

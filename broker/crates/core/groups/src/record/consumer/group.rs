@@ -6,9 +6,9 @@ use barnabas_wire::Message;
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct GroupEpoch {
-    /// Counts the changes of members, subscriptions and topics.
+    /// Bumped when members, subscriptions or topics change.
     pub epoch: i32,
-    /// Of the topics that the group is subscribed to, as they were.
+    /// The hash of the subscribed topics' metadata in this epoch.
     #[field(tag = 0)]
     pub metadata_hash: i64,
 }
@@ -19,8 +19,8 @@ pub struct GroupEpoch {
 pub struct MatchedTopics {
     /// The names of the topics that match.
     pub topics: Vec<String>,
-    /// The topics that were looked at, as the coordinator counted them.
+    /// The topics version used for the resolution.
     pub version: i64,
-    /// When they were looked at.
+    /// The time of the resolution.
     pub timestamp: i64,
 }

@@ -1,9 +1,9 @@
-//! ConsumerGroupMemberMetadata (type 5): what a member wants.
+//! ConsumerGroupMemberMetadata (type 5).
 
 use barnabas_wire::Message;
 use bytes::Bytes;
 
-/// A member, as it describes itself.
+/// The metadata and subscription of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct MemberSubscription {
@@ -15,29 +15,27 @@ pub struct MemberSubscription {
     pub rack_id: Option<String>,
     /// `client.id`.
     pub client_id: String,
-    /// Address as Java prints it.
+    /// The client address in Java format, such as `/127.0.0.1`.
     pub client_host: String,
-    /// Topics that it names.
     pub subscribed_topic_names: Vec<String>,
-    /// A regular expression for more topics; empty if there is none.
+    /// The subscribed regular expression, or empty if there is none.
     pub subscribed_topic_regex: Option<String>,
-    /// How long it may take to give up partitions, ms.
+    /// The time allowed for revoking partitions.
     #[field(default = -1)]
     pub rebalance_timeout_ms: i32,
-    /// The assignor that it prefers.
+    /// The preferred assignor.
     #[field(default = None)]
     pub server_assignor: Option<String>,
-    /// Only of a member that speaks the classic protocol.
+    /// Set only for members that use the classic protocol.
     #[field(tag = 0, default = None)]
     pub classic_member_metadata: Option<ClassicMember>,
 }
 
-/// What only a member with the classic protocol says.
+/// Metadata specific to classic members.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct ClassicMember {
-    /// Silence after which it is removed, ms.
     pub session_timeout_ms: i32,
-    /// Its protocols, the preferred first.
+    /// The protocols, in order of preference.
     pub supported_protocols: Vec<ClassicProtocol>,
 }
 

@@ -1,4 +1,4 @@
-//! Bytes that Apache Kafka 4.3.1 wrote.
+//! Golden bytes written by Apache Kafka 4.3.1.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::record::tests::bytes;
 
 const TOPIC: Uuid = Uuid([7; 16]);
 
-/// The record has these bytes as its key and value, and without the value is a tombstone.
+/// Asserts that the record and its tombstone round-trip through the given bytes.
 fn check(record: &ConsumerRecord, key: &str, value: &str) {
     let written = consumer("g", record).unwrap();
     assert_eq!(written, Record { key: bytes(key), value: Some(bytes(value)) });
@@ -26,7 +26,7 @@ fn check(record: &ConsumerRecord, key: &str, value: &str) {
 }
 
 #[test]
-fn a_group_and_its_target_have_the_bytes_of_kafka() {
+fn a_group_and_its_target_match_kafka_bytes() {
     let epoch = GroupEpoch { epoch: 5, metadata_hash: 258 };
     let value = "0000 00000005 010008 0000000000000102";
     check(&ConsumerRecord::Group(Some(epoch)), "0003 0001 67", value);
@@ -41,7 +41,7 @@ fn a_group_and_its_target_have_the_bytes_of_kafka() {
 }
 
 #[test]
-fn a_member_has_the_bytes_of_kafka() {
+fn a_member_matches_kafka_bytes() {
     let protocol = ClassicProtocol { name: "p".to_owned(), metadata: Bytes::from_static(&[1]) };
     let subscription = MemberSubscription {
         instance_id: Some("i".to_owned()),
@@ -66,7 +66,7 @@ fn a_member_has_the_bytes_of_kafka() {
 }
 
 #[test]
-fn assignments_have_the_bytes_of_kafka() {
+fn assignments_match_kafka_bytes() {
     let target = Partitions::from([(TOPIC, [0, 1].into())]);
     let topic = "07070707070707070707070707070707";
     check(

@@ -1,21 +1,21 @@
-//! ShareGroupCurrentMemberAssignment (type 14): what a member has.
+//! ShareGroupCurrentMemberAssignment (type 14).
 
 use barnabas_wire::Message;
 
 use crate::assignment::Partitions;
 use crate::record::target::{TargetAssignmentValue, TopicPartitions};
 
-/// The only state that members of share groups have: nobody waits for partitions of others.
+/// The only member state in share groups, which have no revocation.
 const STABLE: i8 = 0;
 
-/// What a member of a share group has at the moment.
+/// The current assignment of a share group member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareAssignment {
     /// The epoch that the member has reached.
     pub epoch: i32,
-    /// The one before: the answer with the present one may have been lost.
+    /// The previous epoch, kept in case the response with the current epoch was lost.
     pub previous_epoch: i32,
-    /// What it may consume.
+    /// Partitions that the member may consume.
     pub assigned: Partitions,
 }
 

@@ -2,7 +2,7 @@
 
 use barnabas_wire::Message;
 
-/// A member, as it describes itself.
+/// The metadata and subscription of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ShareSubscription {
@@ -11,9 +11,8 @@ pub struct ShareSubscription {
     pub rack_id: Option<String>,
     /// `client.id`.
     pub client_id: String,
-    /// Address as Java prints it.
+    /// The client address in Java format, such as `/127.0.0.1`.
     pub client_host: String,
-    /// Topics that it names.
     pub subscribed_topic_names: Vec<String>,
 }
 
@@ -21,8 +20,8 @@ pub struct ShareSubscription {
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ShareGroupEpoch {
-    /// Counts the changes of members, subscriptions and topics.
+    /// Bumped when members, subscriptions or topics change.
     pub epoch: i32,
-    /// Of the topics that the group is subscribed to, as they were.
+    /// The hash of the subscribed topics' metadata in this epoch.
     pub metadata_hash: i64,
 }

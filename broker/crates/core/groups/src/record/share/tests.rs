@@ -1,4 +1,4 @@
-//! Bytes that Apache Kafka 4.3.1 wrote.
+//! Golden bytes written by Apache Kafka 4.3.1.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::record::tests::bytes;
 const TOPIC: Uuid = Uuid([7; 16]);
 const TOPIC_HEX: &str = "07070707070707070707070707070707";
 
-/// The record has these bytes as its key and value, and without the value is a tombstone.
+/// Asserts that the record and its tombstone round-trip through the given bytes.
 fn check(record: &ShareRecord, key: &str, value: &str) {
     let written = share("g", record).unwrap();
     assert_eq!(written, Record { key: bytes(key), value: Some(bytes(value)) });
@@ -25,7 +25,7 @@ fn check(record: &ShareRecord, key: &str, value: &str) {
 }
 
 #[test]
-fn a_group_and_its_members_have_the_bytes_of_kafka() {
+fn a_group_and_its_members_match_kafka_bytes() {
     let subscription = ShareSubscription {
         rack_id: Some("r".to_owned()),
         client_id: "c".to_owned(),
@@ -43,7 +43,7 @@ fn a_group_and_its_members_have_the_bytes_of_kafka() {
 }
 
 #[test]
-fn assignments_have_the_bytes_of_kafka() {
+fn assignments_match_kafka_bytes() {
     let epoch = TargetEpoch { assignment_epoch: 5, assignment_timestamp: 258 };
     let value = "0000 00000005 010008 0000000000000102";
     check(&ShareRecord::TargetEpoch(Some(epoch)), "000c 0001 67", value);
@@ -63,7 +63,7 @@ fn assignments_have_the_bytes_of_kafka() {
 }
 
 #[test]
-fn partitions_with_state_have_the_bytes_of_kafka() {
+fn partitions_with_state_match_kafka_bytes() {
     let other = Uuid([8; 16]);
     let states = ShareStates {
         names: BTreeMap::from([(TOPIC, "t".to_owned()), (other, "u".to_owned())]),

@@ -1,4 +1,4 @@
-//! StreamsGroupCurrentMemberAssignment (type 22): what a member has.
+//! StreamsGroupCurrentMemberAssignment (type 22).
 
 use std::collections::BTreeMap;
 
@@ -7,27 +7,19 @@ use barnabas_wire::Message;
 use crate::assignment::MemberState;
 use crate::tasks::{CurrentTasks, OwnedTasks, Roles};
 
-/// What a member has, and what it gives up.
+/// A member's current tasks and pending revocations.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct CurrentTasksValue {
-    /// The epoch that the member has reached.
     pub member_epoch: i32,
-    /// The one before.
     pub previous_member_epoch: i32,
     /// 1 stable, 2 with unrevoked tasks, 3 with unreleased ones.
     pub state: i8,
-    /// What it processes.
     pub active_tasks: Vec<OwnedTaskIds>,
-    /// What it keeps copies of.
     pub standby_tasks: Vec<OwnedTaskIds>,
-    /// What it fetches.
     pub warmup_tasks: Vec<OwnedTaskIds>,
-    /// What it was asked to process no longer.
     pub active_tasks_pending_revocation: Vec<OwnedTaskIds>,
-    /// What it was asked to keep no longer.
     pub standby_tasks_pending_revocation: Vec<OwnedTaskIds>,
-    /// What it was asked to fetch no longer.
     pub warmup_tasks_pending_revocation: Vec<OwnedTaskIds>,
 }
 
@@ -36,7 +28,7 @@ pub struct CurrentTasksValue {
 pub struct OwnedTaskIds {
     pub subtopology_id: String,
     pub partitions: Vec<i32>,
-    /// The epoch in which the member got each; only of active tasks, and null in records of Apache
+    /// The assignment epoch of each active task. Null for other roles and in records from Apache
     /// Kafka before 4.3.
     #[field(tag = 0, default = None)]
     pub assignment_epochs: Option<Vec<i32>>,

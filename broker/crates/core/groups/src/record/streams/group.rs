@@ -7,14 +7,14 @@ use barnabas_wire::api::streams_group_heartbeat::Subtopology;
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct StreamsEpoch {
-    /// Counts the changes of members, topics and configs.
+    /// Bumped when members, topics or configs change.
     pub epoch: i32,
-    /// Of the topics that the application uses, as they were.
+    /// The hash of the application's topic metadata in this epoch.
     pub metadata_hash: i64,
-    /// The topology that has all its topics, or -1.
+    /// The topology epoch if all required topics exist, otherwise -1.
     #[field(tag = 0, default = -1)]
     pub validated_topology_epoch: i32,
-    /// What the assignor was asked to obey.
+    /// The assignor configs in this epoch.
     #[field(tag = 1, default = None)]
     pub last_assignment_configs: Option<Vec<AssignmentConfig>>,
 }
@@ -22,17 +22,17 @@ pub struct StreamsEpoch {
 /// A config of the assignor, such as `num.standby.replicas`.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct AssignmentConfig {
-    /// Its name, without the prefix of the group config.
+    /// The config name without its group config prefix.
     pub key: String,
     pub value: String,
 }
 
-/// What an application consists of. Its parts look the same here as in a StreamsGroupHeartbeat.
+/// An application's topology. Subtopologies are encoded as in StreamsGroupHeartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct StreamsTopology {
-    /// Grows when the application changes.
+    /// Increases when the topology changes.
     pub epoch: i32,
-    /// Its parts: each reads other topics.
+    /// The subtopologies, which read disjoint sets of topics.
     pub subtopologies: Vec<Subtopology>,
 }

@@ -1,9 +1,9 @@
-//! StreamsGroupMemberMetadata (type 19): what a member says about itself.
+//! StreamsGroupMemberMetadata (type 19).
 
 use barnabas_wire::Message;
 use barnabas_wire::api::streams_group_heartbeat::{Endpoint, KeyValue};
 
-/// A member, as it describes itself.
+/// The metadata of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct StreamsMember {
@@ -15,17 +15,17 @@ pub struct StreamsMember {
     pub rack_id: Option<String>,
     /// `client.id`.
     pub client_id: String,
-    /// Address as Java prints it.
+    /// The client address in Java format, such as `/127.0.0.1`.
     pub client_host: String,
-    /// How long it may take to give up tasks, ms.
+    /// The time allowed for revoking tasks.
     #[field(default = -1)]
     pub rebalance_timeout_ms: i32,
-    /// The topology that it runs.
+    /// The epoch of the topology that the member runs.
     #[field(default = -1)]
     pub topology_epoch: i32,
-    /// The process that it is a thread of.
+    /// The process that hosts this stream thread.
     pub process_id: String,
-    /// Where others ask for the state that it keeps (`application.server`).
+    /// The endpoint for interactive queries (`application.server`).
     #[field(default = None)]
     pub user_endpoint: Option<Endpoint>,
     /// `client.tag.*`, by name.

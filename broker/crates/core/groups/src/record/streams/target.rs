@@ -1,4 +1,4 @@
-//! StreamsGroupTargetAssignmentMember (type 21): what a member is to have.
+//! StreamsGroupTargetAssignmentMember (type 21).
 
 use barnabas_wire::Message;
 use barnabas_wire::api::streams_group_heartbeat::TaskIds;
@@ -9,11 +9,8 @@ use crate::tasks::{Roles, Tasks, from_wire, to_wire};
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct TargetTasksValue {
-    /// To be processed.
     pub active_tasks: Vec<TaskIds>,
-    /// To be kept as copies.
     pub standby_tasks: Vec<TaskIds>,
-    /// To be fetched.
     pub warmup_tasks: Vec<TaskIds>,
 }
 

@@ -1,4 +1,4 @@
-//! Bytes that Apache Kafka 4.3.1 wrote.
+//! Golden bytes written by Apache Kafka 4.3.1.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::assignment::MemberState;
 use crate::record::decode;
 use crate::record::tests::bytes;
 
-/// The record has these bytes as its key and value, and without the value is a tombstone.
+/// Asserts that the record and its tombstone round-trip through the given bytes.
 fn check(record: &StreamsRecord, key: &str, value: &str) {
     let written = streams("g", record).unwrap();
     assert_eq!(written, Record { key: bytes(key), value: Some(bytes(value)) });
@@ -25,7 +25,7 @@ fn check(record: &StreamsRecord, key: &str, value: &str) {
 }
 
 #[test]
-fn a_group_and_its_target_have_the_bytes_of_kafka() {
+fn a_group_and_its_target_match_kafka_bytes() {
     let config = AssignmentConfig { key: "k".to_owned(), value: "v".to_owned() };
     let epoch = StreamsEpoch {
         epoch: 5,
@@ -41,7 +41,7 @@ fn a_group_and_its_target_have_the_bytes_of_kafka() {
 }
 
 #[test]
-fn a_topology_has_the_bytes_of_kafka() {
+fn a_topology_matches_kafka_bytes() {
     let config = KeyValue { key: "k".to_owned(), value: "v".to_owned() };
     let changelog = TopicInfo {
         name: "c".to_owned(),
@@ -74,7 +74,7 @@ fn a_topology_has_the_bytes_of_kafka() {
 }
 
 #[test]
-fn a_member_has_the_bytes_of_kafka() {
+fn a_member_matches_kafka_bytes() {
     let member = StreamsMember {
         instance_id: None,
         rack_id: Some("a".to_owned()),
@@ -94,7 +94,7 @@ fn a_member_has_the_bytes_of_kafka() {
 }
 
 #[test]
-fn tasks_have_the_bytes_of_kafka() {
+fn tasks_match_kafka_bytes() {
     let target = Roles {
         active: Tasks::from([("0".to_owned(), [1, 2].into())]),
         standby: Tasks::from([("0".to_owned(), [3].into())]),

@@ -1,11 +1,11 @@
-//! How much members and their processes have got (`ProcessState`).
+//! The task load of members and processes (`ProcessState`).
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Task;
 
-/// What the members have, and the processes that they are threads of.
+/// Task counts per member and per process.
 #[derive(Debug)]
 pub(super) struct Loads<'a> {
     members: Vec<Member>,
@@ -22,7 +22,7 @@ struct Member {
 
 #[derive(Debug, Default)]
 struct Process<'a> {
-    /// Its members by the number of their tasks.
+    /// The members, ordered by task count.
     members: BTreeSet<(usize, usize)>,
     tasks: BTreeSet<Task<'a>>,
 }
@@ -55,7 +55,7 @@ impl PartialEq for Share {
 impl Eq for Share {}
 
 impl<'a> Loads<'a> {
-    /// Members without tasks, by their processes.
+    /// Creates empty loads from the process id of each member.
     pub(super) fn new(processes: impl Iterator<Item = &'a str>) -> Self {
         let mut known = BTreeMap::<&str, usize>::new();
         let mut loads =
@@ -79,11 +79,11 @@ impl<'a> Loads<'a> {
     }
 
     /// Whether the process of a member has the task.
-    pub(super) fn has_nearby(&self, member: usize, task: Task<'_>) -> bool {
+    pub(super) fn process_has(&self, member: usize, task: Task<'_>) -> bool {
         self.processes[self.members[member].process].tasks.contains(&task)
     }
 
-    /// Gives a member a task; returns how many it has then.
+    /// Adds a task to a member and returns the new task count.
     pub(super) fn add(&mut self, member: usize, task: Task<'a>) -> usize {
         let Member { process: index, tasks } = &mut self.members[member];
         let process = &mut self.processes[*index];
@@ -96,7 +96,7 @@ impl<'a> Loads<'a> {
         *tasks
     }
 
-    /// The one of the members that has the least to do, in the process that has the least to do.
+    /// Picks the least loaded of `members`, by process load and then member load.
     pub(super) fn least_loaded(&self, members: impl Iterator<Item = usize>) -> Option<usize> {
         members.min_by_key(|member| {
             let Member { process, tasks } = &self.members[*member];
@@ -104,7 +104,7 @@ impl<'a> Loads<'a> {
         })
     }
 
-    /// The same among all members whose process does not have the task.
+    /// Picks the least loaded member whose process does not have the task.
     pub(super) fn least_loaded_without(&self, task: Task<'_>) -> Option<usize> {
         let mut processes = self.by_load.iter().map(|(_, index)| &self.processes[*index]);
         let process = processes.find(|process| !process.tasks.contains(&task))?;
@@ -118,8 +118,8 @@ impl Process<'_> {
     }
 }
 
-/// How many tasks each member should get at most. Those that have so many leave the rest to the
-/// others.
+/// The maximum number of tasks per member, recomputed for the remaining members whenever a member
+/// reaches it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Quota {
     tasks: usize,
@@ -131,12 +131,12 @@ impl Quota {
         Self { tasks, members }
     }
 
-    /// Whether a member with so many tasks may get another.
-    pub(super) fn leaves_room(self, load: usize) -> bool {
+    /// Whether a member with `load` tasks is below quota.
+    pub(super) fn has_capacity(self, load: usize) -> bool {
         load < self.per_member()
     }
 
-    /// A member has got so many tasks.
+    /// Updates the quota after a member's task count rose to `load`.
     pub(super) fn note(&mut self, load: usize) {
         if load == self.per_member() {
             self.members -= 1;

@@ -11,7 +11,7 @@ fn subtopologies(counts: &[(&str, i32, bool)]) -> BTreeMap<String, SubtopologyTa
     tasks.collect()
 }
 
-/// Assigns to members of these processes, which had `previous`.
+/// Runs the assignor with one member per entry of `processes`.
 fn run(
     processes: &[&str],
     previous: &[Roles<Tasks>],
@@ -52,7 +52,7 @@ fn members_keep_their_tasks_when_another_joins() {
 }
 
 #[test]
-fn a_member_with_the_state_takes_over() {
+fn promotes_standby_owner() {
     let previous = [
         Roles { active: tasks(&[1]), ..Roles::default() },
         Roles { active: tasks(&[2]), standby: tasks(&[0]), ..Roles::default() },
@@ -64,7 +64,7 @@ fn a_member_with_the_state_takes_over() {
 }
 
 #[test]
-fn only_state_is_copied_and_only_to_other_processes() {
+fn standbys_are_stateful_and_on_other_processes() {
     let subtopologies = subtopologies(&[("0", 2, true), ("1", 2, false)]);
     let shared = run(&["a", "a"], &nothing(2), &subtopologies, 1);
     assert!(shared.iter().all(|it| it.standby.is_empty()));

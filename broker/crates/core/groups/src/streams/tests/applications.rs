@@ -1,39 +1,39 @@
-//! What an application needs before it gets tasks.
+//! Tests of topology and topic validation.
 
 use super::*;
 
 #[test]
-fn internal_topics_are_asked_for_with_the_partitions_of_the_sources() {
-    let mut bench = start();
-    set_topics(&mut bench, 2, &[("words", 3)]);
-    let answer = send(&mut bench, &joining("a"));
-    assert_eq!(status(&answer), [3]);
-    let topic = &answer.missing_topics[0];
+fn internal_topics_get_source_partition_count() {
+    let mut fixture = start();
+    set_topics(&mut fixture, 2, &[("words", 3)]);
+    let result = send(&mut fixture, &joining("a"));
+    assert_eq!(status(&result), [3]);
+    let topic = &result.missing_topics[0];
     assert_eq!((topic.name.as_str(), topic.num_partitions), (CHANGELOG, 3));
     assert_eq!(topic.replication_factor, -1);
     assert_eq!(topic.configs[0].value.as_deref(), Some("compact"));
-    assert_eq!(describe(&bench).group_state, "NotReady");
-    // A later heartbeat asks again, in case nothing came of it.
-    let epoch = answer.response.member_epoch;
+    assert_eq!(describe(&fixture).group_state, "NotReady");
+    // Later heartbeats repeat the request in case the creation failed.
+    let epoch = result.response.member_epoch;
     let mut thread = Thread { id: "a", epoch, active: Vec::new(), standby: Vec::new() };
-    assert_eq!(thread.beat(&mut bench).missing_topics.len(), 1);
-    set_topics(&mut bench, 3, &[("words", 3), (CHANGELOG, 3)]);
-    let answer = thread.beat(&mut bench);
-    assert!(status(&answer).is_empty() && answer.missing_topics.is_empty());
+    assert_eq!(thread.heartbeat(&mut fixture).missing_topics.len(), 1);
+    set_topics(&mut fixture, 3, &[("words", 3), (CHANGELOG, 3)]);
+    let result = thread.heartbeat(&mut fixture);
+    assert!(status(&result).is_empty() && result.missing_topics.is_empty());
     assert_eq!(thread.partitions(), [0, 1, 2]);
 }
 
 #[test]
-fn an_application_learns_what_is_wrong_with_its_topics() {
-    let mut bench = start();
-    set_topics(&mut bench, 2, &[]);
-    let answer = send(&mut bench, &joining("a"));
-    assert_eq!(status(&answer), [1]);
-    let detail = &answer.response.status.as_ref().unwrap()[0].status_detail;
+fn reports_missing_and_mispartitioned_topics() {
+    let mut fixture = start();
+    set_topics(&mut fixture, 2, &[]);
+    let result = send(&mut fixture, &joining("a"));
+    assert_eq!(status(&result), [1]);
+    let detail = &result.response.status.as_ref().unwrap()[0].status_detail;
     assert!(detail.contains("words"), "{detail}");
-    let epoch = answer.response.member_epoch;
-    set_topics(&mut bench, 3, &[("words", 3), (CHANGELOG, 4)]);
-    assert_eq!(status(&send(&mut bench, &staying("a", epoch))), [2]);
+    let epoch = result.response.member_epoch;
+    set_topics(&mut fixture, 3, &[("words", 3), (CHANGELOG, 4)]);
+    assert_eq!(status(&send(&mut fixture, &heartbeat_request("a", epoch))), [2]);
 }
 
 /// Joins two topics; the second is a repartition topic, which another subtopology fills.
@@ -60,21 +60,21 @@ fn joined(partitions: i32) -> Topology {
 }
 
 #[test]
-fn a_repartition_topic_fits_the_topic_that_it_is_joined_with() {
-    let mut bench = start();
-    set_topics(&mut bench, 2, &[("words", 4), ("lines", 7)]);
+fn repartition_topic_is_copartitioned() {
+    let mut fixture = start();
+    set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let request = StreamsGroupHeartbeatRequest { topology: Some(joined(0)), ..joining("a") };
-    let answer = send(&mut bench, &request);
-    assert_eq!(answer.missing_topics[0].num_partitions, 4);
-    let mut bench = start();
-    set_topics(&mut bench, 2, &[("words", 4), ("lines", 7)]);
+    let result = send(&mut fixture, &request);
+    assert_eq!(result.missing_topics[0].num_partitions, 4);
+    let mut fixture = start();
+    set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let request = StreamsGroupHeartbeatRequest { topology: Some(joined(5)), ..joining("a") };
-    assert_eq!(status(&send(&mut bench, &request)), [2]);
+    assert_eq!(status(&send(&mut fixture, &request)), [2]);
 }
 
 #[test]
 fn a_repartition_topic_is_as_large_as_the_largest_source_of_its_writer() {
-    // Each is an id, what the subtopology reads from outside and from others, and what it writes.
+    // (subtopology id, source topic, repartition sources, repartition sink)
     let parts: [(&str, &str, &[&str], &str); 4] = [
         ("0", "words", &[], "few"),
         ("1", "", &["few", "many"], "result"),
@@ -95,56 +95,57 @@ fn a_repartition_topic_is_as_large_as_the_largest_source_of_its_writer() {
         repartition_sink_topics: named(&[sink]),
         ..Subtopology::default()
     });
-    let mut bench = start();
-    set_topics(&mut bench, 2, &[("words", 4), ("lines", 7)]);
+    let mut fixture = start();
+    set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let topology = Some(Topology { epoch: 0, subtopologies: subtopologies.into() });
-    let answer = send(&mut bench, &StreamsGroupHeartbeatRequest { topology, ..joining("a") });
-    let topics = answer.missing_topics.iter().map(|it| (it.name.as_str(), it.num_partitions));
+    let result = send(&mut fixture, &StreamsGroupHeartbeatRequest { topology, ..joining("a") });
+    let topics = result.missing_topics.iter().map(|it| (it.name.as_str(), it.num_partitions));
     assert_eq!(topics.collect::<Vec<_>>(), [("few", 4), ("many", 7), ("result", 7)]);
 }
 
 #[test]
-fn a_topology_without_an_end_is_refused() {
-    let mut bench = start();
+fn rejects_repartition_topic_without_writer() {
+    let mut fixture = start();
     let mut topology = joined(0);
     topology.subtopologies[0].repartition_sink_topics.clear();
-    set_topics(&mut bench, 2, &[("words", 4), ("lines", 7)]);
+    set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let request = StreamsGroupHeartbeatRequest { topology: Some(topology), ..joining("a") };
-    assert_eq!(error(&mut bench, &request), ErrorCode::STREAMS_INVALID_TOPOLOGY);
-    assert_eq!(bench.coordinator.groups_len(), 0);
-    assert!(bench.log.is_empty());
+    assert_eq!(error(&mut fixture, &request), ErrorCode::STREAMS_INVALID_TOPOLOGY);
+    assert_eq!(fixture.coordinator.groups_len(), 0);
+    assert!(fixture.log.is_empty());
 }
 
 #[test]
-fn the_topology_of_a_group_stays() {
-    let mut bench = start();
-    Thread::join(&mut bench, "a");
+fn rejects_topology_change() {
+    let mut fixture = start();
+    Thread::join(&mut fixture, "a");
     let mut other = topology();
     other.subtopologies[0].source_topics = vec!["lines".into()];
     let request = StreamsGroupHeartbeatRequest { topology: Some(other), ..joining("b") };
-    assert_eq!(error(&mut bench, &request), ErrorCode::INVALID_REQUEST);
+    assert_eq!(error(&mut fixture, &request), ErrorCode::INVALID_REQUEST);
 }
 
 #[test]
-fn a_member_with_an_older_topology_gets_a_status_that_says_so() {
-    let mut bench = start();
+fn reports_stale_topology() {
+    let mut fixture = start();
     let newer = Some(Topology { epoch: 1, ..topology() });
     let request = StreamsGroupHeartbeatRequest { topology: newer, ..joining("a") };
-    assert!(status(&send(&mut bench, &request)).is_empty());
-    let late = send(&mut bench, &joining("b"));
+    assert!(status(&send(&mut fixture, &request)).is_empty());
+    let late = send(&mut fixture, &joining("b"));
     assert_eq!((late.response.error_code, status(&late)), (ErrorCode::NONE, vec![0]));
-    let again = send(&mut bench, &staying("b", late.response.member_epoch));
+    let again = send(&mut fixture, &heartbeat_request("b", late.response.member_epoch));
     assert_eq!(status(&again), [0], "until it is replaced");
 }
 
 #[test]
 fn one_member_can_stop_the_application() {
-    let mut bench = start();
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    settle(&mut bench, &mut threads);
-    let request = StreamsGroupHeartbeatRequest { shutdown_application: true, ..staying("a", -1) };
-    assert_eq!(error(&mut bench, &request), ErrorCode::NONE);
-    assert_eq!(status(&threads[1].beat(&mut bench)), [4]);
-    assert_eq!(error(&mut bench, &staying("b", -1)), ErrorCode::NONE);
-    assert!(status(&send(&mut bench, &joining("c"))).is_empty());
+    let mut fixture = start();
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    settle(&mut fixture, &mut threads);
+    let request =
+        StreamsGroupHeartbeatRequest { shutdown_application: true, ..heartbeat_request("a", -1) };
+    assert_eq!(error(&mut fixture, &request), ErrorCode::NONE);
+    assert_eq!(status(&threads[1].heartbeat(&mut fixture)), [4]);
+    assert_eq!(error(&mut fixture, &heartbeat_request("b", -1)), ErrorCode::NONE);
+    assert!(status(&send(&mut fixture, &joining("c"))).is_empty());
 }

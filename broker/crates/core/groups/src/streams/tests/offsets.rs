@@ -6,7 +6,7 @@ use barnabas_wire::api::offset_commit::{
 
 use super::*;
 
-fn commit(bench: &mut Bench, member: &str, epoch: i32, partition_index: i32) -> ErrorCode {
+fn commit(fixture: &mut Fixture, member: &str, epoch: i32, partition_index: i32) -> ErrorCode {
     let partition =
         OffsetCommitRequestPartition { partition_index, ..OffsetCommitRequestPartition::default() };
     let topic = OffsetCommitRequestTopic {
@@ -22,22 +22,22 @@ fn commit(bench: &mut Bench, member: &str, epoch: i32, partition_index: i32) -> 
         ..OffsetCommitRequest::default()
     };
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 9 };
-    let (now_ms, mut step) = (bench.now_ms, Step::default());
-    let response = bench.coordinator.commit_offsets(&request, &client, now_ms, &mut step);
-    bench.take(step);
+    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let response = fixture.coordinator.commit_offsets(&request, &client, now_ms, &mut step);
+    fixture.take(step);
     response.topics[0].partitions[0].error_code
 }
 
 #[test]
-fn a_member_commits_what_it_had_since_before() {
-    let mut bench = start();
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
+fn commit_accepts_assignment_epoch() {
+    let mut fixture = start();
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     let joined = threads[0].epoch;
-    settle(&mut bench, &mut threads);
+    settle(&mut fixture, &mut threads);
     let (kept, got) = (threads[0].partitions()[0], threads[1].partitions()[0]);
-    assert_eq!(commit(&mut bench, "a", joined, kept), ErrorCode::NONE);
-    assert_eq!(commit(&mut bench, "a", threads[0].epoch, kept), ErrorCode::NONE);
-    assert_eq!(commit(&mut bench, "a", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit(&mut bench, "b", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit(&mut bench, "", -1, kept), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(commit(&mut fixture, "a", joined, kept), ErrorCode::NONE);
+    assert_eq!(commit(&mut fixture, "a", threads[0].epoch, kept), ErrorCode::NONE);
+    assert_eq!(commit(&mut fixture, "a", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit(&mut fixture, "b", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit(&mut fixture, "", -1, kept), ErrorCode::UNKNOWN_MEMBER_ID);
 }

@@ -1,139 +1,144 @@
-//! How tasks move between members.
+//! Tests of task movement between members.
 
 use barnabas_wire::api::streams_group_heartbeat::Endpoint;
 
 use super::*;
 
 #[test]
-fn a_task_moves_when_its_member_has_given_it_up() {
-    let mut bench = start();
-    let mut first = Thread::join(&mut bench, "a");
+fn task_moves_after_revocation() {
+    let mut fixture = start();
+    let mut first = Thread::join(&mut fixture, "a");
     assert_eq!(first.partitions(), [0, 1, 2, 3]);
-    let mut second = Thread::join(&mut bench, "b");
-    assert!(second.partitions().is_empty(), "the other has not given up anything");
-    first.beat(&mut bench);
+    let mut second = Thread::join(&mut fixture, "b");
+    assert!(second.partitions().is_empty(), "nothing has been revoked yet");
+    first.heartbeat(&mut fixture);
     assert_eq!(first.partitions().len(), 2);
-    second.beat(&mut bench);
-    assert!(second.partitions().is_empty(), "the other was asked, and has not answered yet");
+    second.heartbeat(&mut fixture);
+    assert!(second.partitions().is_empty(), "the revocation is not acknowledged yet");
     let mut threads = [first, second];
-    settle(&mut bench, &mut threads);
+    settle(&mut fixture, &mut threads);
     let mut all = [threads[0].partitions(), threads[1].partitions()].concat();
     all.sort_unstable();
     assert_eq!(all, [0, 1, 2, 3]);
 }
 
-/// A heartbeat whose answer is lost.
-fn beat_in_vain(bench: &mut Bench, thread: &mut Thread) {
+/// Sends a heartbeat and drops the response.
+fn lose_heartbeat_response(fixture: &mut Fixture, thread: &mut Thread) {
     let (epoch, active) = (thread.epoch, thread.active.clone());
-    thread.beat(bench);
+    thread.heartbeat(fixture);
     (thread.epoch, thread.active) = (epoch, active);
 }
 
 #[test]
-fn a_member_that_missed_an_answer_gets_its_tasks_again() {
-    let mut bench = start();
-    let mut first = Thread::join(&mut bench, "a");
-    let mut second = Thread::join(&mut bench, "b");
-    beat_in_vain(&mut bench, &mut first);
-    first.beat(&mut bench);
-    assert_eq!(first.partitions().len(), 2, "it has to give up the others");
-    first.beat(&mut bench);
-    beat_in_vain(&mut bench, &mut second);
-    second.beat(&mut bench);
-    assert_eq!(second.partitions().len(), 2, "nobody else works on them");
+fn resends_tasks_after_lost_response() {
+    let mut fixture = start();
+    let mut first = Thread::join(&mut fixture, "a");
+    let mut second = Thread::join(&mut fixture, "b");
+    lose_heartbeat_response(&mut fixture, &mut first);
+    first.heartbeat(&mut fixture);
+    assert_eq!(first.partitions().len(), 2, "the revocation must be resent");
+    first.heartbeat(&mut fixture);
+    lose_heartbeat_response(&mut fixture, &mut second);
+    second.heartbeat(&mut fixture);
+    assert_eq!(second.partitions().len(), 2, "the assignment must be resent");
 }
 
 #[test]
-fn the_first_members_wait_for_each_other() {
-    let mut bench = Bench::new();
-    set_topics(&mut bench, 1, &[("words", 4), (CHANGELOG, 4)]);
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    assert_eq!(status(&threads[0].beat(&mut bench)), [5]);
-    bench.wait(3_000);
+fn initial_delay_batches_first_members() {
+    let mut fixture = Fixture::new();
+    set_topics(&mut fixture, 1, &[("words", 4), (CHANGELOG, 4)]);
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    assert_eq!(status(&threads[0].heartbeat(&mut fixture)), [5]);
+    fixture.wait(3_000);
     for thread in &mut threads {
-        assert!(status(&thread.beat(&mut bench)).is_empty());
+        assert!(status(&thread.heartbeat(&mut fixture)).is_empty());
         assert_eq!(thread.partitions().len(), 2);
     }
     // The next assignment waits for its interval.
-    let late = send(&mut bench, &joining("c"));
+    let late = send(&mut fixture, &joining("c"));
     assert_eq!(status(&late), [5]);
-    assert!(status(&threads[0].beat(&mut bench)).is_empty(), "it goes on with its tasks");
-    bench.wait(1_000);
-    assert!(status(&send(&mut bench, &staying("c", late.response.member_epoch))).is_empty());
+    assert!(
+        status(&threads[0].heartbeat(&mut fixture)).is_empty(),
+        "a member with tasks must get no delay status"
+    );
+    fixture.wait(1_000);
+    assert!(
+        status(&send(&mut fixture, &heartbeat_request("c", late.response.member_epoch))).is_empty()
+    );
 }
 
 #[test]
 fn standby_tasks_follow_the_config() {
-    let mut bench = start_with_standbys(1);
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    settle(&mut bench, &mut threads);
+    let mut fixture = start_with_standbys(1);
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    settle(&mut fixture, &mut threads);
     for thread in &threads {
         assert_eq!(thread.standby[0].partitions.len(), 2);
         assert!(thread.standby[0].partitions.iter().all(|it| !thread.partitions().contains(it)));
     }
-    fail_over(&mut bench);
-    settle(&mut bench, &mut threads);
+    fail_over(&mut fixture);
+    settle(&mut fixture, &mut threads);
     assert!(threads.iter().all(|thread| thread.standby.is_empty()));
 }
 
 #[test]
-fn members_know_where_the_state_of_each_partition_is() {
-    let mut bench = start();
+fn sends_endpoint_mapping_once() {
+    let mut fixture = start();
     let endpoint = Endpoint { host: "h".into(), port: 8080 };
     let request =
         StreamsGroupHeartbeatRequest { user_endpoint: Some(endpoint.clone()), ..joining("a") };
-    let response = send(&mut bench, &request).response;
+    let response = send(&mut fixture, &request).response;
     let known = response.partitions_by_user_endpoint.expect("new to the member");
     assert_eq!(known[0].user_endpoint, endpoint);
     assert_eq!(known[0].active_partitions[0].partitions, [0, 1, 2, 3]);
     let next = StreamsGroupHeartbeatRequest {
         endpoint_information_epoch: response.endpoint_information_epoch,
-        ..staying("a", response.member_epoch)
+        ..heartbeat_request("a", response.member_epoch)
     };
-    assert!(send(&mut bench, &next).response.partitions_by_user_endpoint.is_none());
+    assert!(send(&mut fixture, &next).response.partitions_by_user_endpoint.is_none());
 }
 
 #[test]
 fn the_threads_of_a_process_have_one_endpoint() {
-    let mut bench = start();
+    let mut fixture = start();
     for member in ["a", "b"] {
         let user_endpoint = Some(Endpoint { host: "h".into(), port: 8080 });
-        send(&mut bench, &StreamsGroupHeartbeatRequest { user_endpoint, ..joining(member) });
+        send(&mut fixture, &StreamsGroupHeartbeatRequest { user_endpoint, ..joining(member) });
     }
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    settle(&mut bench, &mut threads);
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    settle(&mut fixture, &mut threads);
     let request = StreamsGroupHeartbeatRequest {
         endpoint_information_epoch: -1,
-        ..staying("a", threads[0].epoch)
+        ..heartbeat_request("a", threads[0].epoch)
     };
-    let known = send(&mut bench, &request).response.partitions_by_user_endpoint.expect("all");
+    let known = send(&mut fixture, &request).response.partitions_by_user_endpoint.expect("all");
     assert_eq!(known.len(), 1);
     assert_eq!(known[0].active_partitions[0].partitions, [0, 1, 2, 3]);
 }
 
 #[test]
-fn another_coordinator_goes_on() {
-    let mut bench = start();
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    settle(&mut bench, &mut threads);
-    let known = describe(&bench);
-    fail_over(&mut bench);
-    assert_eq!(describe(&bench), known);
-    let records = bench.log.len();
-    threads[0].beat(&mut bench);
-    assert_eq!(bench.log.len(), records, "nothing has changed");
-    bench.wait(45_000);
-    assert_eq!(describe(&bench).group_state, "Empty");
+fn state_survives_failover() {
+    let mut fixture = start();
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    settle(&mut fixture, &mut threads);
+    let known = describe(&fixture);
+    fail_over(&mut fixture);
+    assert_eq!(describe(&fixture), known);
+    let records = fixture.log.len();
+    threads[0].heartbeat(&mut fixture);
+    assert_eq!(fixture.log.len(), records, "nothing has changed");
+    fixture.wait(45_000);
+    assert_eq!(describe(&fixture).group_state, "Empty");
 }
 
 #[test]
 fn each_new_epoch_counts_as_a_rebalance() {
-    let mut bench = start();
-    let mut threads = [Thread::join(&mut bench, "a"), Thread::join(&mut bench, "b")];
-    settle(&mut bench, &mut threads);
-    let census = bench.coordinator.census();
-    assert_eq!(census.groups.into_iter().collect::<Vec<_>>(), [(("streams", "Stable"), 1)]);
+    let mut fixture = start();
+    let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
+    settle(&mut fixture, &mut threads);
+    let stats = fixture.coordinator.census();
+    assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("streams", "Stable"), 1)]);
     // The first epoch is that of the empty group.
-    let epochs = u64::from(describe(&bench).group_epoch.unsigned_abs());
-    assert_eq!(census.events.streams_rebalances, epochs - 1);
+    let epochs = u64::from(describe(&fixture).group_epoch.unsigned_abs());
+    assert_eq!(stats.events.streams_rebalances, epochs - 1);
 }

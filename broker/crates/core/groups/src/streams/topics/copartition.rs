@@ -1,29 +1,29 @@
-//! Topics that are joined need equal numbers of partitions (`CopartitionedTopicsEnforcer`).
-//! Repartition topics are made to fit, unless the application says how many partitions they have.
+//! Joined topics need equal partition counts (`CopartitionedTopicsEnforcer`). Repartition topics
+//! are adjusted unless the application fixes their count.
 
 use std::collections::BTreeMap;
 
 use barnabas_wire::api::streams_group_heartbeat::{CopartitionGroup, Subtopology};
 
-use super::{PartitionCounts, Trouble};
+use super::{PartitionCounts, ResolveError};
 use crate::error::GroupError;
 use crate::streams::status::Code;
 
-const NAMES_NO_TOPIC: GroupError =
-    GroupError::InvalidTopology("a copartition group names a topic that its subtopology lacks");
+const UNKNOWN_TOPIC: GroupError =
+    GroupError::InvalidTopology("a copartition group refers to a topic outside its subtopology");
 
-/// One of the topics that are joined.
-struct Joined<'a> {
+/// A topic in a copartition group.
+struct CopartitionedTopic<'a> {
     name: &'a str,
     partitions: i32,
     is_flexible: bool,
 }
 
-/// Gives repartition topics the partitions of the topics that they are joined with.
+/// Sets the partition count of each repartition topic to that of its copartition group.
 pub(super) fn enforce<'a>(
     subtopologies: &'a [Subtopology],
     counts: &mut PartitionCounts<'a>,
-) -> Result<(), Trouble> {
+) -> Result<(), ResolveError> {
     for subtopology in subtopologies {
         for group in &subtopology.copartition_groups {
             let topics = joined(subtopology, group, counts)?;
@@ -40,7 +40,7 @@ fn joined<'a>(
     subtopology: &'a Subtopology,
     group: &CopartitionGroup,
     counts: &PartitionCounts<'_>,
-) -> Result<Vec<Joined<'a>>, GroupError> {
+) -> Result<Vec<CopartitionedTopic<'a>>, GroupError> {
     let at = |index: i16| usize::try_from(index).unwrap_or(usize::MAX);
     let external = group.source_topics.iter().map(|index| {
         let name = subtopology.source_topics.get(at(*index))?;
@@ -52,14 +52,13 @@ fn joined<'a>(
     });
     let topics = external.chain(internal).map(|topic| {
         let (name, is_flexible) = topic?;
-        Some(Joined { name, partitions: counts.of(name)?, is_flexible })
+        Some(CopartitionedTopic { name, partitions: counts.of(name)?, is_flexible })
     });
-    topics.collect::<Option<_>>().ok_or(NAMES_NO_TOPIC)
+    topics.collect::<Option<_>>().ok_or(UNKNOWN_TOPIC)
 }
 
-/// How many partitions all have to have: those of the topics that cannot change, or else of the
-/// largest.
-fn common(topics: &[Joined<'_>]) -> Result<Option<i32>, Trouble> {
+/// The group's partition count: that of its fixed topics, or the largest if all are flexible.
+fn common(topics: &[CopartitionedTopic<'_>]) -> Result<Option<i32>, ResolveError> {
     let fixed: BTreeMap<&str, i32> = topics
         .iter()
         .filter(|topic| !topic.is_flexible)
@@ -77,5 +76,5 @@ fn common(topics: &[Joined<'_>]) -> Result<Option<i32>, Trouble> {
         "Following topics do not have the same number of partitions: [{{{}}}]",
         found.join(", ")
     );
-    Err(Trouble::Topics(Code::IncorrectlyPartitionedTopics.with(detail)))
+    Err(ResolveError::Topics(Code::IncorrectlyPartitionedTopics.with(detail)))
 }

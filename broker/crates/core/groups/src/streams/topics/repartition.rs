@@ -1,5 +1,5 @@
-//! The partitions of repartition topics (`RepartitionTopics`). The application may say how many one
-//! has. Else it has as many as the largest topic that is read by whoever writes to it.
+//! Partition counts of repartition topics (`RepartitionTopics`). Unless the application sets the
+//! count, it is that of the largest source of the writing subtopology.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,11 +9,11 @@ use super::PartitionCounts;
 use crate::error::GroupError;
 
 const IS_A_LOOP: GroupError =
-    GroupError::InvalidTopology("the partitions of its repartition topics depend on each other");
+    GroupError::InvalidTopology("the partition counts of repartition topics form a cycle");
 const HAS_NO_WRITER: GroupError =
-    GroupError::InvalidTopology("nobody writes to one of its repartition topics");
+    GroupError::InvalidTopology("no subtopology writes to a repartition source topic");
 
-/// The partitions of each repartition topic. The source topics exist.
+/// Derives the partition count of each repartition topic. The source topics must exist.
 pub(super) fn partitions<'a>(
     subtopologies: &'a [Subtopology],
     counts: &PartitionCounts<'_>,
@@ -28,7 +28,8 @@ pub(super) fn partitions<'a>(
             }
         }
     }
-    // The largest source is known when all are. In a loop, whoever knows one of them begins.
+    // Process subtopologies once all their source counts are known. In a cycle, start with any
+    // subtopology that has one known source.
     let undecided = |subtopology: &Subtopology| {
         let topics = subtopology.repartition_source_topics.iter();
         topics.filter(|topic| !decided.contains_key(topic.name.as_str())).count()

@@ -1,16 +1,16 @@
-//! What one request or timer brings about.
+//! The inputs and outputs of one request or timer.
 
 use barnabas_wire::api::join_group::JoinGroupResponse;
 use barnabas_wire::api::sync_group::SyncGroupResponse;
 
 use crate::record::Record;
 
-/// Names a request that may be answered later. The shell chooses a new one for every JoinGroup and
-/// SyncGroup; each is answered exactly once.
+/// Identifies a request whose response may be deferred. The caller allocates a ticket for each
+/// JoinGroup and SyncGroup, and each gets exactly one reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
-/// Who asks.
+/// The sender of a request.
 #[derive(Clone, Debug, Default)]
 pub struct Client {
     /// `client_id` of the request header, empty when null.
@@ -21,20 +21,20 @@ pub struct Client {
     pub version: i16,
 }
 
-/// The answer to a request that could wait.
+/// A possibly deferred response.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// To a JoinGroup.
+    /// A JoinGroup response.
     Join(JoinGroupResponse),
-    /// To a SyncGroup.
+    /// A SyncGroup response.
     Sync(SyncGroupResponse),
 }
 
-/// Records to append in order, and replies that may be given out once they are committed.
+/// Records to append in order, and replies to send once the records are committed.
 #[derive(Debug, Default)]
 pub struct Step {
-    /// To be appended to the coordinator's partition.
+    /// Records for the coordinator's partition.
     pub records: Vec<Record>,
-    /// Answers by ticket.
+    /// Responses by ticket.
     pub replies: Vec<(Ticket, Reply)>,
 }

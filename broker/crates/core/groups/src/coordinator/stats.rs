@@ -1,4 +1,4 @@
-//! What a coordinator has, for people who watch it.
+//! Coordinator statistics for metrics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -7,25 +7,25 @@ use super::Coordinator;
 use crate::assignment::Partitions;
 use crate::events::Events;
 
-/// Groups and offsets in numbers.
+/// Group and offset counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Census {
-    /// How many groups there are, by type and state. Both have Kafka's names: `classic`, `Stable`.
+    /// Group counts by Kafka's type and state names, such as `classic` and `Stable`.
     pub groups: BTreeMap<(&'static str, &'static str), usize>,
-    /// How many committed offsets there are.
+    /// The number of committed offsets.
     pub offsets: usize,
-    /// What has happened so far.
+    /// Cumulative event counters.
     pub events: Events,
 }
 
-/// How far a group has read.
+/// The committed offsets of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The id of the group that has read this far.
+    /// The group id.
     pub group: String,
-    /// How many members it has.
+    /// The number of members.
     pub members: usize,
-    /// Whether it is a share group: share coordinators have its offsets.
+    /// Whether this is a share group, whose offsets are stored by the share coordinators.
     pub is_share: bool,
     /// The next offset to read, by topic and partition.
     pub topics: Vec<(String, Vec<(i32, i64)>)>,
@@ -42,11 +42,11 @@ impl Coordinator {
         Census { groups, offsets: self.offsets.len(), events: self.events }
     }
 
-    /// How far the next groups behind a name have read, in order of their names.
+    /// Returns the offsets of up to `groups_max` groups whose ids sort after `after`, in id order.
     #[must_use]
-    pub fn progress(&self, behind: Option<&str>, groups_max: usize) -> Vec<Progress> {
-        let behind = behind.map_or(Bound::Unbounded, Bound::Excluded);
-        let groups = self.groups.range::<str, _>((behind, Bound::Unbounded)).take(groups_max);
+    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<Progress> {
+        let after = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let groups = self.groups.range::<str, _>((after, Bound::Unbounded)).take(groups_max);
         let groups = groups.map(|(name, group)| {
             let topics = self.offsets.topics(name).map(|(topic, partitions)| {
                 let offsets = partitions.iter().map(|(number, it)| (*number, it.offset));
@@ -62,18 +62,18 @@ impl Coordinator {
         groups.collect()
     }
 
-    /// Share groups with the partitions in which they have offsets, in order of their names. One
-    /// that has more partitions than are left of `partitions_max` is left out.
+    /// Lists share groups and their initialized partitions, in id order. Skips any group that would
+    /// take the total above `partitions_max`.
     #[must_use]
     pub fn share_groups(
         &self,
         groups_max: usize,
         partitions_max: usize,
     ) -> Vec<(String, Partitions)> {
-        let mut room = partitions_max;
+        let mut remaining = partitions_max;
         let groups = self.groups.iter().filter_map(|(name, group)| {
             let partitions = &group.as_share()?.states().initialized;
-            room = room.checked_sub(partitions.values().map(BTreeSet::len).sum())?;
+            remaining = remaining.checked_sub(partitions.values().map(BTreeSet::len).sum())?;
             Some((name.clone(), partitions.clone()))
         });
         groups.take(groups_max).collect()

@@ -1,4 +1,4 @@
-//! A coordinator with a log and a clock, for tests.
+//! Test fixture: a coordinator with a log and a clock.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub(crate) const GROUP: &str = "g";
 pub(crate) const SESSION_MS: i32 = 10_000;
 pub(crate) const REBALANCE_MS: i32 = 60_000;
 
-pub(crate) struct Bench {
+pub(crate) struct Fixture {
     pub(crate) coordinator: Coordinator,
     pub(crate) now_ms: i64,
     pub(crate) log: Vec<Record>,
@@ -34,7 +34,7 @@ pub(crate) struct Bench {
     next_ticket: u64,
 }
 
-impl Bench {
+impl Fixture {
     pub(crate) fn new() -> Self {
         Self::with(Config::default())
     }
@@ -51,11 +51,11 @@ impl Bench {
         Ticket(self.next_ticket)
     }
 
-    /// Keeps what a step brought about; every ticket may be answered only once.
+    /// Collects records and replies, asserting that no ticket gets two replies.
     pub(crate) fn take(&mut self, step: Step) {
         self.log.extend(step.records);
         for (ticket, reply) in step.replies {
-            assert!(self.replies.insert(ticket, reply).is_none(), "{ticket:?} answered twice");
+            assert!(self.replies.insert(ticket, reply).is_none(), "duplicate reply for {ticket:?}");
         }
     }
 
@@ -85,13 +85,13 @@ impl Bench {
     pub(crate) fn joined(&mut self, ticket: Ticket) -> Option<JoinGroupResponse> {
         match self.replies.remove(&ticket)? {
             Reply::Join(response) => Some(response),
-            Reply::Sync(_) => panic!("a join was answered as a sync"),
+            Reply::Sync(_) => panic!("expected a JoinGroup response, got SyncGroup"),
         }
     }
 
     pub(crate) fn join_now(&mut self, request: &JoinGroupRequest) -> JoinGroupResponse {
         let ticket = self.send_join(request, 9);
-        self.joined(ticket).expect("an answer at once")
+        self.joined(ticket).expect("an immediate response")
     }
 
     pub(crate) fn send_sync(&mut self, request: &SyncGroupRequest) -> Ticket {
@@ -105,13 +105,13 @@ impl Bench {
     pub(crate) fn synced(&mut self, ticket: Ticket) -> Option<SyncGroupResponse> {
         match self.replies.remove(&ticket)? {
             Reply::Sync(response) => Some(response),
-            Reply::Join(_) => panic!("a sync was answered as a join"),
+            Reply::Join(_) => panic!("expected a SyncGroup response, got JoinGroup"),
         }
     }
 
     pub(crate) fn sync_now(&mut self, request: &SyncGroupRequest) -> SyncGroupResponse {
         let ticket = self.send_sync(request);
-        self.synced(ticket).expect("an answer at once")
+        self.synced(ticket).expect("an immediate response")
     }
 
     pub(crate) fn heartbeat(&mut self, member: &str, generation_id: i32) -> ErrorCode {
@@ -153,7 +153,8 @@ impl Bench {
         response.topics[0].partitions[0].error_code
     }
 
-    /// A dynamic member that has done both halves of KIP-394 and waits for the group.
+    /// Adds a dynamic member that has sent both JoinGroup requests of KIP-394 and awaits the
+    /// rebalance.
     pub(crate) fn start_member(&mut self) -> (String, Ticket) {
         let response = self.join_now(&join(""));
         assert_eq!(response.error_code, ErrorCode::MEMBER_ID_REQUIRED);
@@ -161,7 +162,7 @@ impl Bench {
         (response.member_id, ticket)
     }
 
-    /// A stable group of `count` dynamic members; the first leads.
+    /// Creates a stable group of `count` dynamic members. The first is the leader.
     pub(crate) fn stable(&mut self, count: usize) -> Vec<String> {
         let started: Vec<_> = (0..count).map(|_| self.start_member()).collect();
         self.wait(10_000);
@@ -174,8 +175,8 @@ impl Bench {
             .filter(|member| **member != leader)
             .map(|member| self.send_sync(&sync(member, joined[0].generation_id, &[])))
             .collect();
-        let answer = self.sync_now(&sync(&leader, joined[0].generation_id, &members));
-        assert_eq!(answer.error_code, ErrorCode::NONE);
+        let response = self.sync_now(&sync(&leader, joined[0].generation_id, &members));
+        assert_eq!(response.error_code, ErrorCode::NONE);
         for ticket in waiting {
             assert_eq!(self.synced(ticket).expect("synced").error_code, ErrorCode::NONE);
         }
@@ -235,7 +236,7 @@ pub(crate) fn subscription(topics: &[&str]) -> Bytes {
     encoder.into_bytes()
 }
 
-/// A SyncGroup that gives each of `assigned` its own name.
+/// Builds a SyncGroup request that assigns `generation:member` to each of `assigned`.
 pub(crate) fn sync(member: &str, generation_id: i32, assigned: &[String]) -> SyncGroupRequest {
     SyncGroupRequest {
         group_id: GROUP.into(),
@@ -270,7 +271,7 @@ pub(crate) fn commit(member: &str, generation: i32, offset: i64) -> OffsetCommit
     }
 }
 
-/// Topics with their numbers of partitions. The id of a topic is made of its name.
+/// Topics with their partition counts. Topic ids are derived from the names.
 #[derive(Debug)]
 pub(crate) struct Topics {
     pub(crate) version: i64,
@@ -284,8 +285,8 @@ pub(crate) fn id(name: &str) -> Uuid {
 }
 
 impl Topics {
-    fn find(&self, is_it: impl Fn(&str) -> bool) -> Option<Topic> {
-        let (name, partitions) = self.topics.iter().find(|(name, _)| is_it(name))?;
+    fn find(&self, predicate: impl Fn(&str) -> bool) -> Option<Topic> {
+        let (name, partitions) = self.topics.iter().find(|(name, _)| predicate(name))?;
         Some(Topic { id: id(name), name: Arc::from(*name), partitions: *partitions })
     }
 }
@@ -308,6 +309,6 @@ impl Cluster for Topics {
     }
 }
 
-pub(crate) fn set_topics(bench: &mut Bench, version: i64, topics: &[(&'static str, i32)]) {
-    bench.coordinator.set_cluster(Arc::new(Topics { version, topics: topics.to_vec() }));
+pub(crate) fn set_topics(fixture: &mut Fixture, version: i64, topics: &[(&'static str, i32)]) {
+    fixture.coordinator.set_cluster(Arc::new(Topics { version, topics: topics.to_vec() }));
 }
