@@ -1,31 +1,31 @@
-//! Runs of records that share their fate, as the coordinator keeps them.
+//! State batches: ranges of records with the same delivery state and count.
 
 use std::collections::BinaryHeap;
 
 use barnabas_wire::Message;
 
-/// What became of a run of records, as it is on the wire and in the log.
+/// The delivery state of an offset range, as encoded in requests and in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
 pub struct StateBatch {
-    /// The first of them.
+    /// The first offset.
     pub first_offset: i64,
-    /// The last of them.
+    /// The last offset, inclusive.
     pub last_offset: i64,
-    /// The id of their state.
+    /// The id of Kafka's `RecordState`.
     pub delivery_state: i8,
-    /// How often they were delivered.
+    /// The number of deliveries.
     pub delivery_count: i16,
 }
 
 impl StateBatch {
-    /// A later state is larger: each delivery is counted, and what is done stays done.
+    /// Orders states by recency: delivery counts only increase, and terminal states are final.
     fn rank(&self) -> (i16, i8) {
         (self.delivery_count, self.delivery_state)
     }
 }
 
-/// The latest state of each record from `start_offset` on, in as few batches as there can be
-/// (`PersisterStateBatchCombiner`). -1 leaves nothing out.
+/// Merges batches into the fewest that give the latest state of each record from `start_offset` on
+/// (`PersisterStateBatchCombiner`). A `start_offset` of -1 keeps all records.
 #[must_use]
 pub fn combine(mut batches: Vec<StateBatch>, start_offset: i64) -> Vec<StateBatch> {
     batches.retain(|batch| {
@@ -40,18 +40,20 @@ pub fn combine(mut batches: Vec<StateBatch>, start_offset: i64) -> Vec<StateBatc
     edges.sort_unstable();
     edges.dedup();
     let mut combined: Vec<StateBatch> = Vec::new();
-    let mut coming = batches.into_iter().peekable();
-    // Batches that hold the present offset, the latest state first.
-    let mut present: BinaryHeap<((i16, i8), i64)> = BinaryHeap::new();
+    let mut remaining = batches.into_iter().peekable();
+    // Batches that contain the current offset, latest state first.
+    let mut overlapping: BinaryHeap<((i16, i8), i64)> = BinaryHeap::new();
     for edge in edges.windows(2) {
         let (first_offset, last_offset) = (edge[0], edge[1] - 1);
-        while let Some(batch) = coming.next_if(|batch| batch.first_offset <= first_offset) {
-            present.push((batch.rank(), batch.last_offset));
+        while let Some(batch) = remaining.next_if(|batch| batch.first_offset <= first_offset) {
+            overlapping.push((batch.rank(), batch.last_offset));
         }
-        while present.peek().is_some_and(|(_, last)| *last < first_offset) {
-            present.pop();
+        while overlapping.peek().is_some_and(|(_, last)| *last < first_offset) {
+            overlapping.pop();
         }
-        let Some(((delivery_count, delivery_state), _)) = present.peek().copied() else { continue };
+        let Some(((delivery_count, delivery_state), _)) = overlapping.peek().copied() else {
+            continue;
+        };
         match combined.last_mut() {
             Some(before)
                 if before.last_offset + 1 == first_offset
@@ -94,7 +96,7 @@ mod tests {
 
     #[test]
     fn batches_combine_as_with_apache_kafka() {
-        // Contiguous and alike, contiguous and different, apart.
+        // Contiguous and equal, contiguous and different, not contiguous.
         assert_eq!(combined(&[(0, 4, 0, 1), (5, 9, 0, 1)], -1), of(&[(0, 9, 0, 1)]));
         let different = [(0, 4, 0, 1), (5, 9, 2, 1), (11, 12, 2, 1)];
         assert_eq!(combined(&different, -1), of(&different));

@@ -1,21 +1,23 @@
-//! Why the coordinator refuses a request about a share partition, and Kafka's code for it.
+//! Share coordinator errors and their Kafka error codes.
 
 use barnabas_wire::ErrorCode;
 
-/// A refused request.
+/// The reason that a share state request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StateError {
-    /// Another broker leads the partition by now.
+    /// The partition has a newer leader.
     #[error("the leader epoch is older than that of the last reader")]
     FencedLeaderEpoch,
-    /// The state was initialized anew since.
+    /// The state has been reinitialized.
     #[error("the state epoch is older than that of the share partition")]
     FencedStateEpoch,
     /// The group coordinator initializes the state before members get the partition.
-    #[error("the share partition is not initialized: the group coordinator has to do that first")]
+    #[error(
+        "the share partition is not initialized: the group coordinator must initialize it first"
+    )]
     Uninitialized,
-    /// More runs of records than fit in a record of the log.
+    /// The state batches do not fit in one record.
     #[error("the state does not fit in a record: max.message.bytes of the topic is too small")]
     TooLarge,
 }

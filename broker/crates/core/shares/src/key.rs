@@ -1,11 +1,11 @@
-//! What share groups keep state about.
+//! The key that identifies a share partition.
 
 use std::fmt::{self, Display, Formatter};
 use std::str::FromStr;
 
 use barnabas_wire::{Message, Uuid};
 
-/// A topic partition as one share group consumes it (`SharePartitionKey`).
+/// A topic partition as consumed by one share group (`SharePartitionKey`).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Message)]
 #[message(versions = "0")]
 pub struct ShareKey {
@@ -13,27 +13,27 @@ pub struct ShareKey {
     pub group_id: String,
     /// The topic that the partition belongs to.
     pub topic_id: Uuid,
-    /// The partition's number.
+    /// The partition index.
     pub partition: i32,
 }
 
-/// The text whose hash places the state in a partition of `__share_group_state`.
+/// The string that is hashed to select the `__share_group_state` partition.
 impl Display for ShareKey {
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}:{}:{}", self.group_id, self.topic_id, self.partition)
     }
 }
 
-/// A text that names no share partition.
+/// The string is not a valid share partition key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a share partition is named as group:topicId:partition")]
+#[error("a share partition key must have the form group:topicId:partition")]
 pub struct ParseShareKeyError;
 
 impl FromStr for ShareKey {
     type Err = ParseShareKeyError;
 
     fn from_str(text: &str) -> Result<Self, ParseShareKeyError> {
-        // The name of a group may have colons.
+        // The group id may contain colons.
         let mut parts = text.rsplitn(3, ':');
         let partition = parts.next().and_then(|partition| partition.parse().ok());
         let topic_id = parts.next().and_then(|id| id.parse().ok());
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_reads_back() {
+    fn key_round_trips() {
         let text = "a:b:3s9oQZTES4mPlexVPLo_XA:7";
         let key: ShareKey = text.parse().unwrap();
         assert_eq!((key.group_id.as_str(), key.partition), ("a:b", 7));

@@ -1,9 +1,9 @@
-//! Share groups (KIP-932): which member has which record, and the state that outlives a leader.
+//! Share groups (KIP-932): record acquisition and durable delivery state.
 //!
-//! The leader of a topic partition has a [`SharePartition`] for each share group that consumes it.
-//! It gives records to members, takes their acknowledgements, and reports to the share coordinator
-//! what became of the records. The [`Coordinator`] is the state of one `__share_group_state`
-//! partition: a new leader goes on from there. [`ShareSessions`] remember which partitions a member
+//! A partition leader has a [`SharePartition`] for each share group that consumes the partition. It
+//! acquires records for members, applies their acknowledgements, and persists the results through
+//! the share coordinator. A [`Coordinator`] is the state of one `__share_group_state` partition,
+//! from which a new leader resumes. [`ShareSessions`] tracks the partitions that each member
 //! fetches.
 
 mod batch;

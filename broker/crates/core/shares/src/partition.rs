@@ -1,5 +1,4 @@
-//! The records of a topic partition that a share group consumes, as their leader keeps them
-//! (`SharePartition`).
+//! The leader's in-flight record state for one share group and partition (`SharePartition`).
 
 mod acknowledge;
 mod acquire;
@@ -19,11 +18,11 @@ use std::sync::Arc;
 use barnabas_bugs::{Bug, is_seeded};
 
 use self::persist::Unwritten;
-use self::runs::{Delivery, Fate, Lock, Run, Runs};
+use self::runs::{Delivery, Lock, RecordState, Run, Runs};
 use crate::batch::StateBatch;
 use crate::coordinator::Progress;
 
-/// What a group may have for itself.
+/// Delivery limits, configurable per group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// `share.record.lock.duration.ms`.
@@ -42,15 +41,15 @@ impl Default for Limits {
     }
 }
 
-/// The coordinator's state makes no sense.
+/// The state read from the coordinator is invalid at this offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the state of the share partition is damaged at offset {0}")]
+#[error("the share partition state is corrupt at offset {0}")]
 pub struct DamagedState(pub i64);
 
-/// The share partition of a leader.
+/// A share partition on its leader.
 ///
-/// Records below `start` are done, those from `end` on were never looked at. In between, each has a
-/// place in a run.
+/// Records below `start` are complete, and records from `end` on have not been fetched yet. Every
+/// record in between belongs to a run.
 #[derive(Debug)]
 pub struct SharePartition {
     state_epoch: i32,
@@ -61,10 +60,11 @@ pub struct SharePartition {
 }
 
 impl SharePartition {
-    /// Goes on from what the coordinator knows. Its start must be an offset.
+    /// Restores a share partition from persisted state, whose start offset must be resolved.
     ///
     /// # Errors
-    /// If that is no state of a share partition.
+    ///
+    /// Fails if a batch has an invalid range or state.
     pub fn new(progress: &Progress) -> Result<Self, DamagedState> {
         let start = progress.start_offset.max(0);
         let mut partition = Self {
@@ -76,118 +76,130 @@ impl SharePartition {
         };
         for batch in &progress.batches {
             let StateBatch { first_offset, last_offset, .. } = *batch;
-            let fate = Fate::from_id(batch.delivery_state);
-            let fate = fate.ok_or(DamagedState(first_offset))?;
+            let record_state = RecordState::from_id(batch.delivery_state);
+            let record_state = record_state.ok_or(DamagedState(first_offset))?;
             if first_offset < partition.end || last_offset < first_offset || last_offset == i64::MAX
             {
                 return Err(DamagedState(first_offset));
             }
-            // Members had the records in between, and nobody has reported what became of them.
-            let held =
-                if is_seeded(Bug::SkipHeldRecords) { Fate::Archived } else { Fate::Available };
+            // Records in a gap between batches were acquired, but no outcome was persisted.
+            let held = if is_seeded(Bug::SkipHeldRecords) {
+                RecordState::Archived
+            } else {
+                RecordState::Available
+            };
             partition.extend(first_offset - 1, 0, held);
             let count = if is_seeded(Bug::ForgetDeliveryCounts) { 0 } else { batch.delivery_count };
-            partition.extend(last_offset, count, fate);
+            partition.extend(last_offset, count, record_state);
         }
         partition.advance();
         Ok(partition)
     }
 
-    /// Counts how often the state was initialized.
+    /// The epoch in which the state was initialized.
     #[must_use]
     pub fn state_epoch(&self) -> i32 {
         self.state_epoch
     }
 
-    /// Records below are done.
+    /// The share partition start offset. Earlier records are complete.
     #[must_use]
     pub fn start_offset(&self) -> i64 {
         self.start
     }
 
-    /// Where to read next: the first record that can be acquired.
+    /// The offset of the first record that can be acquired.
     #[must_use]
     pub fn next_fetch_offset(&self) -> i64 {
         self.runs.next_available(self.start, self.end).map_or(self.end, |(first, _, _)| first)
     }
 
-    /// Whether there is room for more records, or some that were given back.
+    /// Whether released records are available or the lock limit allows new records.
     #[must_use]
     pub fn can_acquire(&self, limits: &Limits) -> bool {
-        self.has_returned() || self.room(limits) > 0
+        self.has_returned() || self.free_locks(limits) > 0
     }
 
-    /// Whether there are records that were given back.
+    /// Whether released records are available.
     #[must_use]
     pub fn has_returned(&self) -> bool {
         self.next_fetch_offset() < self.end
     }
 
-    /// When the next lock ends.
+    /// The expiry time of the next acquisition lock.
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         self.runs.next_unlock().map(|(until_ms, _)| until_ms)
     }
 
-    /// Takes the records away from members that had them for too long. Returns how many there were.
+    /// Releases records whose acquisition locks have expired and returns their number.
     pub fn expire(&mut self, limits: &Limits, now_ms: i64) -> u64 {
         let mut expired = 0;
         let is_over = |until_ms: i64| until_ms <= now_ms || is_seeded(Bug::EndLocksEarly);
         while let Some((_, first)) = self.runs.next_unlock().filter(|(until, _)| is_over(*until)) {
             let Some((_, run)) = self.runs.within(first, first).next() else { break };
             let (last, count) = (run.last, run.count);
-            let fate = released(count, limits);
-            self.runs.change(first, last, |run| run.delivery = Delivery::Settled(fate));
-            self.unwritten.add_fact(state(first, last, count, fate));
+            let record_state = released(count, limits);
+            self.runs.change(first, last, |run| run.delivery = Delivery::Settled(record_state));
+            self.unwritten.add_applied(state(first, last, count, record_state));
             expired += last.abs_diff(first) + 1;
         }
         self.advance();
         expired
     }
 
-    /// The log has lost its records below an offset.
+    /// Advances the start offset to a new log start offset.
     pub fn log_started_at(&mut self, offset: i64) {
         if offset > self.start {
-            self.runs.forget_below(offset);
+            self.runs.remove_below(offset);
             self.start = offset;
             self.end = self.end.max(offset);
             self.advance();
         }
     }
 
-    /// Records that may still be looked at.
-    fn room(&self, limits: &Limits) -> i64 {
+    /// The number of additional records that may be in flight.
+    fn free_locks(&self, limits: &Limits) -> i64 {
         (i64::from(limits.locks) - (self.end - self.start)).max(0)
     }
 
     /// Adds the records up to `last`, if there are any.
-    fn extend(&mut self, last: i64, count: i16, fate: Fate) {
+    fn extend(&mut self, last: i64, count: i16, record_state: RecordState) {
         if last >= self.end {
-            self.runs.push(self.end, Run { last, count, delivery: Delivery::Settled(fate) });
+            self.runs
+                .push(self.end, Run { last, count, delivery: Delivery::Settled(record_state) });
             self.end = last + 1;
         }
     }
 
-    /// Moves the start over what is done.
+    /// Advances the start offset past complete records.
     fn advance(&mut self) {
         while let Some((_, run)) = self.runs.first() {
-            if !matches!(run.delivery, Delivery::Settled(Fate::Acknowledged | Fate::Archived)) {
+            if !matches!(
+                run.delivery,
+                Delivery::Settled(RecordState::Acknowledged | RecordState::Archived)
+            ) {
                 return;
             }
             self.start = run.last + 1;
-            self.runs.forget_below(self.start);
+            self.runs.remove_below(self.start);
         }
     }
 }
 
-/// What becomes of a record that a member gives back.
-fn released(count: i16, limits: &Limits) -> Fate {
+/// The state of a released record: archived at the delivery limit, otherwise available.
+fn released(count: i16, limits: &Limits) -> RecordState {
     let is_last = count >= limits.delivery_count || is_seeded(Bug::ArchiveReleased);
-    if is_last { Fate::Archived } else { Fate::Available }
+    if is_last { RecordState::Archived } else { RecordState::Available }
 }
 
-fn state(first_offset: i64, last_offset: i64, delivery_count: i16, fate: Fate) -> StateBatch {
-    StateBatch { first_offset, last_offset, delivery_state: fate.id(), delivery_count }
+fn state(
+    first_offset: i64,
+    last_offset: i64,
+    delivery_count: i16,
+    record_state: RecordState,
+) -> StateBatch {
+    StateBatch { first_offset, last_offset, delivery_state: record_state.id(), delivery_count }
 }
 
 fn lock(member: &Arc<str>, limits: &Limits, now_ms: i64) -> Lock {

@@ -1,8 +1,8 @@
-//! The records of `__share_group_state`: byte for byte Kafka's.
+//! The records of `__share_group_state`, byte-compatible with Kafka.
 //!
-//! A key is an int16 record type and a [`ShareKey`]; a value is an int16 version and the value's
-//! fields. A snapshot has the whole state, an update what has changed since; a snapshot without a
-//! value removes the state.
+//! A key is an int16 record type and a [`ShareKey`]. A value is an int16 version followed by its
+//! fields. A snapshot holds the full state and an update holds a delta. A snapshot tombstone
+//! deletes the state.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use bytes::Bytes;
 use crate::batch::StateBatch;
 use crate::key::ShareKey;
 
-/// Types of keys.
+/// Record types.
 const SNAPSHOT: i16 = 0;
 const UPDATE: i16 = 1;
 /// The only version of keys and values.
@@ -32,18 +32,18 @@ pub struct Record {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// The log holds bytes that are no such record.
-    #[error("not a record of share state: {0}")]
+    /// The bytes are not a valid record.
+    #[error("malformed share state record: {0}")]
     Malformed(#[from] DecodeError),
-    /// A type or version that this broker does not know.
-    #[error("a record of share state of an unknown type or version")]
+    /// The record type or version is unknown.
+    #[error("unknown share state record type or version")]
     Unknown,
     /// A value does not fit in the record.
-    #[error("does not fit in a record of share state: {0}")]
+    #[error("failed to encode share state record: {0}")]
     Unwritable(#[from] EncodeError),
 }
 
-/// `ShareSnapshotValue`: all that is known of a share partition.
+/// `ShareSnapshotValue`: the full state of a share partition.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub(crate) struct Snapshot {
@@ -58,7 +58,7 @@ pub(crate) struct Snapshot {
     pub(crate) state_batches: Vec<StateBatch>,
 }
 
-/// `ShareUpdateValue`: what has changed. -1 stands for what has not.
+/// `ShareUpdateValue`: a delta. -1 means unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub(crate) struct Update {
@@ -70,41 +70,42 @@ pub(crate) struct Update {
     pub(crate) state_batches: Vec<StateBatch>,
 }
 
-/// What a record says of a share partition.
+/// A decoded record value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Change {
+pub(crate) enum StateRecord {
     Snapshot(Snapshot),
     Update(Update),
     Removed,
 }
 
-/// Reads a record.
-pub(crate) fn decode(key: Bytes, value: Option<Bytes>) -> Result<(ShareKey, Change), RecordError> {
+pub(crate) fn decode(
+    key: Bytes,
+    value: Option<Bytes>,
+) -> Result<(ShareKey, StateRecord), RecordError> {
     let mut key = Decoder::new(key);
     let record_type = i16::from_be_bytes(key.array()?);
     if ![SNAPSHOT, UPDATE].contains(&record_type) {
         return Err(RecordError::Unknown);
     }
     let key = ShareKey::decode(&mut key, VERSION)?;
-    let Some(value) = value else { return Ok((key, Change::Removed)) };
+    let Some(value) = value else { return Ok((key, StateRecord::Removed)) };
     let mut value = Decoder::new(value);
     if i16::from_be_bytes(value.array()?) != VERSION {
         return Err(RecordError::Unknown);
     }
     let change = if record_type == SNAPSHOT {
-        Change::Snapshot(Snapshot::decode(&mut value, VERSION)?)
+        StateRecord::Snapshot(Snapshot::decode(&mut value, VERSION)?)
     } else {
-        Change::Update(Update::decode(&mut value, VERSION)?)
+        StateRecord::Update(Update::decode(&mut value, VERSION)?)
     };
     Ok((key, change))
 }
 
-/// Writes a record.
-pub(crate) fn encode(key: &ShareKey, change: &Change) -> Result<Record, RecordError> {
+pub(crate) fn encode(key: &ShareKey, change: &StateRecord) -> Result<Record, RecordError> {
     let (record_type, value) = match change {
-        Change::Snapshot(snapshot) => (SNAPSHOT, Some(prefixed(VERSION, snapshot)?)),
-        Change::Update(update) => (UPDATE, Some(prefixed(VERSION, update)?)),
-        Change::Removed => (SNAPSHOT, None),
+        StateRecord::Snapshot(snapshot) => (SNAPSHOT, Some(prefixed(VERSION, snapshot)?)),
+        StateRecord::Update(update) => (UPDATE, Some(prefixed(VERSION, update)?)),
+        StateRecord::Removed => (SNAPSHOT, None),
     };
     Ok(Record { key: prefixed(record_type, key)?, value })
 }

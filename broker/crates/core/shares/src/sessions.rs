@@ -1,8 +1,7 @@
-//! Share sessions: which partitions each member of a share group fetches from this broker
+//! Share sessions track the partitions that each member fetches from this broker
 //! (`ShareSessionCache`).
 //!
-//! A session belongs to the connection of its member, and ends with it. Then the member's records
-//! are free for others.
+//! A session ends when its connection closes, which releases the member's records.
 
 #[cfg(test)]
 mod tests;
@@ -11,37 +10,37 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::{ErrorCode, Uuid};
 
-/// Partitions that a session may have.
+/// Maximum number of partitions per session.
 const PARTITIONS_MAX: usize = 10_000;
-/// Epochs with a meaning of their own.
-const FIRST: i32 = 0;
-const LAST: i32 = -1;
+/// Sentinel epochs that open and close a session.
+const INITIAL_EPOCH: i32 = 0;
+const FINAL_EPOCH: i32 = -1;
 
-/// A partition, by the topic's id.
+/// A partition identified by topic id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
     /// The topic that the partition belongs to.
     pub topic_id: Uuid,
-    /// The partition's number.
+    /// The partition index.
     pub partition: i32,
 }
 
-/// What a ShareFetch says of its session.
+/// The session fields of a ShareFetch.
 #[derive(Debug)]
 pub struct SessionRequest<'a, C> {
     /// The share group of the member that fetches.
     pub group_id: &'a str,
     /// The member that the session belongs to.
     pub member_id: &'a str,
-    /// 0 begins a session, -1 ends it, else the next of the session.
+    /// The session epoch. 0 opens a session and -1 closes it.
     pub epoch: i32,
-    /// Partitions that the session has from now on, unless they are forgotten, too.
+    /// Partitions to add, unless they are also in `forgotten`.
     pub added: Vec<TopicPartition>,
-    /// Partitions that it no longer has.
+    /// Partitions to remove.
     pub forgotten: Vec<TopicPartition>,
     /// Whether the request acknowledges records.
     pub acknowledges: bool,
-    /// Where the request came from.
+    /// The connection of the request.
     pub connection: C,
 }
 
@@ -49,17 +48,20 @@ pub struct SessionRequest<'a, C> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SessionError {
-    /// Records of another session are acknowledged, or there are too many partitions.
-    #[error("a new share session has no records to acknowledge, and up to 10,000 partitions")]
+    /// The request opens a session with acknowledgements, or has too many partitions.
+    #[error(
+        "a new share session cannot acknowledge records, and a session may have at most 10,000 \
+         partitions"
+    )]
     Invalid,
-    /// The session has ended, with its connection at the latest.
+    /// The session does not exist, for example because its connection closed.
     #[error("no such share session")]
     NotFound,
     /// A request was lost or repeated.
-    #[error("not the next epoch of the share session")]
+    #[error("invalid share session epoch")]
     InvalidEpoch,
     /// `group.share.max.share.sessions`.
-    #[error("the broker has no room for another share session")]
+    #[error("the broker has reached its share session limit")]
     Full,
 }
 
@@ -76,14 +78,14 @@ impl SessionError {
     }
 }
 
-/// A session that is over.
+/// A closed session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
     /// The share group of the session's member.
     pub group_id: String,
-    /// Its member, whose records are free.
+    /// The member whose records must be released.
     pub member_id: String,
-    /// Where the member may have records.
+    /// The partitions in which the member may hold records.
     pub partitions: Vec<TopicPartition>,
 }
 
@@ -93,48 +95,49 @@ type Member = (String, String);
 struct Session<C> {
     epoch: i32,
     partitions: BTreeSet<TopicPartition>,
-    /// Partitions that it had before: the member may still have records there.
+    /// Removed partitions, in which the member may still hold records.
     former: BTreeSet<TopicPartition>,
     connection: C,
 }
 
-/// All share sessions of one broker. `C` names connections.
+/// All share sessions of one broker. `C` identifies a connection.
 #[derive(Debug)]
 pub struct ShareSessions<C> {
-    most: usize,
+    capacity: usize,
     by_member: BTreeMap<Member, Session<C>>,
     by_connection: BTreeSet<(C, Member)>,
 }
 
 impl<C: Clone + Ord> ShareSessions<C> {
-    /// No sessions, and room for `most`.
+    /// Creates an empty cache for up to `capacity` sessions.
     #[must_use]
-    pub fn new(most: usize) -> Self {
-        Self { most, by_member: BTreeMap::new(), by_connection: BTreeSet::new() }
+    pub fn new(capacity: usize) -> Self {
+        Self { capacity, by_member: BTreeMap::new(), by_connection: BTreeSet::new() }
     }
 
-    /// The partitions that a ShareFetch is about, in an order that gives each its turn to be the
-    /// first; none if the session is about to [end](Self::end).
+    /// Updates the session and returns its partitions, rotated for fairness. Returns no partitions
+    /// if the session is about to [end](Self::end).
     ///
     /// # Errors
-    /// If the request does not fit its session.
+    ///
+    /// Fails if the request is invalid for its session.
     pub fn fetch(
         &mut self,
         request: SessionRequest<'_, C>,
     ) -> Result<Vec<TopicPartition>, SessionError> {
         let member = (request.group_id.to_owned(), request.member_id.to_owned());
-        if request.epoch == FIRST {
-            return self.begin(member, request);
+        if request.epoch == INITIAL_EPOCH {
+            return self.open(member, request);
         }
         let session = self.next(&member, request.epoch)?;
-        if request.epoch == LAST {
+        if request.epoch == FINAL_EPOCH {
             return Ok(Vec::new());
         }
         let forgotten: BTreeSet<TopicPartition> = request.forgotten.into_iter().collect();
         for partition in &forgotten {
             session.former.extend(session.partitions.take(partition));
         }
-        // Whoever gives up a partition may name it once more, to acknowledge what it still has.
+        // A forgotten partition may also be listed as added, to carry its final acknowledgements.
         let mut added = request.added;
         added.retain(|partition| !forgotten.contains(partition));
         let is_new = |partition: &&TopicPartition| !session.partitions.contains(*partition);
@@ -144,28 +147,29 @@ impl<C: Clone + Ord> ShareSessions<C> {
         }
         session.partitions.extend(added);
         if session.partitions.len() + session.former.len() > PARTITIONS_MAX {
-            // The locks of records there end by themselves.
+            // The locks in those partitions will expire on their own.
             session.former.clear();
         }
         let mut partitions: Vec<_> = session.partitions.iter().copied().collect();
         if !partitions.is_empty() {
-            let turn = usize::try_from(request.epoch).unwrap_or(0) % partitions.len();
-            partitions.rotate_left(turn);
+            let rotation = usize::try_from(request.epoch).unwrap_or(0) % partitions.len();
+            partitions.rotate_left(rotation);
         }
         Ok(partitions)
     }
 
-    /// A ShareAcknowledge has come.
+    /// Validates and advances the session epoch for a ShareAcknowledge.
     ///
     /// # Errors
-    /// If the request does not fit its session.
+    ///
+    /// Fails if the session is unknown or the epoch is wrong.
     pub fn acknowledge(
         &mut self,
         group_id: &str,
         member_id: &str,
         epoch: i32,
     ) -> Result<(), SessionError> {
-        if epoch == FIRST {
+        if epoch == INITIAL_EPOCH {
             return Err(SessionError::InvalidEpoch);
         }
         self.next(&(group_id.to_owned(), member_id.to_owned()), epoch).map(|_| ())
@@ -199,19 +203,19 @@ impl<C: Clone + Ord> ShareSessions<C> {
         next.is_some_and(|((group, _), _)| group == group_id)
     }
 
-    /// How many sessions there are.
+    /// The number of sessions.
     #[must_use]
     pub fn len(&self) -> usize {
         self.by_member.len()
     }
 
-    /// Whether there is none.
+    /// Whether there are no sessions.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.by_member.is_empty()
     }
 
-    fn begin(
+    fn open(
         &mut self,
         member: Member,
         request: SessionRequest<'_, C>,
@@ -220,24 +224,24 @@ impl<C: Clone + Ord> ShareSessions<C> {
         if request.acknowledges || partitions.len() > PARTITIONS_MAX {
             return Err(SessionError::Invalid);
         }
-        // The member keeps the records that it has.
+        // Reopening a session does not release the member's records.
         let before = self.end(&member.0, &member.1);
         let former = before.into_iter().flat_map(|session| session.partitions);
         let former = former.take(PARTITIONS_MAX - partitions.len()).collect();
-        if self.by_member.len() >= self.most {
+        if self.by_member.len() >= self.capacity {
             return Err(SessionError::Full);
         }
-        let asked = partitions.iter().copied().collect();
+        let requested = partitions.iter().copied().collect();
         let connection = request.connection;
         self.by_connection.insert((connection.clone(), member.clone()));
         self.by_member.insert(member, Session { epoch: 1, partitions, former, connection });
-        Ok(asked)
+        Ok(requested)
     }
 
-    /// The session, with its epoch moved on.
+    /// Looks up a session, then validates and advances its epoch.
     fn next(&mut self, member: &Member, epoch: i32) -> Result<&mut Session<C>, SessionError> {
         let session = self.by_member.get_mut(member).ok_or(SessionError::NotFound)?;
-        if epoch != LAST {
+        if epoch != FINAL_EPOCH {
             if session.epoch != epoch {
                 return Err(SessionError::InvalidEpoch);
             }

@@ -1,59 +1,59 @@
-//! What leaders of partitions and the group coordinator ask for.
+//! Requests from share partition leaders and the group coordinator.
 
 use super::{Coordinator, StoredPartition};
 use crate::batch::{StateBatch, combine};
 use crate::error::StateError;
 use crate::key::ShareKey;
-use crate::record::{Change, Record, Snapshot, Update};
+use crate::record::{Record, Snapshot, StateRecord, Update};
 
-/// Stands for an epoch that whoever asks does not know, and for a start that the leader chooses.
+/// Sentinel for an unknown epoch or count.
 const NONE: i32 = -1;
 
-/// What the leader of a share partition reports.
+/// A state update from the leader of a share partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateUpdate {
-    /// Of the state that the leader has read.
+    /// The state epoch that the leader read.
     pub state_epoch: i32,
-    /// Since when it leads.
+    /// The sender's leader epoch.
     pub leader_epoch: i32,
-    /// Records below are done.
+    /// The share partition start offset. Earlier records are complete.
     pub start_offset: i64,
-    /// Records from there on that are done; -1 if the leader does not say.
+    /// The number of complete records from the start offset on, or -1 if not reported.
     pub delivery_complete_count: i32,
-    /// What has changed.
+    /// The changed batches.
     pub batches: Vec<StateBatch>,
 }
 
-/// What a new leader goes on from.
+/// The persisted state from which a new leader resumes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// Counts how often the state was initialized.
+    /// The epoch in which the state was initialized.
     pub state_epoch: i32,
-    /// Records below are done; -1: the leader chooses where to start.
+    /// The share partition start offset, or -1 if the leader must choose it.
     pub start_offset: i64,
-    /// What is known of the records from there on.
+    /// The record states from the start offset on.
     pub batches: Vec<StateBatch>,
 }
 
-/// How far a share partition is.
+/// A summary of a share partition's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// Counts how often the state was initialized.
+    /// The epoch in which the state was initialized.
     pub state_epoch: i32,
-    /// Of the last leader.
+    /// The epoch of the last leader.
     pub leader_epoch: i32,
-    /// Records below are done; -1 before there is a leader.
+    /// The share partition start offset, or -1 until a leader chooses it.
     pub start_offset: i64,
-    /// Records from there on that are done; -1 if nobody knows.
+    /// The number of complete records from the start offset on, or -1 if unknown.
     pub delivery_complete_count: i32,
 }
 
 impl Coordinator {
-    /// InitializeShareGroupState: the group starts at an offset, or where its leader chooses if
-    /// that is -1.
+    /// Handles InitializeShareGroupState. A `start_offset` of -1 lets the leader choose.
     ///
     /// # Errors
-    /// `FencedStateEpoch`.
+    ///
+    /// Fails with `FencedStateEpoch` if `state_epoch` is stale.
     pub fn initialize(
         &mut self,
         key: &ShareKey,
@@ -81,15 +81,16 @@ impl Coordinator {
             written_ms: wall_ms,
             state_batches: Vec::new(),
         };
-        self.write_down(key, Change::Snapshot(snapshot), records)?;
-        self.watch_for_quiet(now_ms);
+        self.emit(key, StateRecord::Snapshot(snapshot), records)?;
+        self.schedule_cold_check(now_ms);
         Ok(())
     }
 
-    /// WriteShareGroupState.
+    /// Handles WriteShareGroupState.
     ///
     /// # Errors
-    /// Any [`StateError`]; then nothing has changed.
+    ///
+    /// Fails with any [`StateError`], leaving the state unchanged.
     pub fn write(
         &mut self,
         key: &ShareKey,
@@ -116,7 +117,7 @@ impl Coordinator {
                 delivery_complete_count,
                 state_batches: combine(request.batches, request.start_offset),
             };
-            return self.write_down(key, Change::Update(update), records);
+            return self.emit(key, StateRecord::Update(update), records);
         }
         let wall_ms = now_ms + self.wall_ahead_ms;
         let snapshot = Snapshot {
@@ -129,15 +130,16 @@ impl Coordinator {
             written_ms: wall_ms,
             state_batches: merged,
         };
-        self.write_down(key, Change::Snapshot(snapshot), records)?;
-        self.watch_for_quiet(now_ms);
+        self.emit(key, StateRecord::Snapshot(snapshot), records)?;
+        self.schedule_cold_check(now_ms);
         Ok(())
     }
 
-    /// ReadShareGroupState: from now on, leaders of older epochs are fenced.
+    /// Handles ReadShareGroupState and fences older leader epochs.
     ///
     /// # Errors
-    /// `Uninitialized` or `FencedLeaderEpoch`.
+    ///
+    /// Fails with `Uninitialized` or `FencedLeaderEpoch`.
     pub fn read(
         &mut self,
         key: &ShareKey,
@@ -160,12 +162,12 @@ impl Coordinator {
                 delivery_complete_count: latest.delivery_complete_count,
                 state_batches: Vec::new(),
             };
-            self.write_down(key, Change::Update(update), records)?;
+            self.emit(key, StateRecord::Update(update), records)?;
         }
         Ok(progress)
     }
 
-    /// ReadShareGroupStateSummary; of an unknown share partition it says that nobody has begun.
+    /// Handles ReadShareGroupStateSummary. An unknown share partition has start offset -1.
     #[must_use]
     pub fn summary(&self, key: &ShareKey) -> Summary {
         let nothing = Summary {
@@ -182,15 +184,16 @@ impl Coordinator {
         })
     }
 
-    /// DeleteShareGroupState. What is not there counts as deleted.
+    /// Handles DeleteShareGroupState. Deleting missing state succeeds.
     ///
     /// # Errors
-    /// None that a caller could meet: the record is smaller than the one that it removes.
+    ///
+    /// Does not fail in practice, since a tombstone is smaller than the record that it removes.
     pub fn delete(&mut self, key: &ShareKey, records: &mut Vec<Record>) -> Result<(), StateError> {
         if !self.states.contains_key(key) {
             return Ok(());
         }
-        self.write_down(key, Change::Removed, records)
+        self.emit(key, StateRecord::Removed, records)
     }
 }
 

@@ -21,7 +21,7 @@ fn update(start_offset: i64, batches: Vec<StateBatch>) -> StateUpdate {
     }
 }
 
-/// A core with its log.
+/// A coordinator with its log.
 struct Log {
     core: Coordinator,
     records: Vec<Record>,
@@ -32,14 +32,14 @@ impl Log {
         Self { core: Coordinator::new(config), records: Vec::new() }
     }
 
-    /// Runs a step as a shard does: its records are in the log afterwards.
+    /// Runs an operation and appends its records, as a shard does.
     fn step<T>(&mut self, run: impl FnOnce(&mut Coordinator, &mut Vec<Record>) -> T) -> T {
-        let answer = run(&mut self.core, &mut self.records);
+        let result = run(&mut self.core, &mut self.records);
         self.core.appended(i64::try_from(self.records.len()).unwrap());
-        answer
+        result
     }
 
-    /// Another broker reads the log from an offset on.
+    /// Simulates a failover by replaying the log from offset `from`.
     fn reload(&mut self, from: i64) {
         let mut core = Coordinator::new(self.core.config);
         for (offset, record) in (0..).zip(&self.records).filter(|(offset, _)| *offset >= from) {
@@ -66,7 +66,7 @@ impl Log {
 }
 
 #[test]
-fn a_new_leader_goes_on_from_what_the_old_one_has_written() {
+fn new_leader_reads_persisted_state() {
     let mut log = Log::started(Config::default());
     log.write(update(10, vec![batch(12, 14, 2), batch(15, 19, 2)])).unwrap();
     log.write(update(11, vec![batch(11, 11, 0)])).unwrap();
@@ -99,7 +99,7 @@ fn old_leaders_and_old_states_are_fenced() {
 }
 
 #[test]
-fn nobody_writes_before_the_group_has_begun() {
+fn rejects_access_before_initialization() {
     let mut log = Log::new(Config::default());
     assert_eq!(log.write(update(0, Vec::new())), Err(StateError::Uninitialized));
     assert_eq!(log.read(0), Err(StateError::Uninitialized));
@@ -109,7 +109,7 @@ fn nobody_writes_before_the_group_has_begun() {
 }
 
 #[test]
-fn snapshots_make_what_is_before_them_redundant() {
+fn snapshots_make_earlier_records_redundant() {
     let mut log = Log::started(Config { updates_per_snapshot: 3, ..Config::default() });
     for offset in 0..7 {
         assert_eq!(log.core.redundant_below(), if offset < 3 { 0 } else { 4 });
@@ -124,7 +124,7 @@ fn snapshots_make_what_is_before_them_redundant() {
 }
 
 #[test]
-fn quiet_share_partitions_do_not_keep_the_log_forever() {
+fn cold_snapshots_allow_pruning() {
     let mut log = Log::started(Config::default());
     log.step(|core, records| core.initialize(&key(1), 1, 0, NOW_MS, records)).unwrap();
     let due_ms = log.core.next_deadline().unwrap();
@@ -135,16 +135,16 @@ fn quiet_share_partitions_do_not_keep_the_log_forever() {
     let due_ms = log.core.next_deadline().unwrap();
     let before = log.records.len();
     log.step(|core, records| core.expire(due_ms, records));
-    assert_eq!(log.core.next_deadline(), None, "nobody has written since");
+    assert_eq!(log.core.next_deadline(), None, "there were no writes since");
     assert_eq!(log.records.len(), before);
 }
 
 #[test]
-fn a_snapshot_with_the_earliest_time_counts_as_old() {
+fn minimum_timestamp_triggers_cold_snapshot() {
     let mut log = Log::started(Config::default());
     let latest = log.core.states[&key(0)].latest.clone();
-    let damaged = Snapshot { created_ms: i64::MIN, written_ms: i64::MIN, ..latest };
-    log.records.push(encode(&key(0), &Change::Snapshot(damaged)).unwrap());
+    let corrupt = Snapshot { created_ms: i64::MIN, written_ms: i64::MIN, ..latest };
+    log.records.push(encode(&key(0), &StateRecord::Snapshot(corrupt)).unwrap());
     log.reload(0);
     let (due_ms, before) = (log.core.next_deadline().unwrap(), log.records.len());
     log.step(|core, records| core.expire(due_ms, records));
@@ -152,7 +152,7 @@ fn a_snapshot_with_the_earliest_time_counts_as_old() {
 }
 
 #[test]
-fn the_state_of_deleted_topics_goes() {
+fn topic_deletion_removes_state() {
     let mut log = Log::started(Config::default());
     log.step(|core, records| core.topics_deleted(&BTreeSet::from([Uuid([8; 16])]), records));
     assert!(log.read(2).is_ok());
@@ -162,7 +162,7 @@ fn the_state_of_deleted_topics_goes() {
 }
 
 #[test]
-fn a_state_that_no_record_holds_is_refused() {
+fn rejects_oversized_state() {
     let mut log = Log::started(Config::default());
     log.core.set_record_max_bytes(1_000);
     let apart = |count: i64| -> Vec<StateBatch> {
@@ -181,5 +181,5 @@ fn an_initialization_that_arrives_after_its_retry_keeps_the_progress() {
     assert_eq!(log.read(1), Err(StateError::FencedLeaderEpoch));
     assert_eq!(log.read(3).unwrap().start_offset, 10);
     log.step(|core, records| core.initialize(&key(0), 2, -1, NOW_MS, records)).unwrap();
-    assert_eq!(log.read(3).unwrap().start_offset, -1, "a later epoch starts anew");
+    assert_eq!(log.read(3).unwrap().start_offset, -1, "a later epoch resets the state");
 }

@@ -1,25 +1,25 @@
-//! Members say what became of their records.
+//! Acknowledgement of acquired records.
 
 use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::ErrorCode;
 
-use super::runs::{Delivery, Fate, Lock};
+use super::runs::{Delivery, Lock, RecordState};
 use super::{Limits, SharePartition, WriteNumber, lock, released, state};
 
-/// What a member says of a record (`AcknowledgeType`).
+/// The type of an acknowledgement (`AcknowledgeType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AckType {
-    /// There was none at this offset.
+    /// There is no record at this offset.
     Gap,
-    /// It was processed.
+    /// The record was processed.
     Accept,
-    /// Somebody should get it again.
+    /// The record should be redelivered.
     Release,
-    /// Nobody should get it again.
+    /// The record must not be redelivered.
     Reject,
-    /// The member needs more time (KIP-1222).
+    /// Extend the acquisition lock (KIP-1222).
     Renew,
 }
 
@@ -36,26 +36,26 @@ impl AckType {
     }
 }
 
-/// What a member says of a run of records.
+/// An acknowledgement of an offset range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acknowledgement {
-    /// The first of them.
+    /// The first offset.
     pub first: i64,
-    /// The last of them.
+    /// The last offset, inclusive.
     pub last: i64,
-    /// What it says.
+    /// The acknowledgement type.
     pub kind: AckType,
 }
 
-/// An acknowledgement that cannot be taken; then none of the request is.
+/// The reason that a request's acknowledgements were all rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AckError {
-    /// The request makes no sense.
+    /// The offsets or types are invalid.
     #[error("the acknowledged offsets or their types are not valid")]
     Invalid,
-    /// The member does not have the record, or no longer.
-    #[error("the member does not have the record any longer: its lock may have ended")]
+    /// The record is not acquired by this member.
+    #[error("the record is not acquired by this member: its lock may have expired")]
     NotAcquired,
     /// `share.renew.acknowledge.enable` is off.
     #[error("locks cannot be renewed: share.renew.acknowledge.enable is false for the group")]
@@ -73,11 +73,12 @@ impl AckError {
     }
 }
 
-/// Reads the acknowledgements of a request: offsets with one type for all, or with one for each.
+/// Parses acknowledgement batches, which have either one type or one type per offset.
 ///
 /// # Errors
-/// `Invalid`: they are out of order, or have another number of types, or a type that is unknown or
-/// not announced.
+///
+/// Fails with `Invalid` for unordered offsets, a wrong number of types, an unknown type, or a
+/// renewal without `may_renew`.
 pub fn acknowledgements<'a>(
     batches: impl IntoIterator<Item = (i64, i64, &'a [i8])>,
     may_renew: bool,
@@ -86,7 +87,7 @@ pub fn acknowledgements<'a>(
     let mut next = 0;
     for (first, last, types) in batches {
         let is_valid = first >= next && first <= last && last < i64::MAX;
-        // The offsets of a client may be as far apart as there are numbers.
+        // Validate first: arbitrary client offsets could overflow the subtraction.
         let has_one_each = is_valid && i64::try_from(types.len()) == Ok(last - first + 1);
         if !is_valid || types.is_empty() || (types.len() > 1 && !has_one_each) {
             return Err(AckError::Invalid);
@@ -110,12 +111,12 @@ pub fn acknowledgements<'a>(
 }
 
 impl SharePartition {
-    /// Takes what a member says, all or nothing. Returns the number of the [write](super::Write)
-    /// that has to succeed before the member gets its confirmation; none if there is nothing to
-    /// write. Locks that are over have to be [ended](Self::expire) before.
+    /// Applies acknowledgements atomically. Returns the [write](super::Write) that must succeed
+    /// before responding, if any. Call [`Self::expire`] first.
     ///
     /// # Errors
-    /// Why nothing was taken.
+    ///
+    /// Fails, changing nothing, if any acknowledgement is invalid.
     pub fn acknowledge(
         &mut self,
         member: &Arc<str>,
@@ -128,18 +129,18 @@ impl SharePartition {
         }
         let mut number = None;
         for Acknowledgement { first, last, kind } in acknowledged {
-            let fate = match kind {
-                AckType::Gap | AckType::Reject => Some(Fate::Archived),
-                AckType::Accept => Some(Fate::Acknowledged),
-                AckType::Release => Some(Fate::Available),
+            let record_state = match kind {
+                AckType::Gap | AckType::Reject => Some(RecordState::Archived),
+                AckType::Accept => Some(RecordState::Acknowledged),
+                AckType::Release => Some(RecordState::Available),
                 AckType::Renew => None,
             };
             let (first, last) = ((*first).max(self.start), *last);
             if first > last {
                 continue;
             }
-            match fate {
-                Some(fate) => number = Some(self.settle(first, last, fate, limits)),
+            match record_state {
+                Some(record_state) => number = Some(self.settle(first, last, record_state, limits)),
                 None if is_seeded(Bug::IgnoreRenewals) => {}
                 None => {
                     let lock = lock(member, limits, now_ms);
@@ -151,8 +152,7 @@ impl SharePartition {
         Ok(number)
     }
 
-    /// Gives back all that a member has, because it has gone. Returns the number of the write, if
-    /// there was anything.
+    /// Releases all records of a departed member. Returns the resulting write, if any.
     pub fn release(&mut self, member: &str, limits: &Limits) -> Option<WriteNumber> {
         let has = |lock: &Lock| *lock.member == *member;
         let runs = self.runs.iter();
@@ -161,7 +161,7 @@ impl SharePartition {
         let held: Vec<(i64, i64)> = held.map(|(first, run)| (first, run.last)).collect();
         let mut number = None;
         for (first, last) in held {
-            number = Some(self.settle(first, last, Fate::Available, limits));
+            number = Some(self.settle(first, last, RecordState::Available, limits));
         }
         number
     }
@@ -189,18 +189,24 @@ impl SharePartition {
         if has_all { Ok(()) } else { Err(AckError::NotAcquired) }
     }
 
-    /// Ends the delivery of records that a member has, once the coordinator knows of it.
-    fn settle(&mut self, first: i64, last: i64, fate: Fate, limits: &Limits) -> WriteNumber {
+    /// Starts a transition of acquired records, which takes effect once it is persisted.
+    fn settle(
+        &mut self,
+        first: i64,
+        last: i64,
+        record_state: RecordState,
+        limits: &Limits,
+    ) -> WriteNumber {
         let mut settling = Vec::new();
         let mut from = first;
         self.runs.change(first, last, |run| {
-            let fate = match fate {
-                Fate::Available => released(run.count, limits),
-                fate => fate,
+            let record_state = match record_state {
+                RecordState::Available => released(run.count, limits),
+                record_state => record_state,
             };
             if let Delivery::Acquired(lock) = &run.delivery {
-                run.delivery = Delivery::Settling(lock.clone(), fate);
-                settling.push(state(from, run.last, run.count, fate));
+                run.delivery = Delivery::Settling(lock.clone(), record_state);
+                settling.push(state(from, run.last, run.count, record_state));
             }
             from = run.last + 1;
         });

@@ -1,72 +1,72 @@
-//! What the coordinator has to know, one write after the other: the state that it has is never
-//! older than what a member has received.
+//! Sequential state writes to the share coordinator. The persisted state is never older than a
+//! confirmation sent to a member.
 
 use super::runs::Delivery;
 use super::{Limits, SharePartition, released};
 use crate::batch::{StateBatch, combine};
 
-/// Numbers the writes of a share partition.
+/// The sequence number of a share partition's write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WriteNumber(u64);
 
-/// What to send to the coordinator.
+/// A state update to send to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Write {
-    /// Of the state that the leader has read.
+    /// The state epoch that the leader read.
     pub state_epoch: i32,
-    /// Records below are done.
+    /// The share partition start offset.
     pub start_offset: i64,
-    /// Records from there on that are done.
+    /// The number of complete records from the start offset on.
     pub delivery_complete_count: i32,
-    /// What has changed since the last write.
+    /// The batches changed since the last write.
     pub batches: Vec<StateBatch>,
 }
 
-/// What the coordinator does not know yet.
+/// Changes that are not persisted yet.
 #[derive(Debug, Default)]
 pub(super) struct Unwritten {
-    /// The write that comes next.
+    /// The number of the next write.
     next: WriteNumber,
     waiting: Changes,
-    under_way: Option<Changes>,
+    in_flight: Option<Changes>,
 }
 
-/// What one write contains.
+/// The changes in one write.
 #[derive(Debug, Default)]
 struct Changes {
-    /// What has happened: it is sent until the coordinator knows it.
-    facts: Vec<StateBatch>,
-    /// What happens when the coordinator knows it.
+    /// Changes already applied in memory, which are resent until persisted.
+    applied: Vec<StateBatch>,
+    /// Changes that take effect only once persisted.
     settling: Vec<StateBatch>,
 }
 
 impl Unwritten {
-    /// Something that has happened, whether the coordinator knows it or not.
-    pub(super) fn add_fact(&mut self, batch: StateBatch) {
-        self.waiting.facts.push(batch);
+    /// Queues a change that is already applied in memory.
+    pub(super) fn add_applied(&mut self, batch: StateBatch) {
+        self.waiting.applied.push(batch);
     }
 
-    /// Something that happens when the coordinator knows it.
+    /// Queues changes that take effect only once persisted.
     pub(super) fn settle(&mut self, batches: Vec<StateBatch>) -> WriteNumber {
         self.waiting.settling.extend(batches);
         self.next
     }
 
     fn is_empty(&self) -> bool {
-        self.waiting.facts.is_empty() && self.waiting.settling.is_empty()
+        self.waiting.applied.is_empty() && self.waiting.settling.is_empty()
     }
 }
 
 impl SharePartition {
-    /// What to write now; none while a write is under way or there is nothing to write. The outcome
-    /// is to be [reported](Self::written).
+    /// Starts the next write, unless a write is in flight or nothing is pending. Report the result
+    /// with [`Self::written`].
     pub fn next_write(&mut self) -> Option<Write> {
-        if self.unwritten.under_way.is_some() || self.unwritten.is_empty() {
+        if self.unwritten.in_flight.is_some() || self.unwritten.is_empty() {
             return None;
         }
         let changes = std::mem::take(&mut self.unwritten.waiting);
-        let batches = [&changes.facts[..], &changes.settling[..]].concat();
-        self.unwritten.under_way = Some(changes);
+        let batches = [&changes.applied[..], &changes.settling[..]].concat();
+        self.unwritten.in_flight = Some(changes);
         self.unwritten.next.0 += 1;
         Some(Write {
             state_epoch: self.state_epoch,
@@ -76,14 +76,14 @@ impl SharePartition {
         })
     }
 
-    /// The write that was under way has ended. Returns its number, with which all acknowledgements
-    /// up to it are answered. If it failed, members still have what they acknowledged.
+    /// Completes the in-flight write and returns its number, which resolves all acknowledgements up
+    /// to it. After a failure, the acknowledged records stay acquired.
     pub fn written(&mut self, has_succeeded: bool, limits: &Limits, now_ms: i64) -> WriteNumber {
-        let Changes { mut facts, settling } = self.unwritten.under_way.take().unwrap_or_default();
+        let Changes { mut applied, settling } = self.unwritten.in_flight.take().unwrap_or_default();
         if !has_succeeded {
-            facts.append(&mut self.unwritten.waiting.facts);
-            // Only the latest of each record is of use.
-            self.unwritten.waiting.facts = combine(facts, self.start);
+            applied.append(&mut self.unwritten.waiting.applied);
+            // Keep only the latest state of each record.
+            self.unwritten.waiting.applied = combine(applied, self.start);
         }
         for StateBatch { first_offset, last_offset: last, .. } in settling {
             let first = first_offset.max(self.start);
@@ -91,9 +91,9 @@ impl SharePartition {
                 continue;
             }
             self.runs.change(first, last, |run| {
-                let Delivery::Settling(lock, fate) = &run.delivery else { return };
-                run.delivery = match fate {
-                    fate if has_succeeded => Delivery::Settled(*fate),
+                let Delivery::Settling(lock, record_state) = &run.delivery else { return };
+                run.delivery = match record_state {
+                    record_state if has_succeeded => Delivery::Settled(*record_state),
                     _ if lock.until_ms <= now_ms => Delivery::Settled(released(run.count, limits)),
                     _ => Delivery::Acquired(lock.clone()),
                 };
@@ -103,13 +103,13 @@ impl SharePartition {
         WriteNumber(self.unwritten.next.0.saturating_sub(1))
     }
 
-    /// Whether the coordinator knows everything.
+    /// Whether all changes are persisted.
     #[must_use]
     pub fn is_written(&self) -> bool {
-        self.unwritten.under_way.is_none() && self.unwritten.is_empty()
+        self.unwritten.in_flight.is_none() && self.unwritten.is_empty()
     }
 
-    /// Whether a member has records.
+    /// Whether any member holds records.
     #[must_use]
     pub fn is_acquired(&self) -> bool {
         let is_open = |delivery: &Delivery| !matches!(delivery, Delivery::Settled(_));

@@ -1,5 +1,5 @@
-//! Whatever members, the coordinator and time do: nobody gets a record that somebody else has, none
-//! is lost, and each delivery is counted.
+//! Property test: under any interleaving, a record has at most one owner, no record is lost, and
+//! every delivery is counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,17 @@ const LIMITS: Limits = Limits { lock_ms: 100, delivery_count: 4, locks: 20, rene
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
-    /// A member fetches so many records.
+    /// A member fetches up to `records` records.
     Fetch { member: usize, records: i64, is_exact: bool },
     /// A member acknowledges the first of its records.
-    Say { member: usize, records: usize, id: i8 },
-    /// A member goes.
+    Acknowledge { member: usize, records: usize, id: i8 },
+    /// A member leaves.
     Leave { member: usize },
     /// A write is sent to the coordinator.
     Write,
-    /// The coordinator answers.
+    /// The coordinator responds.
     Written { succeeds: bool },
-    /// Time goes by.
+    /// The clock advances.
     Wait { ms: i64 },
 }
 
@@ -34,7 +34,7 @@ fn event() -> impl Strategy<Value = Event> {
         4 => (member.clone(), 1_i64..15, any::<bool>())
             .prop_map(|(member, records, is_exact)| Event::Fetch { member, records, is_exact }),
         4 => (member.clone(), 1_usize..10, 0_i8..=4)
-            .prop_map(|(member, records, id)| Event::Say { member, records, id }),
+            .prop_map(|(member, records, id)| Event::Acknowledge { member, records, id }),
         1 => member.prop_map(|member| Event::Leave { member }),
         3 => Just(Event::Write),
         3 => any::<bool>().prop_map(|succeeds| Event::Written { succeeds }),
@@ -42,27 +42,27 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// Who has a record, as a member sees it.
+/// The model of an acquired record.
 #[derive(Clone, Copy, Debug)]
 struct Held {
     member: usize,
     until_ms: i64,
-    /// What the member has said, while that is not certain: whether nobody gets it again.
-    said: Option<bool>,
+    /// The unpersisted acknowledgement, if any: true if it is terminal.
+    acked: Option<bool>,
 }
 
-/// What the outside knows.
-struct World {
+/// A share partition and the model of its observable state.
+struct Model {
     partition: SharePartition,
     now_ms: i64,
     held: BTreeMap<i64, Held>,
     deliveries: BTreeMap<i64, i16>,
     finished: BTreeSet<i64>,
-    /// Records that the write under way is about.
-    under_way: Option<BTreeSet<i64>>,
+    /// The offsets in the in-flight write.
+    in_flight: Option<BTreeSet<i64>>,
 }
 
-impl World {
+impl Model {
     fn new() -> Self {
         let progress = Progress { state_epoch: 0, start_offset: 0, batches: Vec::new() };
         Self {
@@ -71,7 +71,7 @@ impl World {
             held: BTreeMap::new(),
             deliveries: BTreeMap::new(),
             finished: BTreeSet::new(),
-            under_way: None,
+            in_flight: None,
         }
     }
 
@@ -80,18 +80,18 @@ impl World {
             Event::Fetch { member, records, is_exact } => {
                 self.fetch(member, records, is_exact);
             }
-            Event::Say { member, records, id } => self.say(member, records, id),
+            Event::Acknowledge { member, records, id } => self.acknowledge(member, records, id),
             Event::Leave { member } => {
                 self.partition.release(MEMBERS[member], &LIMITS);
                 let of_member = self.held.iter_mut().filter(|(_, held)| held.member == member);
-                for (offset, held) in of_member.filter(|(_, held)| held.said.is_none()) {
-                    held.said = Some(self.deliveries[offset] >= LIMITS.delivery_count);
+                for (offset, held) in of_member.filter(|(_, held)| held.acked.is_none()) {
+                    held.acked = Some(self.deliveries[offset] >= LIMITS.delivery_count);
                 }
             }
             Event::Write => {
                 if self.partition.next_write().is_some() {
-                    let said = self.held.iter().filter(|(_, held)| held.said.is_some());
-                    self.under_way = Some(said.map(|(offset, _)| *offset).collect());
+                    let acked = self.held.iter().filter(|(_, held)| held.acked.is_some());
+                    self.in_flight = Some(acked.map(|(offset, _)| *offset).collect());
                 }
             }
             Event::Written { succeeds } => self.written(succeeds),
@@ -112,8 +112,8 @@ impl World {
             .collect();
         let mode = if is_exact { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
         let name: Arc<str> = Arc::from(MEMBERS[member]);
-        let asked = Asked { member: &name, mode, records, batch_size: 10 };
-        let acquired = self.partition.acquire(&asked, (offset, &read), &LIMITS, self.now_ms);
+        let request = Asked { member: &name, mode, records, batch_size: 10 };
+        let acquired = self.partition.acquire(&request, (offset, &read), &LIMITS, self.now_ms);
         let offsets = acquired
             .iter()
             .flat_map(|run| (run.first..=run.last).map(move |offset| (offset, run.count)))
@@ -122,7 +122,7 @@ impl World {
             assert!(offsets.len() <= usize::try_from(records).unwrap());
         }
         for (offset, count) in &offsets {
-            let held = Held { member, until_ms: self.now_ms + 100, said: None };
+            let held = Held { member, until_ms: self.now_ms + 100, acked: None };
             assert!(self.held.insert(*offset, held).is_none(), "{offset} was held");
             assert!(!self.finished.contains(offset), "{offset} was done");
             let deliveries = self.deliveries.entry(*offset).or_default();
@@ -132,46 +132,46 @@ impl World {
         offsets.len()
     }
 
-    fn say(&mut self, member: usize, records: usize, id: i8) {
+    fn acknowledge(&mut self, member: usize, records: usize, id: i8) {
         let mine = self.held.iter().filter(|(_, held)| held.member == member);
-        let open = mine.filter(|(_, held)| held.said.is_none()).map(|(offset, _)| *offset);
+        let open = mine.filter(|(_, held)| held.acked.is_none()).map(|(offset, _)| *offset);
         let offsets: Vec<i64> = open.take(records).collect();
         let types = [id];
         let each = offsets.iter().map(|offset| (*offset, *offset, &types[..]));
-        let said = acknowledgements(each, true).unwrap();
+        let acked = acknowledgements(each, true).unwrap();
         let name: Arc<str> = Arc::from(MEMBERS[member]);
-        self.partition.acknowledge(&name, &said, &LIMITS, self.now_ms).unwrap();
+        self.partition.acknowledge(&name, &acked, &LIMITS, self.now_ms).unwrap();
         for offset in offsets {
             let is_spent = self.deliveries[&offset] >= LIMITS.delivery_count;
             let held = self.held.get_mut(&offset).unwrap();
             match id {
                 4 => held.until_ms = self.now_ms + 100,
-                2 => held.said = Some(is_spent),
-                _ => held.said = Some(true),
+                2 => held.acked = Some(is_spent),
+                _ => held.acked = Some(true),
             }
         }
     }
 
     fn written(&mut self, succeeds: bool) {
-        let Some(offsets) = self.under_way.take() else { return };
+        let Some(offsets) = self.in_flight.take() else { return };
         self.partition.written(succeeds, &LIMITS, self.now_ms);
         for offset in offsets {
-            let Some(is_final) = self.held[&offset].said else { continue };
+            let Some(is_final) = self.held[&offset].acked else { continue };
             if succeeds {
                 self.held.remove(&offset);
                 if is_final {
                     self.finished.insert(offset);
                 }
             } else if let Some(held) = self.held.get_mut(&offset) {
-                held.said = None;
+                held.acked = None;
             }
         }
         self.unlock();
     }
 
-    /// Members lose what they had for too long.
+    /// Expires locks in the model.
     fn unlock(&mut self) {
-        let is_over = |held: &Held| held.said.is_none() && held.until_ms <= self.now_ms;
+        let is_over = |held: &Held| held.acked.is_none() && held.until_ms <= self.now_ms;
         let over = self.held.iter().filter(|(_, held)| is_over(held));
         for offset in over.map(|(offset, _)| *offset).collect::<Vec<_>>() {
             self.held.remove(&offset);
@@ -181,7 +181,7 @@ impl World {
         }
     }
 
-    /// Everybody but one member goes, and that one processes what there is.
+    /// Lets all locks expire and has one member consume the remaining records.
     fn finish(&mut self) {
         self.written(true);
         for _ in 0..RECORDS * 10 {
@@ -191,11 +191,11 @@ impl World {
             if self.fetch(0, RECORDS, false) == 0 && self.held.is_empty() {
                 return;
             }
-            self.say(0, usize::try_from(RECORDS).unwrap(), 1);
+            self.acknowledge(0, usize::try_from(RECORDS).unwrap(), 1);
             self.step(Event::Write);
             self.written(true);
         }
-        panic!("members go on getting records");
+        panic!("delivery did not terminate");
     }
 }
 
@@ -204,13 +204,13 @@ proptest! {
     fn records_have_one_owner_at_a_time_and_none_is_lost(
         events in prop::collection::vec(event(), 0..80),
     ) {
-        let mut world = World::new();
+        let mut model = Model::new();
         for event in events {
-            world.step(event);
+            model.step(event);
         }
-        world.finish();
-        prop_assert_eq!(world.finished.len(), usize::try_from(RECORDS).unwrap());
-        prop_assert_eq!(world.partition.start_offset(), RECORDS);
-        prop_assert!(world.partition.is_written() && !world.partition.is_acquired());
+        model.finish();
+        prop_assert_eq!(model.finished.len(), usize::try_from(RECORDS).unwrap());
+        prop_assert_eq!(model.partition.start_offset(), RECORDS);
+        prop_assert!(model.partition.is_written() && !model.partition.is_acquired());
     }
 }

@@ -1,30 +1,30 @@
-//! The records of a share partition that are neither untouched nor done for good, as runs of
-//! records that share their fate.
+//! The in-flight records of a share partition, stored as runs of consecutive records with the same
+//! state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Who has records, and until when.
+/// An acquisition lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Lock {
     pub(super) member: Arc<str>,
     pub(super) until_ms: i64,
 }
 
-/// What a record becomes when its delivery ends.
+/// The state of a record that is not acquired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    /// Somebody gets it again.
+pub(super) enum RecordState {
+    /// The record can be delivered.
     Available,
-    /// It was processed.
+    /// The record was processed.
     Acknowledged,
-    /// Nobody gets it any longer.
+    /// The record will not be delivered again.
     Archived,
 }
 
-impl Fate {
-    /// Kafka's `RecordState`. 3 is for records on their way to a dead letter queue, which nobody
-    /// gets any longer.
+impl RecordState {
+    /// Parses Kafka's `RecordState` id. 3, for records bound for a dead letter queue, is treated as
+    /// archived.
     pub(super) fn from_id(id: i8) -> Option<Self> {
         match id {
             0 => Some(Self::Available),
@@ -43,55 +43,56 @@ impl Fate {
     }
 }
 
-/// Where records are between their delivery and their end.
+/// The delivery stage of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Delivery {
-    /// A member has them.
+    /// Held by a member.
     Acquired(Lock),
-    /// A member has acknowledged them, and the coordinator does not know yet: that may fail.
-    Settling(Lock, Fate),
-    /// No member has them.
-    Settled(Fate),
+    /// Acknowledged but not yet persisted. The write may still fail.
+    Settling(Lock, RecordState),
+    /// Not held by any member.
+    Settled(RecordState),
 }
 
 /// A run of records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Run {
-    /// The last of them.
+    /// The last offset, inclusive.
     pub(super) last: i64,
-    /// How often they were delivered.
+    /// The delivery count.
     pub(super) count: i16,
     pub(super) delivery: Delivery,
 }
 
 impl Run {
-    /// Whether nobody is to get them again, if the coordinator agrees.
+    /// Whether the run is in a terminal state, or will be once persisted.
     fn is_complete(&self) -> bool {
-        let (Delivery::Settled(fate) | Delivery::Settling(_, fate)) = &self.delivery else {
+        let (Delivery::Settled(record_state) | Delivery::Settling(_, record_state)) =
+            &self.delivery
+        else {
             return false;
         };
-        *fate != Fate::Available
+        *record_state != RecordState::Available
     }
 }
 
-/// Runs that lie back to back, by their first offset.
+/// Contiguous runs, keyed by first offset.
 #[derive(Debug, Default)]
 pub(super) struct Runs {
     by_first: BTreeMap<i64, Run>,
     /// Runs that can be acquired.
     available: BTreeSet<i64>,
-    /// Runs that members have, by the end of their lock.
+    /// Acquired runs, ordered by lock expiry.
     locked: BTreeSet<(i64, i64)>,
     complete: i64,
 }
 
 impl Runs {
-    /// Records that are complete.
+    /// The number of complete records.
     pub(super) fn complete(&self) -> i64 {
         self.complete
     }
 
-    /// The first run.
     pub(super) fn first(&self) -> Option<(i64, &Run)> {
         self.by_first.first_key_value().map(|(first, run)| (*first, run))
     }
@@ -101,15 +102,15 @@ impl Runs {
         self.by_first.iter().map(|(first, run)| (*first, run))
     }
 
-    /// The runs with these offsets, in order.
+    /// The runs that overlap `first..=last`, in order.
     pub(super) fn within(&self, first: i64, last: i64) -> impl Iterator<Item = (i64, &Run)> {
         let from = self.by_first.range(..=first).next_back().map_or(first, |(first, _)| *first);
         let runs = self.by_first.range(from..=last.max(from));
         runs.map(|(first, run)| (*first, run)).filter(move |(_, run)| run.last >= first)
     }
 
-    /// The first record from `from` to `last` that can be acquired, with the last of its run and
-    /// how often they were delivered.
+    /// The first available range within `from..=last`, as (first offset, last offset, delivery
+    /// count).
     pub(super) fn next_available(&self, from: i64, last: i64) -> Option<(i64, i64, i16)> {
         let before = self.available.range(..=from).next_back();
         let is_inside =
@@ -120,12 +121,12 @@ impl Runs {
         (first <= last).then_some((first, run.last.min(last), run.count))
     }
 
-    /// When the first lock ends, and of which run.
+    /// The earliest lock expiry and the first offset of its run.
     pub(super) fn next_unlock(&self) -> Option<(i64, i64)> {
         self.locked.first().copied()
     }
 
-    /// Adds a run behind all others.
+    /// Appends a run.
     pub(super) fn push(&mut self, first: i64, run: Run) {
         self.insert(first, run);
         self.join(first);
@@ -148,15 +149,14 @@ impl Runs {
         self.join(last + 1);
     }
 
-    /// Forgets the records below an offset.
-    pub(super) fn forget_below(&mut self, offset: i64) {
+    pub(super) fn remove_below(&mut self, offset: i64) {
         self.split(offset);
         while let Some(first) = self.first().map(|(first, _)| first).filter(|it| *it < offset) {
             self.remove(first);
         }
     }
 
-    /// Makes a run begin at an offset, if there is one.
+    /// Splits the run that contains `at`, if any, so that a run starts there.
     fn split(&mut self, at: i64) {
         let before = self.by_first.range(..at).next_back();
         let Some(first) = before.filter(|(_, run)| run.last >= at).map(|(first, _)| *first) else {
@@ -168,7 +168,7 @@ impl Runs {
         }
     }
 
-    /// Makes the run that begins at an offset part of the one before, if they are alike.
+    /// Merges the run that starts at `at` into its predecessor if their states are equal.
     fn join(&mut self, at: i64) {
         let Some(run) = self.by_first.get(&at) else { return };
         let Some((first, before)) = self.by_first.range(..at).next_back() else { return };
@@ -186,7 +186,7 @@ impl Runs {
             Delivery::Acquired(lock) => {
                 self.locked.insert((lock.until_ms, first));
             }
-            Delivery::Settled(Fate::Available) => {
+            Delivery::Settled(RecordState::Available) => {
                 self.available.insert(first);
             }
             Delivery::Settled(_) | Delivery::Settling(..) => {}

@@ -13,14 +13,14 @@ fn key() -> ShareKey {
     ShareKey { group_id: "g".to_owned(), topic_id, partition: 2 }
 }
 
-fn check(change: &Change, key_hex: &str, value_hex: Option<&str>) {
+fn check(change: &StateRecord, key_hex: &str, value_hex: Option<&str>) {
     let record = Record { key: bytes(key_hex), value: value_hex.map(bytes) };
     assert_eq!(encode(&key(), change).as_ref(), Ok(&record));
     assert_eq!(decode(record.key, record.value), Ok((key(), change.clone())));
 }
 
 #[test]
-fn records_are_kafkas() {
+fn records_match_kafka_bytes() {
     let batch =
         StateBatch { first_offset: 6, last_offset: 9, delivery_state: 2, delivery_count: 1 };
     let snapshot = Snapshot {
@@ -36,8 +36,8 @@ fn records_are_kafkas() {
     let snapshot_key = "0000000167decf684194c44b898f95ec553cba3f5c00000002";
     let value = "0000000000010000000200000003000000000000000500000000000003e800000000000007d002\
                  000000000000000600000000000000090200010001000400000004";
-    check(&Change::Snapshot(snapshot), snapshot_key, Some(value));
-    check(&Change::Removed, snapshot_key, None);
+    check(&StateRecord::Snapshot(snapshot), snapshot_key, Some(value));
+    check(&StateRecord::Removed, snapshot_key, None);
     let update = Update {
         snapshot_epoch: 1,
         leader_epoch: 3,
@@ -47,12 +47,12 @@ fn records_are_kafkas() {
     };
     let value = "00000000000100000003ffffffffffffffff02000000000000000600000000000000090000020000";
     let update_key = "0001000167decf684194c44b898f95ec553cba3f5c00000002";
-    check(&Change::Update(update), update_key, Some(value));
+    check(&StateRecord::Update(update), update_key, Some(value));
 }
 
 #[test]
-fn what_is_no_such_record_is_refused() {
-    let known = encode(&key(), &Change::Removed).unwrap().key;
+fn rejects_unknown_and_malformed_records() {
+    let known = encode(&key(), &StateRecord::Removed).unwrap().key;
     assert_eq!(decode(bytes("0007"), None), Err(RecordError::Unknown));
     assert_eq!(decode(known.clone(), Some(bytes("0001"))), Err(RecordError::Unknown));
     assert!(matches!(decode(known, Some(bytes("000000"))), Err(RecordError::Malformed(_))));

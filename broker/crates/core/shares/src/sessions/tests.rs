@@ -19,11 +19,11 @@ fn request<'a>(member_id: &'a str, epoch: i32, added: &[i32]) -> SessionRequest<
 }
 
 #[test]
-fn a_session_remembers_its_partitions() {
+fn session_tracks_partitions() {
     let mut sessions = ShareSessions::new(10);
     assert_eq!(sessions.fetch(request("m", 0, &[0, 1])), Ok(vec![partition(0), partition(1)]));
     let mut next = sessions.fetch(request("m", 1, &[2])).unwrap();
-    assert_eq!(next[0], partition(1), "another one is the first");
+    assert_eq!(next[0], partition(1), "the order should rotate");
     next.sort_unstable();
     assert_eq!(next, [0, 1, 2].map(partition));
     let less = SessionRequest { forgotten: vec![partition(0)], ..request("m", 2, &[]) };
@@ -52,7 +52,7 @@ fn a_partition_is_forgotten_although_its_records_are_acknowledged() {
 }
 
 #[test]
-fn a_member_that_goes_may_have_records_wherever_it_fetched() {
+fn closed_session_includes_former_partitions() {
     let mut sessions = ShareSessions::new(10);
     sessions.fetch(request("m", 0, &[0, 1])).unwrap();
     let forgotten = vec![partition(0), partition(9)];
@@ -75,7 +75,7 @@ fn a_closed_connection_ends_its_sessions_and_no_others() {
 }
 
 #[test]
-fn there_is_a_limit_and_whoever_begins_anew_needs_no_room() {
+fn enforces_limits_but_allows_reopening() {
     let mut sessions = ShareSessions::new(1);
     sessions.fetch(request("a", 0, &[0])).unwrap();
     assert_eq!(sessions.fetch(request("b", 0, &[0])), Err(SessionError::Full));
