@@ -1,9 +1,9 @@
-//! What an operator can set about transactions.
+//! Transaction coordinator configs.
 
-/// The settings that a coordinator obeys.
+/// The configs of a transaction coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// `transactional.id.expiration.ms`: silence after which a transactional id is forgotten.
+    /// `transactional.id.expiration.ms`: the idle time after which a transactional id expires.
     pub id_expiration_ms: i64,
     /// `transaction.max.timeout.ms`: the longest timeout that a transaction may have.
     pub max_timeout_ms: i32,

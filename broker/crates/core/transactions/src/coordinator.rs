@@ -17,20 +17,20 @@ use bytes::Bytes;
 use crate::config::Config;
 use crate::record::{Record, RecordError, decode, tombstone};
 use crate::state::State;
-use crate::transaction::{Kept, Marker, Transaction};
+use crate::transaction::{Marker, StoredTransaction, Transaction};
 
-/// Transactions and transactional ids that expire with one call: others get their turn in between.
-const EXPIRED_AT_ONCE: usize = 1_000;
+/// Maximum number of expirations per call, so that requests are not starved.
+const EXPIRATIONS_PER_CALL: usize = 1_000;
 
 /// The state of one `__transaction_state` partition. First every record of the log is
 /// [replayed](Coordinator::replay).
 #[derive(Debug)]
 pub struct Coordinator {
     config: Config,
-    transactions: BTreeMap<Arc<str>, Kept>,
-    /// When open transactions are aborted and unused ids forgotten, by time on the wall's clock.
+    transactions: BTreeMap<Arc<str>, StoredTransaction>,
+    /// Wall-clock deadlines for aborting open transactions and expiring idle ids.
     deadlines: BTreeSet<(i64, Arc<str>)>,
-    /// Whose transactions are decided and lack markers.
+    /// Ids in PrepareCommit or PrepareAbort, whose markers are still pending.
     decided: BTreeSet<Arc<str>>,
     /// Keys of records that this broker cannot read.
     unreadable: BTreeSet<Bytes>,
@@ -61,10 +61,11 @@ impl Coordinator {
         }
     }
 
-    /// Takes over one record of the log.
+    /// Applies one log record.
     ///
     /// # Errors
-    /// If the record cannot be read. What was known of its transactional id stays.
+    ///
+    /// Fails if the record cannot be decoded. The transactional id keeps its previous state.
     pub fn replay(&mut self, key: &Bytes, value: Option<Bytes>) -> Result<(), RecordError> {
         let read = decode(key.clone(), value).and_then(|decoded| {
             let value = decoded.value;
@@ -85,17 +86,16 @@ impl Coordinator {
         }
     }
 
-    /// When [`Self::expire`] has something to do.
+    /// The time at which [`Self::expire`] must next be called.
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         let (deadline_ms, _) = self.deadlines.first()?;
         Some(deadline_ms.saturating_sub(self.wall_ahead_ms))
     }
 
-    /// Aborts the open transactions whose time is over, and forgets the transactional ids that
-    /// nobody has used for long.
+    /// Aborts timed-out transactions and removes expired transactional ids.
     pub fn expire(&mut self, now_ms: i64, records: &mut Vec<Record>) {
-        for _ in 0..EXPIRED_AT_ONCE {
+        for _ in 0..EXPIRATIONS_PER_CALL {
             if self.next_deadline().is_none_or(|deadline_ms| deadline_ms > now_ms) {
                 return;
             }
@@ -108,51 +108,52 @@ impl Coordinator {
                     true
                 });
             } else {
-                // What was read from the log fits into it again.
+                // Cannot fail: the id has been encoded before.
                 records.extend(tombstone(&transactional_id));
                 self.set(transactional_id, None);
             }
         }
     }
 
-    /// How many transactional ids are in each state, by Kafka's name of it.
+    /// Counts transactional ids by Kafka's state name.
     #[must_use]
     pub fn states(&self) -> BTreeMap<&'static str, usize> {
         let mut states: BTreeMap<_, usize> = BTreeMap::new();
-        for kept in self.transactions.values() {
-            *states.entry(kept.state().name()).or_default() += 1;
+        for stored in self.transactions.values() {
+            *states.entry(stored.state().name()).or_default() += 1;
         }
         states
     }
 
-    /// How many transactions were aborted since the coordinator began because they were open for
-    /// too long.
+    /// The number of transactions that this coordinator has aborted on timeout.
     #[must_use]
     pub fn timed_out(&self) -> u64 {
         self.timed_out
     }
 
-    /// Whether there are decided transactions.
+    /// Whether any transaction is in PrepareCommit or PrepareAbort.
     #[must_use]
     pub fn has_decided(&self) -> bool {
         !self.decided.is_empty()
     }
 
-    /// The markers that decided transactions lack. They may be written only when the decision is
-    /// committed.
+    /// The pending markers of decided transactions. Write them only after the decision is committed
+    /// to the log.
     #[must_use]
     pub fn decided(&self) -> Vec<Marker> {
         let marker = |id: &Arc<str>| self.transaction(id)?.marker(id);
         self.decided.iter().filter_map(marker).collect()
     }
 
-    /// The ids of open transactions with two phases (KIP-939), which no timeout ends.
+    /// The ids of open two-phase commit transactions (KIP-939), which never time out.
     pub fn endless(&self) -> impl Iterator<Item = &str> {
-        let endless = self.transactions.iter().filter(|(_, kept)| kept.transaction().is_endless());
+        let endless =
+            self.transactions.iter().filter(|(_, stored)| stored.transaction().is_open_two_phase());
         endless.map(|(id, _)| &**id)
     }
 
-    /// The partitions of a marker have it. Returns whether the transaction is complete.
+    /// Records that `marker` was written to its partitions. Returns whether the transaction is
+    /// complete.
     pub fn marked(&mut self, marker: &Marker, now_ms: i64, records: &mut Vec<Record>) -> bool {
         self.change(&marker.transactional_id, now_ms, records, |transaction, wall_ms| {
             transaction.marked(marker, wall_ms)
@@ -160,22 +161,22 @@ impl Coordinator {
         !self.decided.contains(marker.transactional_id.as_str())
     }
 
-    /// ListTransactions, apart from its pattern.
+    /// Handles ListTransactions, except for the id pattern filter.
     #[must_use]
     pub fn list(&self, request: &ListTransactionsRequest, now_ms: i64) -> Vec<TransactionState> {
-        // A request may name millions, and each transaction is compared with them.
+        // Use sets: a filter may have millions of entries and is checked for every transaction.
         let states: BTreeSet<&str> = request.state_filters.iter().map(String::as_str).collect();
         let producers: BTreeSet<i64> = request.producer_id_filters.iter().copied().collect();
         let wall_ms = now_ms.saturating_add(self.wall_ahead_ms);
-        let is_asked_for = |transaction: &Transaction| {
+        let matches_filters = |transaction: &Transaction| {
             let state = transaction.state().name();
             let age_ms = wall_ms.saturating_sub(transaction.started_ms());
             (states.is_empty() || states.contains(state))
                 && (producers.is_empty() || producers.contains(&transaction.producer_id()))
                 && (request.duration_filter < 0 || age_ms > request.duration_filter)
         };
-        let all = self.transactions.iter().map(|(id, kept)| (id, kept.transaction()));
-        all.filter(|(_, transaction)| is_asked_for(transaction))
+        let all = self.transactions.iter().map(|(id, stored)| (id, stored.transaction()));
+        all.filter(|(_, transaction)| matches_filters(transaction))
             .map(|(transactional_id, transaction)| TransactionState {
                 transactional_id: transactional_id.to_string(),
                 producer_id: transaction.producer_id(),
@@ -184,7 +185,7 @@ impl Coordinator {
             .collect()
     }
 
-    /// DescribeTransactions; none if nobody uses the id.
+    /// Handles DescribeTransactions. Returns `None` for an unknown id.
     #[must_use]
     pub fn describe(
         &self,
@@ -194,28 +195,28 @@ impl Coordinator {
         Some(transaction.describe(transactional_id))
     }
 
-    /// Whether there are records that this broker cannot read: then a producer that is not
-    /// [listed](Self::list) may have a transaction all the same.
+    /// Whether some records could not be decoded. If so, a producer that is not
+    /// [listed](Self::list) may still have a transaction.
     #[must_use]
     pub fn is_partial(&self) -> bool {
         !self.unreadable.is_empty()
     }
 
-    /// The log takes records of up to `bytes`: a transaction has no more partitions than fit.
+    /// Sets the maximum record size, which bounds the partitions per transaction.
     pub fn set_record_max_bytes(&mut self, bytes: usize) {
         self.record_max_bytes = bytes;
     }
 
-    /// The clock on the wall is ahead of the time that calls are given, by so much.
+    /// Sets the offset of the wall clock from the monotonic `now_ms`.
     pub fn set_wall_ahead_ms(&mut self, ahead_ms: i64) {
         self.wall_ahead_ms = ahead_ms;
     }
 
     fn transaction(&self, transactional_id: &str) -> Option<Cow<'_, Transaction>> {
-        self.transactions.get(transactional_id).map(Kept::transaction)
+        self.transactions.get(transactional_id).map(StoredTransaction::transaction)
     }
 
-    /// Changes a transaction, and records it if `change` says so.
+    /// Updates a transaction, and emits its record if `change` returns true.
     fn change(
         &mut self,
         transactional_id: &str,
@@ -227,7 +228,7 @@ impl Coordinator {
         let Some(transaction) = self.transaction(transactional_id) else { return };
         let mut transaction = transaction.into_owned();
         if change(&mut transaction, wall_ms) {
-            // What was read from the log fits into it again.
+            // Cannot fail: this transaction has been encoded before.
             records.extend(transaction.to_record(transactional_id));
         }
         self.set(transactional_id.into(), Some(transaction));
@@ -236,7 +237,7 @@ impl Coordinator {
     fn set(&mut self, transactional_id: Arc<str>, transaction: Option<Transaction>) {
         let expiration_ms = self.config.id_expiration_ms;
         let known = self.transactions.remove(&transactional_id);
-        let known = known.as_ref().map(Kept::transaction);
+        let known = known.as_ref().map(StoredTransaction::transaction);
         if let Some(deadline_ms) = known.and_then(|known| known.deadline_ms(expiration_ms)) {
             self.deadlines.remove(&(deadline_ms, transactional_id.clone()));
         }
@@ -248,6 +249,6 @@ impl Coordinator {
         if transaction.state().is_decided() {
             self.decided.insert(transactional_id.clone());
         }
-        self.transactions.insert(transactional_id, Kept::new(transaction));
+        self.transactions.insert(transactional_id, StoredTransaction::new(transaction));
     }
 }

@@ -1,15 +1,15 @@
-//! Why a request of a transactional producer is refused, and Kafka's code for it.
+//! Transaction errors and their Kafka error codes.
 
 use barnabas_wire::ErrorCode;
 
-/// A refused request.
+/// The reason that a transactional request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TransactionError {
-    /// The last transaction is not complete: the client tries again.
+    /// The previous transaction is not complete. The client retries.
     #[error("the last transaction is not complete yet")]
     ConcurrentTransactions,
-    /// This broker has no room for another transactional id.
+    /// The coordinator has reached its limit of transactional ids.
     #[error("too many transactional ids")]
     CoordinatorNotAvailable,
     /// The transactional id is not known, or another producer id belongs to it.
@@ -21,11 +21,11 @@ pub enum TransactionError {
     /// Zero or less, or more than `transaction.max.timeout.ms`.
     #[error("the transaction's timeout is out of bounds")]
     InvalidTimeout,
-    /// There is no transaction that could end so.
-    #[error("there is no transaction that could end so")]
+    /// The transaction's state does not allow this commit or abort.
+    #[error("the transaction state does not allow this commit or abort")]
     InvalidTxnState,
     /// Another process has taken over the transactional id.
-    #[error("another producer has the transactional id now")]
+    #[error("the producer was fenced by a newer producer with the same transactional id")]
     ProducerFenced,
     /// The transaction has more partitions than fit in a record.
     #[error("the transaction has too many partitions")]

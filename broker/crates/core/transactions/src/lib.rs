@@ -1,11 +1,11 @@
-//! Transaction coordination: the state of transactional ids, and how transactions end.
+//! Transaction coordination: the state of transactional ids and transaction completion.
 //!
-//! A [`Coordinator`] is the state of one `__transaction_state` partition. What changes it yields
-//! records for the log at once; the shell appends them, and answers a client when they are
-//! committed. A decided transaction has to be ended by a marker in each of its partitions:
-//! [`Coordinator::decided`] names the markers that are missing, and [`Coordinator::marked`] takes
-//! note of those that were written. The shell may repeat a marker until the transaction is
-//! complete, but not later: it could end the next transaction of a producer that keeps its epoch.
+//! A [`Coordinator`] is the state of one `__transaction_state` partition. Each change yields
+//! records immediately; the caller appends them and responds once they are committed. A decided
+//! transaction (PrepareCommit or PrepareAbort) needs a marker in each of its partitions:
+//! [`Coordinator::decided`] lists the pending markers, and [`Coordinator::marked`] records written
+//! markers. The caller may retry a marker only until the transaction is complete. A later retry
+//! could end the next transaction of a producer that keeps its epoch.
 
 mod config;
 mod coordinator;

@@ -1,6 +1,6 @@
 //! Transactional producers.
 
-/// A producer, and which of those with its id.
+/// A producer id and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Producer {
     /// The producer id, which its record batches carry.
@@ -9,26 +9,26 @@ pub struct Producer {
     pub epoch: i16,
 }
 
-/// Who a client is after InitProducerId or EndTxn.
+/// The client's identity after InitProducerId or EndTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Successor {
-    /// The client goes on as this producer.
+    /// The producer id and epoch to use from now on.
     Producer(Producer),
-    /// Nothing is changed. The request needs a producer id that nobody had before.
+    /// Nothing changed. Retry the call with an unused producer id.
     NeedsId,
 }
 
-/// When the epoch of a client changes (`TransactionVersion`).
+/// The transaction protocol version (`TransactionVersion`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionVersion {
-    /// With InitProducerId.
+    /// InitProducerId bumps the epoch.
     V1,
-    /// Also with each end of a transaction (KIP-890).
+    /// Every EndTxn also bumps the epoch (KIP-890).
     V2,
 }
 
 impl TransactionVersion {
-    /// The number in records, 0 for the first version: its clients do not say more.
+    /// The level stored in records. `V1` is stored as 0, because its clients do not report a level.
     #[must_use]
     pub const fn level(self) -> i16 {
         match self {

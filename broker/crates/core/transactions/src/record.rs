@@ -1,7 +1,7 @@
-//! The records of `__transaction_state`: byte for byte Kafka's.
+//! The records of `__transaction_state`, byte-compatible with Kafka.
 //!
-//! A key is an int16 record type and the transactional id; a value is an int16 version and the
-//! value's fields; no value removes the id.
+//! A key is an int16 record type and the transactional id. A value is an int16 version followed by
+//! its fields. A null value is a tombstone.
 
 #[cfg(test)]
 mod tests;
@@ -25,14 +25,14 @@ pub struct Record {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// The log holds bytes that are no such record.
-    #[error("not a record of a transaction: {0}")]
+    /// The bytes are not a valid record.
+    #[error("malformed transaction record: {0}")]
     Malformed(#[from] DecodeError),
-    /// A type, version or state that this broker does not know.
-    #[error("a record of a transaction of an unknown type, version or state")]
+    /// The record type, version or state is unknown.
+    #[error("unknown transaction record type, version or state")]
     Unknown,
     /// A value does not fit in the record.
-    #[error("does not fit in a record of a transaction: {0}")]
+    #[error("failed to encode transaction record: {0}")]
     Unwritable(#[from] EncodeError),
 }
 
@@ -69,15 +69,14 @@ pub(crate) struct TransactionPartitions {
     pub(crate) partitions: Vec<i32>,
 }
 
-/// What a record says of a transactional id.
+/// A decoded record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Decoded {
     pub(crate) transactional_id: String,
-    /// The value with its version; `None`: the id is forgotten.
+    /// The version and value, or `None` for a tombstone.
     pub(crate) value: Option<(i16, TransactionValue)>,
 }
 
-/// Reads a record.
 pub(crate) fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> {
     let mut key = Decoder::new(key);
     if i16::from_be_bytes(key.array()?) != TRANSACTION {
@@ -94,7 +93,7 @@ pub(crate) fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, Record
     Ok(Decoded { transactional_id, value })
 }
 
-/// The state of a transactional id, in a version of the value.
+/// Encodes the state of a transactional id in value version `version`.
 pub(crate) fn encode(
     transactional_id: &str,
     version: i16,
@@ -105,7 +104,6 @@ pub(crate) fn encode(
     Ok(Record { key: prefixed(TRANSACTION, &key, 0)?, value })
 }
 
-/// The transactional id is forgotten.
 pub(crate) fn tombstone(transactional_id: &str) -> Result<Record, RecordError> {
     let key = TransactionKey { transactional_id: transactional_id.to_owned() };
     Ok(Record { key: prefixed(TRANSACTION, &key, 0)?, value: None })

@@ -1,6 +1,6 @@
-//! Where a transactional id is between two transactions.
+//! Transaction states.
 
-/// The states that the log has (`TransactionState`), by their number there.
+/// The persisted states (`TransactionState`), in order of their ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     /// The producer has not begun a transaction.
@@ -42,7 +42,7 @@ impl State {
         }
     }
 
-    /// The state with Kafka's name of it.
+    /// Looks up a state by its Kafka name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.name() == name)

@@ -2,9 +2,9 @@
 
 mod end;
 mod init;
-mod kept;
+mod stored;
 
-pub(crate) use kept::Kept;
+pub(crate) use stored::StoredTransaction;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,60 +16,59 @@ use crate::producer::{Producer, TransactionVersion};
 use crate::record::{Record, RecordError, TransactionPartitions, TransactionValue, encode};
 use crate::state::State;
 
-/// The timeout of transactions with two phases (KIP-939): what decides them is not in the cluster.
+/// The timeout of two-phase commit transactions (KIP-939), which an external coordinator decides.
 const NO_TIMEOUT_MS: i32 = i32::MAX;
-/// "None" of producer ids, epochs and times.
+/// Sentinels for a missing producer id, epoch and timestamp.
 const NO_ID: i64 = -1;
 const NO_EPOCH: i16 = -1;
 const NO_TIME: i64 = -1;
-/// From this epoch on a producer id is replaced. One epoch is left, to fence its last producer.
+/// The epoch at which a producer id is rotated. The final epoch is reserved for fencing.
 const EPOCH_EXHAUSTED: i16 = i16::MAX - 1;
 
-/// A partition by the name of its topic.
+/// A partition identified by topic name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
     /// The name of the topic that the partition belongs to.
     pub topic: String,
-    /// The partition's number.
+    /// The partition index.
     pub partition: i32,
 }
 
-/// The end of a decided transaction, for the partitions that do not have it yet.
+/// A commit or abort marker and the partitions that still need it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Marker {
-    /// Whose transaction.
+    /// The transactional id.
     pub transactional_id: String,
     /// The producer whose transaction the marker ends.
     pub producer_id: i64,
-    /// The marker's epoch. It fences a producer that has missed the end.
+    /// The marker's epoch, which fences a producer that missed the end of the transaction.
     pub producer_epoch: i16,
-    /// Whether the transaction is committed, or else aborted.
+    /// True for a commit, false for an abort.
     pub is_committed: bool,
-    /// When that was decided. Tells apart the transactions of a producer that keeps its epoch.
+    /// The time of the decision. Distinguishes the transactions of a producer that keeps its epoch.
     pub decided_ms: i64,
-    /// The version of transactions that the producer uses.
+    /// The producer's transaction version.
     pub transaction_version: i16,
-    /// Where the marker is missing. With none, the transaction is complete.
+    /// The partitions that still need the marker. The transaction is complete when there are none.
     pub partitions: Vec<TopicPartition>,
 }
 
 /// The state of a transactional id.
 #[derive(Clone, Debug)]
 pub(crate) struct Transaction {
-    /// As the log has it.
+    /// The persisted fields.
     value: TransactionValue,
-    /// The version in which the log has it. The cluster's `transaction.version` decides on it, so
-    /// that all brokers of the cluster can read it.
+    /// The record version, derived from the cluster's `transaction.version` so that all brokers can
+    /// read it.
     version: i16,
     state: State,
-    /// The epoch that the client had before its last InitProducerId or EndTxn. It is not recorded.
+    /// The client's epoch before its last InitProducerId or EndTxn. Not persisted.
     last_epoch: i16,
     /// The partitions of a decided transaction without the marker.
     unmarked: BTreeSet<TopicPartition>,
 }
 
 impl Transaction {
-    /// The state as the log has it.
     pub(crate) fn from_record(version: i16, value: TransactionValue) -> Result<Self, RecordError> {
         let state = State::from_id(value.status).ok_or(RecordError::Unknown)?;
         let unmarked = BTreeSet::new();
@@ -84,7 +83,7 @@ impl Transaction {
         encode(transactional_id, self.version, &self.value)
     }
 
-    /// Whether the log would have the same of both.
+    /// Whether both have the same persisted fields.
     pub(crate) fn is_recorded_as(&self, other: &Self) -> bool {
         self.value == other.value
     }
@@ -101,17 +100,16 @@ impl Transaction {
         self.value.started_ms
     }
 
-    /// Whether it is open and has two phases, so that nothing here ends it.
-    pub(crate) fn is_endless(&self) -> bool {
+    /// Whether this is an open two-phase commit transaction, which never times out.
+    pub(crate) fn is_open_two_phase(&self) -> bool {
         self.state == State::Ongoing && self.value.timeout_ms == NO_TIMEOUT_MS
     }
 
-    /// When an open transaction is aborted, if ever, or an unused transactional id is forgotten:
-    /// on the wall's clock.
+    /// The wall-clock time at which the open transaction times out or the idle id expires, if any.
     pub(crate) fn deadline_ms(&self, id_expiration_ms: i64) -> Option<i64> {
         let value = &self.value;
         match self.state {
-            State::Ongoing if self.is_endless() => None,
+            State::Ongoing if self.is_open_two_phase() => None,
             State::Ongoing if is_seeded(Bug::KeepOpenTransactions) => None,
             State::Ongoing => Some(value.started_ms.saturating_add(value.timeout_ms.into())),
             State::PrepareCommit | State::PrepareAbort => None,
@@ -121,25 +119,24 @@ impl Transaction {
         }
     }
 
-    /// Decides to abort the open transaction, and fences its producer.
+    /// Starts aborting the open transaction and fences its producer.
     ///
-    /// The epoch changes by one only. Whoever takes the transactional id gets the epoch after this
-    /// one (KAFKA-19367).
+    /// The epoch is bumped only once. The next producer gets the following epoch (KAFKA-19367).
     pub(crate) fn abort(&mut self, wall_ms: i64) {
         let epoch = self.value.producer_epoch;
         self.value.producer_epoch = epoch.saturating_add(1);
         self.last_epoch = NO_EPOCH;
         if self.version > 0 {
-            // The markers have a later epoch than the records, whoever the client is: a late one
-            // does not end the next transaction. So the client may go on with this epoch, if it has
-            // asked for the abort to recover.
+            // For any client version, the markers have a higher epoch than the records, so a late
+            // marker cannot end the next transaction. A client that requested the abort for
+            // recovery may therefore continue with this epoch.
             self.set_client_version(TransactionVersion::V2);
             self.last_epoch = epoch;
         }
         self.decide(false, wall_ms);
     }
 
-    /// Adds partitions to the transaction, and begins it with the first ones.
+    /// Adds partitions to the transaction, starting it if necessary.
     pub(crate) fn add_partitions(
         &mut self,
         producer: Producer,
@@ -164,14 +161,14 @@ impl Transaction {
         if self.state != State::Ongoing {
             self.value.started_ms = wall_ms;
         }
-        // The client knows its id, so that the one before is out of use.
+        // The client uses the current producer id, so the previous id is no longer valid.
         self.value.previous_producer_id = self.value.producer_id;
         self.set_client_version(version);
         self.enter(State::Ongoing, wall_ms);
         Ok(())
     }
 
-    /// Those of the partitions that the producer does not have in its open transaction (KIP-890).
+    /// Returns the `partitions` that are not in the producer's open transaction (KIP-890).
     pub(crate) fn missing(
         &self,
         producer: Producer,
@@ -213,7 +210,8 @@ impl Transaction {
         })
     }
 
-    /// The partitions of a marker have it. Returns whether the transaction is complete with that.
+    /// Records that `marker` was written to its partitions. Returns whether that completed the
+    /// transaction.
     pub(crate) fn marked(&mut self, marker: &Marker, wall_ms: i64) -> bool {
         let is_same_decision = self.value.last_update_ms == marker.decided_ms
             && (self.state == State::PrepareCommit) == marker.is_committed;
@@ -236,7 +234,7 @@ impl Transaction {
 
     fn complete(&mut self, wall_ms: i64) {
         let value = &mut self.value;
-        // The next producer id is set where the epochs of this one are exhausted.
+        // The next producer id is set only if the epoch is exhausted.
         let has_next_id = value.next_producer_id != NO_ID
             && value.client_transaction_version >= TransactionVersion::V2.level();
         let next_epoch = match value.next_producer_epoch {
@@ -258,7 +256,7 @@ impl Transaction {
 
     fn decide(&mut self, is_committed: bool, wall_ms: i64) {
         self.unmarked = self.partitions().collect();
-        // Only an unused id has no list in the log.
+        // The partition list may be null only for an unused id.
         self.value.partitions.get_or_insert_default();
         self.value.previous_producer_id = self.value.producer_id;
         let state = if is_committed { State::PrepareCommit } else { State::PrepareAbort };
@@ -271,7 +269,7 @@ impl Transaction {
         self.value.last_update_ms = wall_ms;
     }
 
-    /// Whether the producer may add to the transaction, or begin one.
+    /// Checks that the producer may extend or start a transaction.
     fn check_open_for(&self, producer: Producer) -> Result<(), TransactionError> {
         if self.state.is_decided() {
             // The client may have another producer id for the next transaction already.
@@ -286,7 +284,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// The client goes on with another producer id, because the epochs of this one are exhausted.
+    /// Rotates the producer id after its epochs are exhausted.
     fn replace_id(&mut self, fresh_id: i64) {
         self.value.previous_producer_id = self.value.producer_id;
         self.value.producer_id = fresh_id;

@@ -14,44 +14,46 @@ use crate::producer::{Producer, Successor, TransactionVersion};
 use crate::record::Record;
 use crate::transaction::{TopicPartition, Transaction};
 
-/// Transactional ids that one coordinator keeps; a new one is refused with
-/// COORDINATOR_NOT_AVAILABLE. A job of Flink with 100 subtasks and a checkpoint every 10 s leaves 6
-/// million in the week until they expire: 121,000 in each of 50 partitions.
+/// Maximum number of transactional ids per coordinator. Further ids are rejected with
+/// COORDINATOR_NOT_AVAILABLE. A Flink job with 100 subtasks and a 10 s checkpoint interval creates
+/// 6 million ids in the week before they expire, or 121,000 in each of 50 partitions.
 const IDS_MAX: usize = 200_000;
-/// "None" of producer ids.
+/// Sentinel for a missing producer id.
 const NO_ID: i64 = -1;
 
 /// An InitProducerId for a transactional id.
 #[derive(Clone, Copy, Debug)]
 pub struct Init<'a> {
-    /// As the client sent it.
+    /// The client's request.
     pub request: &'a InitProducerIdRequest,
-    /// A producer id that nobody had before. The request may need one, see [`Successor::NeedsId`].
+    /// An unused producer id, if the request needs one; see [`Successor::NeedsId`].
     pub fresh_id: Option<i64>,
     /// The version of the records that all brokers of the cluster can read.
     pub record_version: i16,
 }
 
-/// An EndTxn.
+/// An EndTxn request.
 #[derive(Clone, Copy, Debug)]
 pub struct End<'a> {
-    /// Whose transaction.
+    /// The transactional id.
     pub transactional_id: &'a str,
-    /// Who ends it.
+    /// The producer id and epoch in the request.
     pub producer: Producer,
-    /// Whether it is to be committed, or else aborted.
+    /// True to commit, false to abort.
     pub is_committed: bool,
-    /// The client's.
+    /// The client's transaction version.
     pub version: TransactionVersion,
-    /// A producer id that nobody had before. The request may need one, see [`Successor::NeedsId`].
+    /// An unused producer id, if the request needs one; see [`Successor::NeedsId`].
     pub fresh_id: Option<i64>,
 }
 
 impl Coordinator {
-    /// InitProducerId for a transactional id.
+    /// Handles InitProducerId for a transactional id.
     ///
     /// # Errors
-    /// ConcurrentTransactions also when the request has begun to abort an open transaction.
+    ///
+    /// Fails with a [`TransactionError`], including `ConcurrentTransactions` after starting to
+    /// abort an open transaction.
     pub fn init_producer_id(
         &mut self,
         init: Init<'_>,
@@ -81,15 +83,16 @@ impl Coordinator {
         let known = Producer { id: request.producer_id, epoch: request.producer_epoch };
         let known = (known.id != NO_ID).then_some(known);
         let wall_ms = now_ms.saturating_add(self.wall_ahead_ms);
-        let answer = transaction.init(known, init.fresh_id, timeout_ms, wall_ms);
-        self.keep(transactional_id, transaction, records)?;
-        answer
+        let result = transaction.init(known, init.fresh_id, timeout_ms, wall_ms);
+        self.store(transactional_id, transaction, records)?;
+        result
     }
 
-    /// AddPartitionsToTxn: the transaction is going to write to the partitions.
+    /// Handles AddPartitionsToTxn.
     ///
     /// # Errors
-    /// See [`TransactionError`]; nothing is changed.
+    ///
+    /// Fails with a [`TransactionError`], leaving the state unchanged.
     pub fn add_partitions(
         &mut self,
         transactional_id: &str,
@@ -99,16 +102,17 @@ impl Coordinator {
         now_ms: i64,
         records: &mut Vec<Record>,
     ) -> Result<(), TransactionError> {
-        self.ask(transactional_id, now_ms, records, |transaction, wall_ms| {
+        self.update(transactional_id, now_ms, records, |transaction, wall_ms| {
             transaction.add_partitions(producer, partitions, version, wall_ms)
         })
     }
 
-    /// AddPartitionsToTxn that only verifies: those of the partitions that are not in the
-    /// producer's open transaction.
+    /// Handles a verify-only AddPartitionsToTxn. Returns the partitions that are not in the open
+    /// transaction.
     ///
     /// # Errors
-    /// See [`TransactionError`].
+    ///
+    /// Fails if the producer is unknown or fenced, or its transaction is completing.
     pub fn missing_partitions(
         &self,
         transactional_id: &str,
@@ -123,10 +127,11 @@ impl Coordinator {
         transaction.missing(producer, partitions)
     }
 
-    /// EndTxn. The markers follow, see [`Self::decided`].
+    /// Handles EndTxn. Markers are written afterwards; see [`Self::decided`].
     ///
     /// # Errors
-    /// See [`TransactionError`]; nothing is changed.
+    ///
+    /// Fails with a [`TransactionError`], leaving the state unchanged.
     pub fn end_transaction(
         &mut self,
         end: End<'_>,
@@ -134,19 +139,23 @@ impl Coordinator {
         records: &mut Vec<Record>,
     ) -> Result<Successor, TransactionError> {
         let End { producer, is_committed, fresh_id, .. } = end;
-        self.ask(end.transactional_id, now_ms, records, |transaction, wall_ms| match end.version {
-            TransactionVersion::V1 => transaction.end_v1(producer, is_committed, wall_ms),
-            TransactionVersion::V2 => transaction.end_v2(producer, is_committed, fresh_id, wall_ms),
+        self.update(end.transactional_id, now_ms, records, |transaction, wall_ms| {
+            match end.version {
+                TransactionVersion::V1 => transaction.end_v1(producer, is_committed, wall_ms),
+                TransactionVersion::V2 => {
+                    transaction.end_v2(producer, is_committed, fresh_id, wall_ms)
+                }
+            }
         })
     }
 
-    /// Asks a transactional id for something, and records what that has changed.
-    fn ask<T>(
+    /// Applies an operation to an existing transaction and stores the result.
+    fn update<T>(
         &mut self,
         transactional_id: &str,
         now_ms: i64,
         records: &mut Vec<Record>,
-        ask: impl FnOnce(&mut Transaction, i64) -> Result<T, TransactionError>,
+        update: impl FnOnce(&mut Transaction, i64) -> Result<T, TransactionError>,
     ) -> Result<T, TransactionError> {
         if transactional_id.is_empty() {
             return Err(TransactionError::InvalidRequest);
@@ -154,13 +163,14 @@ impl Coordinator {
         let known = self.transaction(transactional_id);
         let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
         let mut transaction = known.into_owned();
-        let answer = ask(&mut transaction, now_ms.saturating_add(self.wall_ahead_ms))?;
-        self.keep(transactional_id, transaction, records)?;
-        Ok(answer)
+        let result = update(&mut transaction, now_ms.saturating_add(self.wall_ahead_ms))?;
+        self.store(transactional_id, transaction, records)?;
+        Ok(result)
     }
 
-    /// Records a transaction, if it has changed. One that is too large stays as it was.
-    fn keep(
+    /// Stores a changed transaction and emits its record. Fails, changing nothing, if the record is
+    /// too large.
+    fn store(
         &mut self,
         transactional_id: &str,
         transaction: Transaction,

@@ -31,7 +31,7 @@ fn loaded(value: &TransactionValue) -> Coordinator {
     coordinator
 }
 
-/// What the last record says.
+/// Decodes the last record.
 fn written(records: &[Record]) -> TransactionValue {
     let record = records.last().unwrap().clone();
     decode(record.key, record.value).unwrap().value.unwrap().1
@@ -42,7 +42,7 @@ fn partition(partition: i32) -> TopicPartition {
 }
 
 #[test]
-fn a_transaction_that_is_open_for_too_long_is_aborted_and_its_producer_fenced() {
+fn timeout_aborts_transaction_and_fences_producer() {
     for client_transaction_version in [0, 1, 2] {
         let epoch = 5;
         let mut coordinator = loaded(&TransactionValue { client_transaction_version, ..ongoing() });
@@ -66,7 +66,7 @@ fn a_transaction_that_is_open_for_too_long_is_aborted_and_its_producer_fenced() 
 }
 
 #[test]
-fn a_transaction_with_two_phases_is_never_aborted() {
+fn two_phase_transaction_never_times_out() {
     let coordinator = loaded(&TransactionValue { timeout_ms: i32::MAX, ..ongoing() });
     assert_eq!((coordinator.next_deadline(), coordinator.endless().count()), (None, 1));
     assert_eq!(loaded(&ongoing()).endless().count(), 0);
@@ -115,7 +115,7 @@ fn the_marker_of_an_earlier_transaction_completes_no_later_one() {
 }
 
 #[test]
-fn a_producer_with_exhausted_epochs_goes_on_with_its_next_id() {
+fn completion_rotates_exhausted_producer_id() {
     let mut coordinator = loaded(&TransactionValue {
         status: State::PrepareCommit.id(),
         producer_epoch: i16::MAX,
@@ -151,7 +151,7 @@ fn transactions_are_listed_by_state_producer_and_age() {
 }
 
 #[test]
-fn a_record_that_cannot_be_read_leaves_a_doubt_until_it_is_replaced() {
+fn unreadable_record_marks_state_partial_until_replaced() {
     let mut coordinator = loaded(&ongoing());
     let record = encode(ID, 1, &ongoing()).unwrap();
     assert!(coordinator.replay(&record.key, Some(Bytes::from_static(&[0, 9]))).is_err());

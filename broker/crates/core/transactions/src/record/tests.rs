@@ -27,7 +27,7 @@ fn a_transaction_is_written_as_kafka_writes_it() {
 }
 
 #[test]
-fn version_1_has_what_is_set_of_the_newer_fields() {
+fn version_1_encodes_non_default_tagged_fields() {
     let value = TransactionValue { next_producer_id: 9, client_transaction_version: 2, ..value() };
     let record = encode("app", 1, &value).unwrap();
     let expected = "0001 0000000000000007 0004 0000ea60 03 02 02 74 02 00000002 00 \

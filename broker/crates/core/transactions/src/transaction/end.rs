@@ -26,7 +26,7 @@ impl Transaction {
                 self.set_client_version(TransactionVersion::V1);
                 self.decide(is_committed, wall_ms);
             }
-            // The client repeats a request whose answer was lost.
+            // A retry after a lost response.
             (State::CompleteCommit, true) | (State::CompleteAbort, false) => {}
             (State::PrepareCommit | State::PrepareAbort, _) => {
                 return Err(TransactionError::ConcurrentTransactions);
@@ -36,7 +36,7 @@ impl Transaction {
         Ok(Successor::Producer(producer))
     }
 
-    /// Ends the transaction of a client that gets a new epoch with each end.
+    /// Ends the transaction of a client whose epoch is bumped by every EndTxn.
     pub(crate) fn end_v2(
         &mut self,
         producer: Producer,
@@ -45,30 +45,30 @@ impl Transaction {
         wall_ms: i64,
     ) -> Result<Successor, TransactionError> {
         if self.state.is_decided() {
-            // The client may be the producer of the next transaction, which is not known yet.
+            // Check this first: the client may already use the producer id of the next transaction.
             return Err(TransactionError::ConcurrentTransactions);
         }
-        let is_repeated = self.has_ended_for(producer);
-        if producer.id != self.value.producer_id && !is_repeated {
+        let is_retry = self.has_ended_for(producer);
+        if producer.id != self.value.producer_id && !is_retry {
             return Err(TransactionError::InvalidProducerIdMapping);
         }
         let is_complete = matches!(self.state, State::CompleteCommit | State::CompleteAbort);
-        let is_fenced = producer != self.producer() && !(is_complete && is_repeated);
+        let is_fenced = producer != self.producer() && !(is_complete && is_retry);
         if is_fenced && !is_seeded(Bug::EndLaterTransaction) {
             return Err(TransactionError::ProducerFenced);
         }
         match (self.state, is_committed) {
             (State::Ongoing, _) => {}
-            (State::CompleteCommit, true) | (State::CompleteAbort, false) if is_repeated => {
+            (State::CompleteCommit, true) | (State::CompleteAbort, false) if is_retry => {
                 return Ok(self.successor(fresh_id, wall_ms));
             }
-            // The coordinator has aborted it, as it took too long. Kafka Streams recovers from this
-            // error, and not from InvalidTxnState (KAFKA-20785).
-            (State::CompleteAbort, true) if is_repeated => {
+            // The coordinator aborted the transaction on timeout. Kafka Streams recovers from this
+            // error but not from InvalidTxnState (KAFKA-20785).
+            (State::CompleteAbort, true) if is_retry => {
                 return Err(TransactionError::ProducerFenced);
             }
-            // Nothing was written, but the client wants to be sure.
-            (_, false) if !is_repeated => {}
+            // A precautionary abort without an open transaction.
+            (_, false) if !is_retry => {}
             _ => return Err(TransactionError::InvalidTxnState),
         }
         let next = if producer.epoch >= EPOCH_EXHAUSTED {
@@ -88,10 +88,10 @@ impl Transaction {
         Ok(Successor::Producer(next))
     }
 
-    /// The producer as which a client goes on that did not get the answer, or whose transaction was
-    /// aborted meanwhile.
+    /// The producer id and epoch for a client that lost the response, or whose transaction was
+    /// aborted in the meantime.
     fn successor(&mut self, fresh_id: Option<i64>, wall_ms: i64) -> Successor {
-        // The last epoch is left for fencing. A client that had it could never be fenced
+        // The final epoch is reserved for fencing: a client with that epoch could never be fenced
         // (KAFKA-20090).
         if self.value.producer_epoch > EPOCH_EXHAUSTED {
             let Some(fresh_id) = fresh_id else { return Successor::NeedsId };

@@ -11,7 +11,7 @@ use crate::record::TransactionValue;
 use crate::state::State;
 
 impl Transaction {
-    /// A transactional id that nobody had before.
+    /// Creates the state of a new transactional id.
     pub(crate) fn created(producer_id: i64) -> Self {
         let value = TransactionValue {
             producer_id,
@@ -23,11 +23,11 @@ impl Transaction {
         Self { value, version: 0, state, last_epoch: NO_EPOCH, unmarked }
     }
 
-    /// Gives the client a new epoch, which fences all earlier ones. `known` is the producer that
-    /// the client was; it has one if it recovers from an error.
+    /// Bumps the epoch, fencing all earlier epochs. `known` is the client's current producer id and
+    /// epoch, present when it is recovering from an error.
     ///
-    /// An open transaction is aborted, with ConcurrentTransactions as the answer: the client tries
-    /// again, and gets an epoch when the abort is complete.
+    /// An open transaction is aborted and ConcurrentTransactions is returned. The client retries
+    /// and gets its epoch once the abort is complete.
     pub(crate) fn init(
         &mut self,
         known: Option<Producer>,
@@ -35,14 +35,14 @@ impl Transaction {
         timeout_ms: i32,
         wall_ms: i64,
     ) -> Result<Successor, TransactionError> {
-        if known.is_some_and(|known| !self.may_go_on(known)) {
+        if known.is_some_and(|known| !self.is_valid_producer_id(known)) {
             return Err(TransactionError::ProducerFenced);
         }
         match self.state {
             State::PrepareCommit | State::PrepareAbort => {
                 return Err(TransactionError::ConcurrentTransactions);
             }
-            // Who has missed a successor must not abort what that one has begun.
+            // A stale producer must not abort its successor's transaction.
             State::Ongoing if known.is_some_and(|known| known != self.producer()) => {
                 return Err(TransactionError::ProducerFenced);
             }
@@ -57,7 +57,7 @@ impl Transaction {
             None => (true, NO_EPOCH),
             Some(_) if epoch == NO_EPOCH => (true, NO_EPOCH),
             Some(known) if known.epoch == epoch => (true, epoch),
-            // The client repeats a request whose answer was lost.
+            // A retry after a lost response.
             Some(known) if known.epoch == self.last_epoch => (epoch == i16::MAX, known.epoch),
             Some(_) => return Err(TransactionError::ProducerFenced),
         };
@@ -75,13 +75,14 @@ impl Transaction {
         Ok(Successor::Producer(self.producer()))
     }
 
-    /// The log has the id in this version of the value from now on.
+    /// Sets the record version for subsequent writes.
     pub(crate) fn set_version(&mut self, version: i16) {
         self.version = version;
     }
 
-    /// Whether the client is still the producer of the transactional id, its epoch apart.
-    fn may_go_on(&self, known: Producer) -> bool {
+    /// Whether the client's producer id is valid for this transactional id. Does not check for a
+    /// stale epoch.
+    fn is_valid_producer_id(&self, known: Producer) -> bool {
         let value = &self.value;
         let was_replaced = value.previous_producer_id != NO_ID
             && known.id == value.previous_producer_id

@@ -1,11 +1,11 @@
-//! Histories of transactional producers, and their outcomes.
+//! Tests of transactional producer request sequences.
 
 use std::sync::Arc;
 
 use super::*;
 use crate::Config;
 use crate::record::{TransactionValue, decode, encode};
-use crate::transaction::Kept;
+use crate::transaction::StoredTransaction;
 
 const ID: &str = "app";
 const TIMEOUT_MS: i32 = 60_000;
@@ -17,16 +17,16 @@ const CONCURRENT: TransactionError = TransactionError::ConcurrentTransactions;
 const FENCED: TransactionError = TransactionError::ProducerFenced;
 const INVALID_STATE: TransactionError = TransactionError::InvalidTxnState;
 
-/// A coordinator with its log, and time that passes.
+/// A coordinator with a log and a clock.
 #[derive(Default)]
-struct Bench {
+struct Fixture {
     coordinator: Coordinator,
     records: Vec<Record>,
     now_ms: i64,
     next_id: i64,
 }
 
-impl Bench {
+impl Fixture {
     fn init(&mut self, known: Option<Producer>) -> Result<Producer, TransactionError> {
         let Producer { id, epoch } = known.unwrap_or(Producer { id: -1, epoch: -1 });
         let request = InitProducerIdRequest {
@@ -73,7 +73,7 @@ impl Bench {
         }
     }
 
-    /// All partitions get their markers; returns the epochs of these.
+    /// Writes all pending markers and returns their epochs.
     fn complete(&mut self) -> Vec<i16> {
         let decided = self.coordinator.decided();
         for marker in &decided {
@@ -82,14 +82,14 @@ impl Bench {
         decided.iter().map(|marker| marker.producer_epoch).collect()
     }
 
-    /// The open transaction takes too long.
+    /// Lets the open transaction time out.
     fn time_out(&mut self) {
         self.now_ms += i64::from(TIMEOUT_MS);
         self.coordinator.expire(self.now_ms, &mut self.records);
         assert_eq!(self.coordinator.decided().len(), 1);
     }
 
-    /// Another broker takes over, with what the log has.
+    /// Simulates a failover by replaying the log.
     fn fail_over(&mut self) {
         self.coordinator = Coordinator::default();
         for record in &self.records {
@@ -129,196 +129,199 @@ fn after(producer: Producer, epochs: i16) -> Producer {
 #[test]
 fn a_new_producer_fences_the_one_before_and_aborts_its_transaction() {
     for version in VERSIONS {
-        let mut bench = Bench::default();
-        let first = bench.init(None).unwrap();
+        let mut fixture = Fixture::default();
+        let first = fixture.init(None).unwrap();
         assert_eq!(first.epoch, 0);
-        bench.add(first, version).unwrap();
-        assert_eq!(bench.init(None), Err(CONCURRENT));
-        assert!(!bench.coordinator.decided()[0].is_committed);
-        assert_eq!(bench.init(None), Err(CONCURRENT));
-        bench.complete();
-        let second = bench.init(None).unwrap();
-        assert_eq!(bench.add(first, version), Err(FENCED));
-        assert_eq!(bench.end(first, COMMIT, version), Err(FENCED));
-        assert_eq!(bench.init(Some(first)), Err(FENCED));
-        bench.add(second, version).unwrap();
-        assert_eq!(bench.init(Some(first)), Err(FENCED));
-        assert!(bench.coordinator.decided().is_empty(), "a fenced producer aborts nothing");
+        fixture.add(first, version).unwrap();
+        assert_eq!(fixture.init(None), Err(CONCURRENT));
+        assert!(!fixture.coordinator.decided()[0].is_committed);
+        assert_eq!(fixture.init(None), Err(CONCURRENT));
+        fixture.complete();
+        let second = fixture.init(None).unwrap();
+        assert_eq!(fixture.add(first, version), Err(FENCED));
+        assert_eq!(fixture.end(first, COMMIT, version), Err(FENCED));
+        assert_eq!(fixture.init(Some(first)), Err(FENCED));
+        fixture.add(second, version).unwrap();
+        assert_eq!(fixture.init(Some(first)), Err(FENCED));
+        assert!(fixture.coordinator.decided().is_empty(), "a fenced producer aborts nothing");
     }
 }
 
-/// KAFKA-19367: each of these took two epochs, until there were none left.
+/// KAFKA-19367: fencing bumped the epoch twice, which could exhaust it.
 #[test]
-fn a_fenced_transaction_takes_one_epoch_and_its_successor_the_next() {
+fn fencing_bumps_epoch_once() {
     for version in VERSIONS {
-        let mut bench = Bench::default();
-        let first = bench.init(None).unwrap();
-        bench.add(first, version).unwrap();
-        assert_eq!(bench.init(None), Err(CONCURRENT));
-        assert_eq!(bench.complete(), [first.epoch + 1]);
-        assert_eq!(bench.init(None), Ok(after(first, 2)));
+        let mut fixture = Fixture::default();
+        let first = fixture.init(None).unwrap();
+        fixture.add(first, version).unwrap();
+        assert_eq!(fixture.init(None), Err(CONCURRENT));
+        assert_eq!(fixture.complete(), [first.epoch + 1]);
+        assert_eq!(fixture.init(None), Ok(after(first, 2)));
     }
 }
 
-/// KAFKA-20090: the transaction stayed open for ever, or its producer got the epoch that nobody can
-/// fence.
+/// KAFKA-20090: the transaction stayed open forever, or its producer got an epoch that cannot be
+/// fenced.
 #[test]
-fn a_transaction_in_the_last_epoch_can_be_fenced_and_its_producer_goes_on_with_another_id() {
-    let fences: [fn(&mut Bench); 2] =
-        [Bench::time_out, |bench| assert_eq!(bench.init(None), Err(CONCURRENT))];
-    let goes_on: [fn(&mut Bench, Producer) -> Producer; 3] = [
-        |bench, _| bench.init(None).unwrap(),
-        |bench, last| bench.init(Some(last)).unwrap(),
-        |bench, last| bench.end(last, ABORT, TransactionVersion::V2).unwrap(),
+fn fencing_at_last_epoch_rotates_producer_id() {
+    let fences: [fn(&mut Fixture); 2] =
+        [Fixture::time_out, |fixture| assert_eq!(fixture.init(None), Err(CONCURRENT))];
+    let resume: [fn(&mut Fixture, Producer) -> Producer; 3] = [
+        |fixture, _| fixture.init(None).unwrap(),
+        |fixture, last| fixture.init(Some(last)).unwrap(),
+        |fixture, last| fixture.end(last, ABORT, TransactionVersion::V2).unwrap(),
     ];
-    for (fence, goes_on) in fences.into_iter().flat_map(|fence| goes_on.map(|it| (fence, it))) {
-        let mut bench = Bench::default();
-        let last = bench.exhausted();
-        bench.add(last, TransactionVersion::V2).unwrap();
-        fence(&mut bench);
-        assert_eq!(bench.complete(), [i16::MAX]);
-        let next = goes_on(&mut bench, last);
+    for (fence, resume) in fences.into_iter().flat_map(|fence| resume.map(|it| (fence, it))) {
+        let mut fixture = Fixture::default();
+        let last = fixture.exhausted();
+        fixture.add(last, TransactionVersion::V2).unwrap();
+        fence(&mut fixture);
+        assert_eq!(fixture.complete(), [i16::MAX]);
+        let next = resume(&mut fixture, last);
         assert!(next.id != last.id && next.epoch == 0, "{next:?}");
-        bench.add(next, TransactionVersion::V2).unwrap();
-        assert_ne!(bench.add(last, TransactionVersion::V2), Ok(()));
+        fixture.add(next, TransactionVersion::V2).unwrap();
+        assert_ne!(fixture.add(last, TransactionVersion::V2), Ok(()));
     }
 }
 
 #[test]
 fn a_producer_that_recovers_gets_the_next_epoch_once() {
-    let mut bench = Bench::default();
-    let first = bench.init(None).unwrap();
-    let next = bench.init(Some(first)).unwrap();
+    let mut fixture = Fixture::default();
+    let first = fixture.init(None).unwrap();
+    let next = fixture.init(Some(first)).unwrap();
     assert_eq!(next, after(first, 1));
-    assert_eq!(bench.init(Some(first)), Ok(next), "the answer was lost");
+    assert_eq!(fixture.init(Some(first)), Ok(next), "retry after a lost response");
 }
 
-/// librdkafka aborts like this after an error that asks for a new epoch, without EndTxn.
+/// librdkafka aborts this way, without EndTxn, after an error that requires an epoch bump.
 #[test]
-fn a_producer_that_recovers_aborts_its_transaction_and_goes_on() {
+fn recovering_producer_aborts_and_continues() {
     for version in VERSIONS {
-        let mut bench = Bench::default();
-        let first = bench.init(None).unwrap();
-        bench.add(first, version).unwrap();
-        assert_eq!(bench.init(Some(first)), Err(CONCURRENT));
-        let marker = bench.coordinator.decided().remove(0);
-        assert_eq!(marker.transaction_version, 2, "a late one must not end the next transaction");
-        bench.complete();
-        let next = bench.init(Some(first)).unwrap();
+        let mut fixture = Fixture::default();
+        let first = fixture.init(None).unwrap();
+        fixture.add(first, version).unwrap();
+        assert_eq!(fixture.init(Some(first)), Err(CONCURRENT));
+        let marker = fixture.coordinator.decided().remove(0);
+        assert_eq!(
+            marker.transaction_version, 2,
+            "a late marker must not end the next transaction"
+        );
+        fixture.complete();
+        let next = fixture.init(Some(first)).unwrap();
         assert_eq!(next, after(first, 1));
-        bench.add(next, version).unwrap();
+        fixture.add(next, version).unwrap();
     }
 }
 
 #[test]
-fn an_end_that_is_repeated_changes_nothing() {
+fn end_txn_is_idempotent() {
     for version in VERSIONS {
         for result in [COMMIT, ABORT] {
-            let mut bench = Bench::default();
-            let producer = bench.init(None).unwrap();
-            bench.add(producer, version).unwrap();
-            let next = bench.end(producer, result, version).unwrap();
+            let mut fixture = Fixture::default();
+            let producer = fixture.init(None).unwrap();
+            fixture.add(producer, version).unwrap();
+            let next = fixture.end(producer, result, version).unwrap();
             assert_eq!(next.epoch, i16::from(version == TransactionVersion::V2));
             for result in [COMMIT, ABORT] {
-                assert_eq!(bench.end(producer, result, version), Err(CONCURRENT));
+                assert_eq!(fixture.end(producer, result, version), Err(CONCURRENT));
             }
-            bench.fail_over();
-            bench.complete();
-            let records = bench.records.len();
-            assert_eq!(bench.end(producer, result, version), Ok(next));
+            fixture.fail_over();
+            fixture.complete();
+            let records = fixture.records.len();
+            assert_eq!(fixture.end(producer, result, version), Ok(next));
             let is_like_timeout = version == TransactionVersion::V2 && result == ABORT;
-            let refused = if is_like_timeout { FENCED } else { INVALID_STATE };
-            assert_eq!(bench.end(producer, !result, version), Err(refused));
-            assert_eq!(bench.records.len(), records);
-            bench.add(next, version).unwrap();
+            let rejected = if is_like_timeout { FENCED } else { INVALID_STATE };
+            assert_eq!(fixture.end(producer, !result, version), Err(rejected));
+            assert_eq!(fixture.records.len(), records);
+            fixture.add(next, version).unwrap();
         }
     }
 }
 
-/// The table of `TransactionCoordinator`: what an end means in each state.
+/// Follows the EndTxn state table in Kafka's `TransactionCoordinator`.
 #[test]
-fn ends_of_the_second_version_are_distinguished_by_their_epochs() {
+fn v2_end_txn_detects_retries_by_epoch() {
     let v2 = TransactionVersion::V2;
-    let mut bench = Bench::default();
-    let first = bench.init(None).unwrap();
-    let empty = bench.init(None).unwrap();
+    let mut fixture = Fixture::default();
+    let first = fixture.init(None).unwrap();
+    let empty = fixture.init(None).unwrap();
     for result in [COMMIT, ABORT] {
-        assert_eq!(bench.end(first, result, v2), Err(FENCED), "nothing of it can have ended");
+        assert_eq!(fixture.end(first, result, v2), Err(FENCED), "this cannot be a retry");
     }
-    assert_eq!(bench.end(empty, COMMIT, v2), Err(INVALID_STATE));
-    let next = bench.end(empty, ABORT, v2).expect("to make sure that nothing is open");
-    assert_eq!(bench.end(next, ABORT, v2), Err(CONCURRENT), "the markers are on their way");
-    bench.complete();
-    assert_eq!(bench.end(next, COMMIT, v2), Err(INVALID_STATE));
-    assert_eq!(bench.end(next, ABORT, v2), Ok(after(next, 1)));
+    assert_eq!(fixture.end(empty, COMMIT, v2), Err(INVALID_STATE));
+    let next = fixture.end(empty, ABORT, v2).expect("aborting without a transaction is allowed");
+    assert_eq!(fixture.end(next, ABORT, v2), Err(CONCURRENT), "the markers are pending");
+    fixture.complete();
+    assert_eq!(fixture.end(next, COMMIT, v2), Err(INVALID_STATE));
+    assert_eq!(fixture.end(next, ABORT, v2), Ok(after(next, 1)));
 }
 
 #[test]
-fn clients_of_the_first_version_cannot_end_what_they_have_not_begun() {
-    let mut bench = Bench::default();
-    let producer = bench.init(None).unwrap();
+fn v1_end_txn_requires_open_transaction() {
+    let mut fixture = Fixture::default();
+    let producer = fixture.init(None).unwrap();
     for result in [COMMIT, ABORT] {
-        assert_eq!(bench.end(producer, result, TransactionVersion::V1), Err(INVALID_STATE));
+        assert_eq!(fixture.end(producer, result, TransactionVersion::V1), Err(INVALID_STATE));
     }
 }
 
-/// KAFKA-20785: any other error ends a thread of Kafka Streams.
+/// KAFKA-20785: any other error kills a Kafka Streams thread.
 #[test]
 fn a_producer_whose_transaction_timed_out_is_fenced_when_it_commits() {
     for version in VERSIONS {
-        let mut bench = Bench::default();
-        let producer = bench.init(None).unwrap();
-        bench.add(producer, version).unwrap();
-        bench.time_out();
-        bench.complete();
-        assert_eq!(bench.end(producer, COMMIT, version), Err(FENCED));
-        assert_eq!(bench.add(producer, version), Err(FENCED));
+        let mut fixture = Fixture::default();
+        let producer = fixture.init(None).unwrap();
+        fixture.add(producer, version).unwrap();
+        fixture.time_out();
+        fixture.complete();
+        assert_eq!(fixture.end(producer, COMMIT, version), Err(FENCED));
+        assert_eq!(fixture.add(producer, version), Err(FENCED));
     }
 }
 
 #[test]
 fn a_producer_with_exhausted_epochs_gets_another_id() {
-    let mut bench = Bench::default();
-    let last = bench.exhausted();
-    bench.add(last, TransactionVersion::V2).unwrap();
-    let next = bench.end(last, COMMIT, TransactionVersion::V2).unwrap();
+    let mut fixture = Fixture::default();
+    let last = fixture.exhausted();
+    fixture.add(last, TransactionVersion::V2).unwrap();
+    let next = fixture.end(last, COMMIT, TransactionVersion::V2).unwrap();
     assert!(next.id != last.id && next.epoch == 0);
     let too_early = [
-        bench.add(next, TransactionVersion::V2),
-        bench.end(next, ABORT, TransactionVersion::V2).map(drop),
+        fixture.add(next, TransactionVersion::V2),
+        fixture.end(next, ABORT, TransactionVersion::V2).map(drop),
     ];
     assert_eq!(too_early, [Err(CONCURRENT); 2], "the client tries again");
-    assert_eq!(bench.complete(), [i16::MAX]);
-    bench.fail_over();
-    let again = bench.end(last, COMMIT, TransactionVersion::V2);
-    assert_eq!(again, Ok(next), "the answer was lost");
-    bench.add(next, TransactionVersion::V2).unwrap();
+    assert_eq!(fixture.complete(), [i16::MAX]);
+    fixture.fail_over();
+    let again = fixture.end(last, COMMIT, TransactionVersion::V2);
+    assert_eq!(again, Ok(next), "retry after a lost response");
+    fixture.add(next, TransactionVersion::V2).unwrap();
 }
 
 #[test]
 fn partitions_are_verified_while_the_transaction_is_open() {
-    let mut bench = Bench::default();
-    let producer = bench.init(None).unwrap();
-    let missing = |bench: &Bench, producer| {
-        let asked = [partition(0), partition(1)];
-        let missing = bench.coordinator.missing_partitions(ID, producer, &asked);
+    let mut fixture = Fixture::default();
+    let producer = fixture.init(None).unwrap();
+    let missing = |fixture: &Fixture, producer| {
+        let requested = [partition(0), partition(1)];
+        let missing = fixture.coordinator.missing_partitions(ID, producer, &requested);
         missing.map(|missing| missing.len())
     };
-    assert_eq!(missing(&bench, producer), Ok(2));
-    bench.add(producer, TransactionVersion::V1).unwrap();
-    assert_eq!(missing(&bench, producer), Ok(1));
-    assert_eq!(missing(&bench, after(producer, 1)), Err(FENCED));
+    assert_eq!(missing(&fixture, producer), Ok(2));
+    fixture.add(producer, TransactionVersion::V1).unwrap();
+    assert_eq!(missing(&fixture, producer), Ok(1));
+    assert_eq!(missing(&fixture, after(producer, 1)), Err(FENCED));
     let other = Producer { id: 99, epoch: 0 };
-    assert_eq!(missing(&bench, other), Err(TransactionError::InvalidProducerIdMapping));
-    bench.end(producer, COMMIT, TransactionVersion::V1).unwrap();
-    assert_eq!(missing(&bench, producer), Err(CONCURRENT));
-    bench.complete();
-    assert_eq!(missing(&bench, producer), Ok(2));
+    assert_eq!(missing(&fixture, other), Err(TransactionError::InvalidProducerIdMapping));
+    fixture.end(producer, COMMIT, TransactionVersion::V1).unwrap();
+    assert_eq!(missing(&fixture, producer), Err(CONCURRENT));
+    fixture.complete();
+    assert_eq!(missing(&fixture, producer), Ok(2));
 }
 
 #[test]
-fn what_cannot_be_kept_is_refused_and_changes_nothing() {
-    let mut bench = Bench::default();
+fn rejects_invalid_and_oversized_requests() {
+    let mut fixture = Fixture::default();
     let request = |transactional_id: &str, transaction_timeout_ms| InitProducerIdRequest {
         transactional_id: Some(transactional_id.to_owned()),
         transaction_timeout_ms,
@@ -332,89 +335,91 @@ fn what_cannot_be_kept_is_refused_and_changes_nothing() {
     ];
     for (request, error) in cases {
         let init = Init { request: &request, fresh_id: Some(1), record_version: 1 };
-        let answer = bench.coordinator.init_producer_id(init, 0, &mut bench.records);
-        assert_eq!(answer, Err(error));
+        let result = fixture.coordinator.init_producer_id(init, 0, &mut fixture.records);
+        assert_eq!(result, Err(error));
     }
-    let producer = bench.init(None).unwrap();
-    let records = bench.records.len();
-    bench.coordinator.set_record_max_bytes(40);
-    let refused = bench.add(producer, TransactionVersion::V1);
-    assert_eq!(refused, Err(TransactionError::TooManyPartitions));
-    assert_eq!(bench.records.len(), records);
-    assert_eq!(bench.coordinator.describe(ID).unwrap().transaction_state, "Empty");
+    let producer = fixture.init(None).unwrap();
+    let records = fixture.records.len();
+    fixture.coordinator.set_record_max_bytes(40);
+    let rejected = fixture.add(producer, TransactionVersion::V1);
+    assert_eq!(rejected, Err(TransactionError::TooManyPartitions));
+    assert_eq!(fixture.records.len(), records);
+    assert_eq!(fixture.coordinator.describe(ID).unwrap().transaction_state, "Empty");
 }
 
 #[test]
-fn a_full_coordinator_refuses_new_ids_and_serves_those_that_it_has() {
-    let mut bench = Bench::default();
-    let first = bench.init(None).unwrap();
-    let other = |id: usize| (Arc::<str>::from(id.to_string()), Kept::new(Transaction::created(1)));
+fn full_coordinator_rejects_only_new_ids() {
+    let mut fixture = Fixture::default();
+    let first = fixture.init(None).unwrap();
+    let other = |id: usize| {
+        (Arc::<str>::from(id.to_string()), StoredTransaction::new(Transaction::created(1)))
+    };
     let others = (1..IDS_MAX).map(other);
-    bench.coordinator.transactions.extend(others);
+    fixture.coordinator.transactions.extend(others);
     let request = InitProducerIdRequest {
         transactional_id: Some("new".to_owned()),
         transaction_timeout_ms: TIMEOUT_MS,
         ..InitProducerIdRequest::default()
     };
     let init = Init { request: &request, fresh_id: Some(1), record_version: 1 };
-    let refused = bench.coordinator.init_producer_id(init, 0, &mut bench.records);
-    assert_eq!(refused, Err(TransactionError::CoordinatorNotAvailable));
-    assert_eq!(bench.init(None), Ok(after(first, 1)));
+    let rejected = fixture.coordinator.init_producer_id(init, 0, &mut fixture.records);
+    assert_eq!(rejected, Err(TransactionError::CoordinatorNotAvailable));
+    assert_eq!(fixture.init(None), Ok(after(first, 1)));
 }
 
-/// Flink takes a new id for each checkpoint of a subtask, and leaves it until it expires.
+/// Flink uses a new id for each checkpoint of each subtask and leaves it to expire.
 #[test]
 fn an_id_between_two_transactions_takes_at_most_200_bytes() {
-    let assert_small = |bench: &Bench| {
-        let (id, kept) = bench.coordinator.transactions.first_key_value().unwrap();
-        assert!(matches!(kept, Kept::Idle(_)), "{kept:?}");
+    let assert_small = |fixture: &Fixture| {
+        let (id, stored) = fixture.coordinator.transactions.first_key_value().unwrap();
+        assert!(matches!(stored, StoredTransaction::Idle(_)), "{stored:?}");
         assert_eq!(Arc::strong_count(id), 2, "its deadline shares the id");
     };
     for (version, result) in VERSIONS.into_iter().flat_map(|it| [(it, COMMIT), (it, ABORT)]) {
-        let mut bench = Bench::default();
-        let producer = bench.init(None).unwrap();
-        assert_small(&bench);
-        bench.add(producer, version).unwrap();
-        bench.end(producer, result, version).unwrap();
-        bench.complete();
-        assert_small(&bench);
-        bench.fail_over();
-        assert_small(&bench);
+        let mut fixture = Fixture::default();
+        let producer = fixture.init(None).unwrap();
+        assert_small(&fixture);
+        fixture.add(producer, version).unwrap();
+        fixture.end(producer, result, version).unwrap();
+        fixture.complete();
+        assert_small(&fixture);
+        fixture.fail_over();
+        assert_small(&fixture);
     }
-    // A node of a B-tree has room for 11 entries, and 6 if they came in order.
-    let entries = size_of::<(Arc<str>, Kept)>() + size_of::<(i64, Arc<str>)>();
+    // A B-tree node allocates 11 entries and holds 6 after in-order insertion.
+    let entries = size_of::<(Arc<str>, StoredTransaction)>() + size_of::<(i64, Arc<str>)>();
     let id = 2 * size_of::<usize>() + "orders-12-345678".len();
     let bytes = entries * 11 / 6 + id;
     assert!(bytes <= 200, "{bytes}");
 }
 
 #[test]
-fn an_id_that_is_not_used_for_long_is_forgotten_but_never_its_transaction() {
-    let mut bench = Bench::default();
-    let producer = bench.init(None).unwrap();
-    bench.add(producer, TransactionVersion::V2).unwrap();
-    bench.time_out();
+fn id_expires_only_after_transaction_completes() {
+    let mut fixture = Fixture::default();
+    let producer = fixture.init(None).unwrap();
+    fixture.add(producer, TransactionVersion::V2).unwrap();
+    fixture.time_out();
     let expiration_ms = Config::default().id_expiration_ms;
-    bench.now_ms += 2 * expiration_ms;
-    bench.coordinator.expire(bench.now_ms, &mut bench.records);
-    bench.complete();
-    let completed_ms = bench.now_ms;
-    assert_eq!(bench.coordinator.next_deadline(), Some(completed_ms + expiration_ms));
-    bench.coordinator.expire(completed_ms + expiration_ms, &mut bench.records);
-    let last = bench.records.last().unwrap().clone();
+    fixture.now_ms += 2 * expiration_ms;
+    fixture.coordinator.expire(fixture.now_ms, &mut fixture.records);
+    fixture.complete();
+    let completed_ms = fixture.now_ms;
+    assert_eq!(fixture.coordinator.next_deadline(), Some(completed_ms + expiration_ms));
+    fixture.coordinator.expire(completed_ms + expiration_ms, &mut fixture.records);
+    let last = fixture.records.last().unwrap().clone();
     assert_eq!(decode(last.key, last.value).unwrap().value, None);
-    assert!(bench.coordinator.describe(ID).is_none());
-    assert_eq!(bench.init(None).map(|producer| producer.epoch), Ok(0));
+    assert!(fixture.coordinator.describe(ID).is_none());
+    assert_eq!(fixture.init(None).map(|producer| producer.epoch), Ok(0));
 }
 
-/// The machine slept, so that its clock on the wall is ahead of the time that calls are given.
+/// After a suspend, the wall clock is ahead of the monotonic clock.
 #[test]
-fn a_transaction_times_out_on_time_whatever_the_clock_on_the_wall_says() {
-    let mut bench = Bench::default();
-    bench.coordinator.set_wall_ahead_ms(3_600_000);
-    let producer = bench.init(None).unwrap();
-    bench.add(producer, TransactionVersion::V2).unwrap();
-    let deadline_ms = bench.now_ms + i64::from(TIMEOUT_MS);
-    assert_eq!(bench.coordinator.next_deadline(), Some(deadline_ms));
-    bench.time_out();
+fn timeout_is_independent_of_wall_clock_offset() {
+    let mut fixture = Fixture::default();
+    fixture.coordinator.set_wall_ahead_ms(3_600_000);
+    let producer = fixture.init(None).unwrap();
+    fixture.add(producer, TransactionVersion::V2).unwrap();
+    let deadline_ms = fixture.now_ms + i64::from(TIMEOUT_MS);
+    assert_eq!(fixture.coordinator.next_deadline(), Some(deadline_ms));
+    fixture.time_out();
 }

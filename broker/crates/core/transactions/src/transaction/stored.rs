@@ -1,5 +1,5 @@
-//! How a transactional id is kept in memory. Millions may be between two transactions: Flink takes
-//! a new id for each checkpoint.
+//! Compact in-memory storage of transactional ids. Millions may be idle, because Flink uses a new
+//! id for each checkpoint.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -8,14 +8,14 @@ use super::Transaction;
 use crate::record::TransactionValue;
 use crate::state::State;
 
-/// A [`Transaction`], in little memory if it has no partitions.
+/// A [`Transaction`], stored compactly if it has no partitions.
 #[derive(Debug)]
-pub(crate) enum Kept {
+pub(crate) enum StoredTransaction {
     Idle(Idle),
-    Whole(Box<Transaction>),
+    Full(Box<Transaction>),
 }
 
-/// What a transaction has between its end and the next one.
+/// The state of a transactional id between transactions.
 #[derive(Debug)]
 pub(crate) struct Idle {
     producer_id: i64,
@@ -30,7 +30,7 @@ pub(crate) struct Idle {
     state: State,
 }
 
-impl Kept {
+impl StoredTransaction {
     pub(crate) fn new(transaction: Transaction) -> Self {
         let value = &transaction.value;
         let idle = Idle {
@@ -45,22 +45,22 @@ impl Kept {
             version: transaction.version,
             state: transaction.state,
         };
-        let is_all =
+        let is_lossless =
             transaction.unmarked.is_empty() && idle.transaction().is_recorded_as(&transaction);
-        if is_all { Self::Idle(idle) } else { Self::Whole(Box::new(transaction)) }
+        if is_lossless { Self::Idle(idle) } else { Self::Full(Box::new(transaction)) }
     }
 
     pub(crate) fn state(&self) -> State {
         match self {
             Self::Idle(idle) => idle.state,
-            Self::Whole(transaction) => transaction.state,
+            Self::Full(transaction) => transaction.state,
         }
     }
 
     pub(crate) fn transaction(&self) -> Cow<'_, Transaction> {
         match self {
             Self::Idle(idle) => Cow::Owned(idle.transaction()),
-            Self::Whole(transaction) => Cow::Borrowed(transaction),
+            Self::Full(transaction) => Cow::Borrowed(transaction),
         }
     }
 }
@@ -73,7 +73,7 @@ impl Idle {
             producer_epoch: self.producer_epoch,
             timeout_ms: self.timeout_ms,
             status: self.state.id(),
-            // Only an unused id has no list in the log.
+            // The partition list is null only for an unused id.
             partitions: (self.state != State::Empty).then(Vec::new),
             last_update_ms: self.last_update_ms,
             started_ms: self.started_ms,
