@@ -1,26 +1,26 @@
-//! A budget that fills steadily (`org.apache.kafka.common.metrics.stats.TokenBucket`).
+//! A token bucket (`org.apache.kafka.common.metrics.stats.TokenBucket`).
 
 use std::time::Duration;
 
 use crate::Window;
 use crate::window::wait;
 
-/// A budget of as much as the limit allows in a window. It may be overdrawn once; then it has to
-/// fill up to zero.
+/// A token bucket that holds one window's worth of quota. A burst may overdraw it; the client is
+/// then throttled until it refills to zero.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TokenBucket {
-    /// What is there, and since when; none while it is full.
+    /// The token count and its timestamp. `None` if the bucket is unused and so full.
     level: Option<(f64, i64)>,
 }
 
 impl TokenBucket {
-    /// Takes tokens, whether they are there or not.
+    /// Takes tokens, overdrawing the bucket if necessary.
     pub fn take(&mut self, window: Window, limit: f64, tokens: f64, now_ms: i64) {
         let left = self.tokens(window, limit, now_ms) - tokens;
         self.level = Some((left, now_ms));
     }
 
-    /// How long it takes until the bucket is no longer overdrawn.
+    /// The time until the bucket is no longer overdrawn.
     #[must_use]
     pub fn excess(&self, window: Window, limit: f64, now_ms: i64) -> Duration {
         let tokens = self.tokens(window, limit, now_ms);
@@ -39,16 +39,16 @@ impl TokenBucket {
 mod tests {
     use super::*;
 
-    /// The example of Kafka's class: 5 a second for 100 s, and 560 at once.
+    /// The example from Kafka's `TokenBucket`: 5 per second, a 100 s window and a burst of 560.
     #[test]
-    fn a_burst_is_waited_for_as_long_as_it_exceeds_the_budget() {
+    fn throttles_burst_until_refilled() {
         let window = Window { samples: 100, sample: Duration::from_secs(1) };
         let mut bucket = TokenBucket::default();
         bucket.take(window, 5.0, 560.0, 1_000);
         assert_eq!(bucket.excess(window, 5.0, 1_000), Duration::from_secs(12));
         assert_eq!(bucket.excess(window, 5.0, 12_999), Duration::from_millis(1));
         assert_eq!(bucket.excess(window, 5.0, 13_000), Duration::ZERO);
-        // However long nobody takes anything, there is no more than for 100 s.
+        // An idle bucket holds at most 100 s of tokens.
         bucket.take(window, 5.0, 505.0, 10_000_000);
         assert_eq!(bucket.excess(window, 5.0, 10_000_000), Duration::from_secs(1));
     }

@@ -1,4 +1,4 @@
-//! How fast connections come (`kafka.network.ConnectionQuotas`).
+//! Connection creation rate quotas (`kafka.network.ConnectionQuotas`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -6,29 +6,29 @@ use std::time::Duration;
 
 use crate::{Rate, Recent, Window};
 
-/// Connections that may come, a second. Without an entry, as many as want to.
+/// Limits in connections per second. A missing entry means unlimited.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ConnectionRates {
-    /// To all listeners for clients together.
+    /// The combined limit for all client listeners.
     pub total: Option<f64>,
-    /// To single listeners.
+    /// Per-listener limits.
     pub by_listener: BTreeMap<String, f64>,
-    /// From each address without an entry of its own.
+    /// The default per-IP limit.
     pub default_address: Option<f64>,
-    /// From single addresses.
+    /// Per-IP overrides.
     pub by_address: HashMap<IpAddr, f64>,
 }
 
-/// What to do with a connection that has come.
+/// The decision on a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arrival {
-    /// Serve it, after a wait in which the listener accepts nobody.
+    /// Serve the connection after pausing the listener for this duration.
     Admitted(Duration),
-    /// Close it, after a wait that keeps the client from coming again at once.
+    /// Close the connection after this delay, which keeps the client from reconnecting immediately.
     Refused(Duration),
 }
 
-/// Measures the connections that come. No wait is longer than a sample.
+/// Enforces connection rate limits. Delays are capped at one sample length.
 #[derive(Debug)]
 pub struct Arrivals {
     rates: ConnectionRates,
@@ -39,7 +39,7 @@ pub struct Arrivals {
 }
 
 impl Arrivals {
-    /// None has come yet.
+    /// Creates a limiter without limits.
     #[must_use]
     pub fn new(window: Window) -> Self {
         Self {
@@ -57,8 +57,8 @@ impl Arrivals {
         self.rates = rates;
     }
 
-    /// A connection has come to a listener. `client` is its address, none if nodes use the listener
-    /// among themselves: then only the listener's own limit counts.
+    /// Records a new connection. `client` is its address, or `None` on an inter-node listener,
+    /// where only the listener's own limit applies.
     pub fn add(&mut self, listener: &str, client: Option<IpAddr>, now_ms: i64) -> Arrival {
         let wait = client.map(|address| self.add_address(address, now_ms)).unwrap_or_default();
         if !wait.is_zero() {
@@ -84,7 +84,7 @@ impl Arrivals {
         let rate = self.by_address.get(address, now_ms, window.length_ms());
         let wait = record(rate, window, limit, now_ms);
         if !wait.is_zero() {
-            // It did not come in.
+            // A rejected connection does not use quota.
             rate.record(window, -1.0, now_ms);
         }
         wait
@@ -105,44 +105,44 @@ mod tests {
     const ANN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
     const BOB: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 2));
 
-    fn arrivals(rates: ConnectionRates) -> Arrivals {
-        let mut arrivals = Arrivals::new(WINDOW);
-        arrivals.set_rates(rates);
-        arrivals
+    fn limiter(rates: ConnectionRates) -> Arrivals {
+        let mut limiter = Arrivals::new(WINDOW);
+        limiter.set_rates(rates);
+        limiter
     }
 
     #[test]
-    fn an_address_that_comes_too_often_is_refused_and_others_are_not() {
+    fn rejects_only_addresses_over_their_rate() {
         let by_address = HashMap::from([(BOB, 2.0)]);
         let rates =
             ConnectionRates { default_address: Some(1.0), by_address, ..Default::default() };
-        let mut arrivals = arrivals(rates);
+        let mut limiter = limiter(rates);
         let mut admitted = |address| {
-            let mut come = || arrivals.add("clients", Some(address), 0);
-            (0..50).filter(|_| matches!(come(), Arrival::Admitted(_))).count()
+            let mut connect = || limiter.add("clients", Some(address), 0);
+            (0..50).filter(|_| matches!(connect(), Arrival::Admitted(_))).count()
         };
-        assert_eq!((admitted(ANN), admitted(BOB)), (10, 20), "as many as in ten seconds");
-        assert_eq!(arrivals.add("clients", Some(ANN), 0), Arrival::Refused(WINDOW.sample));
-        assert_eq!(arrivals.add("clients", Some(ANN), 11_000), Arrival::Admitted(Duration::ZERO));
+        assert_eq!((admitted(ANN), admitted(BOB)), (10, 20), "ten seconds of quota");
+        assert_eq!(limiter.add("clients", Some(ANN), 0), Arrival::Refused(WINDOW.sample));
+        assert_eq!(limiter.add("clients", Some(ANN), 11_000), Arrival::Admitted(Duration::ZERO));
     }
 
     #[test]
-    fn a_listener_waits_when_all_clients_come_too_often() {
+    fn throttles_listener_over_total_rate() {
         let by_listener = BTreeMap::from([("nodes".to_owned(), 1.0)]);
         let rates = ConnectionRates { total: Some(2.0), by_listener, ..Default::default() };
-        let mut arrivals = arrivals(rates);
+        let mut limiter = limiter(rates);
         let now = Arrival::Admitted(Duration::ZERO);
-        assert!((0..20).all(|_| arrivals.add("clients", Some(ANN), 0) == now));
+        assert!((0..20).all(|_| limiter.add("clients", Some(ANN), 0) == now));
         let later = Arrival::Admitted(Duration::from_millis(500));
-        assert_eq!(arrivals.add("clients", Some(BOB), 0), later);
-        assert!((0..10).all(|_| arrivals.add("nodes", None, 0) == now), "theirs is apart");
-        assert_eq!(arrivals.add("nodes", None, 0), Arrival::Admitted(WINDOW.sample));
+        assert_eq!(limiter.add("clients", Some(BOB), 0), later);
+        assert!((0..10).all(|_| limiter.add("nodes", None, 0) == now), "the limit is separate");
+        assert_eq!(limiter.add("nodes", None, 0), Arrival::Admitted(WINDOW.sample));
     }
 
     #[test]
-    fn without_limits_nothing_is_remembered() {
-        let mut arrivals = arrivals(ConnectionRates::default());
-        assert_eq!(arrivals.add("clients", Some(ANN), 0), Arrival::Admitted(Duration::ZERO));
-        assert!(arrivals.by_address.is_empty() && arrivals.by_listener.is_empty());
+    fn keeps_no_state_without_limits() {
+        let mut limiter = limiter(ConnectionRates::default());
+        assert_eq!(limiter.add("clients", Some(ANN), 0), Arrival::Admitted(Duration::ZERO));
+        assert!(limiter.by_address.is_empty() && limiter.by_listener.is_empty());
     }
 }

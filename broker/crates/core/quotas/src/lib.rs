@@ -1,9 +1,9 @@
-//! Quotas: who shares a limit, how fast it is used, and how long who exceeds it has to wait.
+//! Client and connection quotas: limit lookup, usage tracking and throttle times.
 //!
-//! [`Limits`] finds the limit of a client. A [`Rate`] is the average of the last seconds: bytes and
-//! request time are measured so, and a [`NamedRate`] also names its owner. A [`TokenBucket`]
-//! fills steadily and may be overdrawn once: changes of topics are measured so. [`Meters`] keeps
-//! one of them for each share of a limit. [`Arrivals`] are the connections that come.
+//! [`Limits`] resolves a client's quota. A [`Rate`] is a sliding-window average, used for bytes and
+//! request time; a [`NamedRate`] adds the owner's name. A [`TokenBucket`] allows bursts and is used
+//! for topic mutations. [`Meters`] holds one meter per quota entity. [`Arrivals`] limits the
+//! connection rate.
 
 mod bucket;
 mod connections;

@@ -1,26 +1,26 @@
-//! Whose limit is whose.
+//! Resolves the quota that applies to a client.
 
 use std::collections::HashMap;
 
-/// Who uses something. A client without a name of its own has the empty one.
+/// The identity of a client. A missing name is empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Client<'a> {
-    /// The name of its principal.
+    /// The principal name.
     pub user: &'a str,
-    /// Its name for itself.
+    /// The `client.id`.
     pub client_id: &'a str,
 }
 
-/// Whom a part of an [`Entity`] means.
+/// One component of an [`Entity`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Name<'a> {
-    /// Everybody without a limit of their own.
+    /// The default, which applies to all names without an override.
     Default,
-    /// One.
+    /// A specific name.
     Of(&'a str),
 }
 
-/// Whom a limit is for: a user, a client id, or a client id of a user.
+/// A quota entity: a user, a client id, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entity<'a> {
     /// The user that the limit is for; `None` if the limit is for a client id alone.
@@ -32,26 +32,26 @@ pub struct Entity<'a> {
 /// The limits of one quota (`ClientQuotaManager.DefaultQuotaCallback`).
 #[derive(Clone, Debug, Default)]
 pub struct Limits {
-    users: HashMap<Box<str>, OfUser>,
-    default_user: OfUser,
-    client_ids: OfClientIds,
+    users: HashMap<Box<str>, UserLimits>,
+    default_user: UserLimits,
+    client_ids: ClientIdLimits,
 }
 
 #[derive(Clone, Debug, Default)]
-struct OfUser {
-    client_ids: OfClientIds,
-    /// For all client ids together that have none of their own.
+struct UserLimits {
+    client_ids: ClientIdLimits,
+    /// The user-level limit, shared by all client ids without a more specific limit.
     own: Option<f64>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct OfClientIds {
+struct ClientIdLimits {
     named: HashMap<Box<str>, f64>,
     default: Option<f64>,
 }
 
 impl Limits {
-    /// Sets a limit, in units a second.
+    /// Sets a limit in units per second.
     pub fn set(&mut self, entity: Entity<'_>, limit: f64) {
         let user = match entity.user {
             None => None,
@@ -66,18 +66,18 @@ impl Limits {
         }
     }
 
-    /// Whether nobody has a limit.
+    /// Whether no limits are set.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.users.is_empty() && self.default_user.is_empty() && self.client_ids.is_empty()
     }
 
-    /// The most specific limit of a client, with those who share it: the user, the client id or
-    /// both, the other one being empty.
+    /// Returns the client's most specific limit and the entity that shares it. A component that is
+    /// not part of the entity is empty.
     #[must_use]
     pub fn find<'a>(&self, client: Client<'a>) -> Option<(Client<'a>, f64)> {
         let Client { user, client_id } = client;
-        let of_user = |limits: &OfUser| {
+        let of_user = |limits: &UserLimits| {
             let both = limits.client_ids.get(client_id).map(|limit| (client, limit));
             both.or_else(|| limits.own.map(|limit| (Client { user, client_id: "" }, limit)))
         };
@@ -88,13 +88,13 @@ impl Limits {
     }
 }
 
-impl OfUser {
+impl UserLimits {
     fn is_empty(&self) -> bool {
         self.own.is_none() && self.client_ids.is_empty()
     }
 }
 
-impl OfClientIds {
+impl ClientIdLimits {
     fn set(&mut self, client_id: Name<'_>, limit: f64) {
         match client_id {
             Name::Default => self.default = Some(limit),
@@ -104,7 +104,7 @@ impl OfClientIds {
         }
     }
 
-    /// A client without a name is none of them.
+    /// An empty client id matches no entry, not even the default.
     fn get(&self, client_id: &str) -> Option<f64> {
         let named = self.named.get(client_id).copied();
         named.or(self.default).filter(|_| !client_id.is_empty())
@@ -121,7 +121,7 @@ mod tests {
 
     const ANN: Client<'_> = Client { user: "ann", client_id: "app" };
 
-    /// Kafka's order, the weakest first, each with who shares the limit.
+    /// Kafka's precedence, lowest first, with the user and client id that share each limit.
     const ORDER: [(Option<Name<'_>>, Option<Name<'_>>, &str, &str); 8] = [
         (None, Some(Name::Default), "", "app"),
         (None, Some(Name::Of("app")), "", "app"),
@@ -134,7 +134,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_most_specific_limit_counts() {
+    fn most_specific_limit_wins() {
         let mut limits = Limits::default();
         assert!(limits.is_empty());
         assert_eq!(limits.find(ANN), None);
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_of_others_do_not_count() {
+    fn ignores_limits_of_other_entities() {
         let mut limits = Limits::default();
         let (bob, job) = (Some(Name::Of("bob")), Some(Name::Of("job")));
         for (user, client_id) in [(bob, None), (bob, job), (None, job), (Some(Name::Default), job)]

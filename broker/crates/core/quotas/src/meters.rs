@@ -1,38 +1,38 @@
-//! What clients have used of one thing.
+//! Per-entity usage tracking for one quota type.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use crate::named::busiest;
-use crate::waits::Waits;
+use crate::waits::ThrottleTimes;
 use crate::{Client, Limits, NamedRate, Reading, Recent, TokenBucket, Window};
 
-/// How long who has overdrawn a budget may be away until that is forgotten, ms
+/// How long an idle, overdrawn bucket is retained
 /// (`ClientQuotaManager.INACTIVE_SENSOR_EXPIRATION_TIME_SECONDS`).
-const DEBT_LASTS_MS: i64 = 3_600_000;
+const BUCKET_TTL_MS: i64 = 3_600_000;
 
-/// Measures use against a limit, in units a second.
+/// Measures usage against a limit in units per second.
 pub trait Meter {
-    /// A meter of those who share a limit. They have used nothing yet.
-    fn new(sharers: Client<'_>) -> Self;
+    /// Creates an empty meter for a quota entity.
+    fn new(entity: Client<'_>) -> Self;
 
-    /// How long what was used counts, ms.
-    fn lasts_ms(window: Window) -> i64;
+    /// How long an idle meter must be retained, in milliseconds.
+    fn ttl_ms(window: Window) -> i64;
 
-    /// Counts an amount.
+    /// Records usage.
     fn record(&mut self, window: Window, limit: f64, amount: f64, now_ms: i64);
 
-    /// How long nothing may be used until the limit is kept again.
+    /// The throttle time needed to get back within the limit.
     fn excess(&mut self, window: Window, limit: f64, now_ms: i64) -> Duration;
 }
 
 impl Meter for NamedRate {
-    fn new(sharers: Client<'_>) -> Self {
-        Self::of(sharers)
+    fn new(entity: Client<'_>) -> Self {
+        Self::of(entity)
     }
 
-    fn lasts_ms(window: Window) -> i64 {
-        window.length_ms().max(Waits::LAST_MS)
+    fn ttl_ms(window: Window) -> i64 {
+        window.length_ms().max(ThrottleTimes::TTL_MS)
     }
 
     fn record(&mut self, window: Window, _: f64, amount: f64, now_ms: i64) {
@@ -49,8 +49,8 @@ impl Meter for TokenBucket {
         Self::default()
     }
 
-    fn lasts_ms(window: Window) -> i64 {
-        window.length_ms().max(DEBT_LASTS_MS)
+    fn ttl_ms(window: Window) -> i64 {
+        window.length_ms().max(BUCKET_TTL_MS)
     }
 
     fn record(&mut self, window: Window, limit: f64, amount: f64, now_ms: i64) {
@@ -62,30 +62,30 @@ impl Meter for TokenBucket {
     }
 }
 
-/// The limits of one quota, with a meter for all who share one.
+/// The limits of one quota type, with a meter per quota entity.
 #[derive(Debug)]
 pub struct Meters<M> {
     limits: Limits,
     window: Window,
-    /// By the hash of who shares a limit: names may be long.
+    /// Keyed by the entity's hash, because names may be long.
     used: Recent<u64, M>,
     hasher: RandomState,
 }
 
 impl<M: Meter> Meters<M> {
-    /// Nothing was used yet.
+    /// Creates an empty set without limits.
     #[must_use]
     pub fn new(window: Window) -> Self {
         let (limits, used, hasher) = (Limits::default(), Recent::default(), RandomState::new());
         Self { limits, window, used, hasher }
     }
 
-    /// Changes the limits. What was used counts against the new ones.
+    /// Replaces the limits. Recorded usage is kept.
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
     }
 
-    /// Counts what a client has used; returns how long it has to wait.
+    /// Records a client's usage and returns its throttle time.
     pub fn record(&mut self, client: Client<'_>, amount: f64, now_ms: i64) -> Duration {
         let window = self.window;
         self.find(client, now_ms).map_or(Duration::ZERO, |(meter, limit)| {
@@ -94,42 +94,42 @@ impl<M: Meter> Meters<M> {
         })
     }
 
-    /// How long a client has to wait for what it has used already.
+    /// The client's current throttle time.
     pub fn excess(&mut self, client: Client<'_>, now_ms: i64) -> Duration {
         let window = self.window;
         let found = self.find(client, now_ms);
         found.map_or(Duration::ZERO, |(meter, limit)| meter.excess(window, limit, now_ms))
     }
 
-    /// The most that a client can use at once without being throttled for certain.
+    /// The largest burst that an otherwise idle client can use without being throttled.
     #[must_use]
     pub fn most(&self, client: Client<'_>) -> Option<f64> {
         self.limits.find(client).map(|(_, limit)| self.window.most(limit))
     }
 
     fn find(&mut self, client: Client<'_>, now_ms: i64) -> Option<(&mut M, f64)> {
-        let (sharers, limit) = self.limits.find(client)?;
-        let key = self.hasher.hash_one(sharers);
-        let lasts_ms = M::lasts_ms(self.window);
-        let meter = self.used.get_or_insert_with(key, now_ms, lasts_ms, || M::new(sharers));
+        let (entity, limit) = self.limits.find(client)?;
+        let key = self.hasher.hash_one(entity);
+        let ttl_ms = M::ttl_ms(self.window);
+        let meter = self.used.get_or_insert_with(key, now_ms, ttl_ms, || M::new(entity));
         Some((meter, limit))
     }
 }
 
 impl Meters<NamedRate> {
-    /// A request of a client has to wait for so long, because of this quota.
+    /// Records that this quota throttled one of the client's requests for `wait`.
     pub fn throttled(&mut self, client: Client<'_>, wait: Duration, now_ms: i64) {
         if let Some((rate, _)) = self.find(client, now_ms) {
             rate.waited(wait, now_ms);
         }
     }
 
-    /// What was used lately, in any order: by so many of those who share a limit, who wait longest
-    /// or else use most, and by all others together.
-    pub fn busiest(&mut self, most: usize, now_ms: i64) -> Vec<Reading<'_>> {
+    /// Returns the top `max` entities by throttle time and then rate, unordered, plus one aggregate
+    /// of the rest.
+    pub fn busiest(&mut self, max: usize, now_ms: i64) -> Vec<Reading<'_>> {
         let window = self.window;
-        let rates = self.used.values_mut(now_ms, NamedRate::lasts_ms(window));
-        busiest(rates.map(|rate| rate.read(window, now_ms)), most)
+        let rates = self.used.values_mut(now_ms, NamedRate::ttl_ms(window));
+        busiest(rates.map(|rate| rate.read(window, now_ms)), max)
     }
 }
 
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_at_once_is_just_not_throttled() {
+    fn max_burst_is_not_throttled() {
         let entity = Entity { user: None, client_id: Some(Name::Of("app")) };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let app = Client { user: "ann", client_id: "app" };
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn other_limits_count_for_what_was_used() {
+    fn new_limits_apply_to_recorded_usage() {
         let entity = Entity { user: None, client_id: Some(Name::Default) };
         let mut meters: Meters<TokenBucket> = meters(entity, 1.0);
         let app = Client { user: "ann", client_id: "app" };
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn an_overdrawn_budget_fills_while_its_owner_is_away_and_others_come() {
+    fn idle_overdrawn_bucket_is_retained_and_refills() {
         let entity = Entity { user: Some(Name::Default), client_id: None };
         let mut meters: Meters<TokenBucket> = meters(entity, 1.0);
         let ann = Client { user: "ann", client_id: "app" };
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn those_who_wait_are_shown_before_those_who_use_more() {
+    fn ranks_by_throttle_time_before_rate() {
         let entity = Entity { user: Some(Name::Default), client_id: None };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let client = |user| Client { user, client_id: "app" };
@@ -216,11 +216,11 @@ mod tests {
         assert_eq!(shown(&mut meters, 2, 0), [("", 50.0, 0.0), ann, bob]);
         assert_eq!(shown(&mut meters, 4, 0), [ann, bob, ("eve", 30.0, 0.0), ("joe", 20.0, 0.0)]);
         assert_eq!(shown(&mut meters, 4, 60_000)[0], ("ann", 0.0, 0.0));
-        assert!(shown(&mut meters, 4, 120_000).is_empty(), "nobody has used anything for long");
+        assert!(shown(&mut meters, 4, 120_000).is_empty(), "idle meters should be evicted");
     }
 
     #[test]
-    fn those_with_long_names_are_shown_among_the_others() {
+    fn long_names_are_aggregated() {
         let entity = Entity { user: Some(Name::Default), client_id: None };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let long = "u".repeat(1_000);

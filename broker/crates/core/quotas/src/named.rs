@@ -1,46 +1,46 @@
-//! Rates that metrics show: whose they are, and how long these clients had to wait.
+//! Rates with the entity names and throttle times that metrics report.
 
 use std::cmp::Ordering;
 use std::time::Duration;
 
-use crate::waits::Waits;
+use crate::waits::ThrottleTimes;
 use crate::{Client, Rate, Window};
 
-/// Names that are longer together are not kept: there may be 20,000 of them.
+/// Maximum combined length of the stored names, since there may be 20,000 meters.
 const NAMES_BYTES_MAX: usize = 256;
 
-/// All who are not named. Who shares a limit has one of the names at least.
+/// The aggregate of all unlisted entities. A real entity has at least one non-empty name.
 const OTHERS: Client<'static> = Client { user: "", client_id: "" };
 
-/// What those who share a limit use, with their names.
+/// The usage rate and name of a quota entity.
 #[derive(Clone, Debug)]
 pub struct NamedRate {
     user: Box<str>,
     client_id: Box<str>,
     pub(crate) rate: Rate,
-    waits: Waits,
+    waits: ThrottleTimes,
 }
 
-/// What a [`NamedRate`] says at a moment.
+/// A snapshot of a [`NamedRate`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Reading<'a> {
-    /// Who shares the limit; without any name, these are all others together.
+    /// The quota entity. Both names are empty for the aggregate of unlisted entities.
     pub client: Client<'a>,
-    /// Average use, a second.
+    /// Average usage per second.
     pub rate: f64,
-    /// Average wait of the requests that had to wait, ms. For all others together, the longest.
+    /// Average throttle time of throttled requests. The aggregate has the maximum.
     pub wait_ms: f64,
 }
 
 impl NamedRate {
-    pub(crate) fn of(sharers: Client<'_>) -> Self {
-        let is_kept = sharers.user.len() + sharers.client_id.len() <= NAMES_BYTES_MAX;
-        let Client { user, client_id } = if is_kept { sharers } else { OTHERS };
+    pub(crate) fn of(entity: Client<'_>) -> Self {
+        let is_kept = entity.user.len() + entity.client_id.len() <= NAMES_BYTES_MAX;
+        let Client { user, client_id } = if is_kept { entity } else { OTHERS };
         Self {
             user: user.into(),
             client_id: client_id.into(),
             rate: Rate::default(),
-            waits: Waits::default(),
+            waits: ThrottleTimes::default(),
         }
     }
 
@@ -58,29 +58,29 @@ impl NamedRate {
 }
 
 impl Reading<'_> {
-    /// Who waits longest comes first, and then who uses most.
+    /// Orders by descending throttle time, then descending rate.
     fn order(&self, other: &Self) -> Ordering {
         let by_wait = other.wait_ms.total_cmp(&self.wait_ms);
         by_wait.then(other.rate.total_cmp(&self.rate))
     }
 }
 
-/// So many of the readings, in any order: the first by [`Reading::order`]. One more has all others.
+/// Returns the top `max` readings by [`Reading::order`], unordered, plus one aggregate of the rest.
 pub(crate) fn busiest<'a>(
     readings: impl Iterator<Item = Reading<'a>>,
-    most: usize,
+    max: usize,
 ) -> Vec<Reading<'a>> {
     let (mut named, mut others): (Vec<Reading<'a>>, Vec<Reading<'a>>) =
         readings.partition(|reading| reading.client != OTHERS);
-    if named.len() > most {
-        named.select_nth_unstable_by(most, Reading::order);
-        others.extend(named.drain(most..));
+    if named.len() > max {
+        named.select_nth_unstable_by(max, Reading::order);
+        others.extend(named.drain(max..));
     }
-    let together = others.into_iter().reduce(|sum, reading| Reading {
+    let aggregate = others.into_iter().reduce(|sum, reading| Reading {
         client: OTHERS,
         rate: sum.rate + reading.rate,
         wait_ms: sum.wait_ms.max(reading.wait_ms),
     });
-    named.extend(together.map(|sum| Reading { client: OTHERS, ..sum }));
+    named.extend(aggregate.map(|sum| Reading { client: OTHERS, ..sum }));
     named
 }

@@ -1,4 +1,4 @@
-//! The average rate of the last seconds (`org.apache.kafka.common.metrics.stats.Rate`).
+//! A sliding-window rate (`org.apache.kafka.common.metrics.stats.Rate`).
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::Window;
 use crate::window::wait;
 
-/// What was used lately.
+/// Usage samples within the quota window.
 #[derive(Clone, Debug, Default)]
 pub struct Rate {
     /// The oldest first.
@@ -21,9 +21,9 @@ struct Sample {
 }
 
 impl Rate {
-    /// Counts an amount; a negative one takes back what was counted.
+    /// Records usage. A negative amount undoes earlier usage.
     pub fn record(&mut self, window: Window, amount: f64, now_ms: i64) {
-        self.forget(window, now_ms);
+        self.expire(window, now_ms);
         match self.samples.back_mut() {
             Some(current) if now_ms - current.start_ms < window.sample_ms() => {
                 current.sum += amount;
@@ -35,8 +35,7 @@ impl Rate {
         }
     }
 
-    /// How long nothing may be used until the average, a second, is back at the limit
-    /// (`QuotaUtils.throttleTime`).
+    /// The throttle time that brings the average rate back to `limit` (`QuotaUtils.throttleTime`).
     pub fn excess(&mut self, window: Window, limit: f64, now_ms: i64) -> Duration {
         let average = self.average(window, now_ms);
         if average <= limit {
@@ -45,22 +44,22 @@ impl Rate {
         wait((average - limit) / limit * self.period_ms(window, now_ms) as f64)
     }
 
-    /// How much was used, a second.
+    /// Average usage per second.
     pub fn average(&mut self, window: Window, now_ms: i64) -> f64 {
-        self.forget(window, now_ms);
-        // `sum` would make it -0 where there are no samples.
+        self.expire(window, now_ms);
+        // `sum` returns -0 for an empty iterator.
         let used = self.samples.iter().fold(0.0, |used, sample| used + sample.sum);
         used * 1e3 / self.period_ms(window, now_ms) as f64
     }
 
-    fn forget(&mut self, window: Window, now_ms: i64) {
+    fn expire(&mut self, window: Window, now_ms: i64) {
         while self.samples.front().is_some_and(|it| now_ms - it.last_ms >= window.length_ms()) {
             self.samples.pop_front();
         }
     }
 
-    /// What the average is over: at least all samples but the current one, or the first request
-    /// after a pause would look like a burst.
+    /// The averaging period. Spans at least `samples - 1` samples, so that the first request after
+    /// a pause does not look like a burst.
     fn period_ms(&self, window: Window, now_ms: i64) -> i64 {
         let elapsed = self.samples.front().map_or(0, |oldest| now_ms - oldest.start_ms).max(0);
         let whole = elapsed / window.sample_ms();
@@ -76,7 +75,7 @@ mod tests {
     const WINDOW: Window = Window { samples: 11, sample: Duration::from_secs(1) };
 
     #[test]
-    fn who_uses_twice_the_limit_waits_as_long_as_the_use_took() {
+    fn twice_the_limit_throttles_for_one_period() {
         let mut rate = Rate::default();
         for second in 0..10 {
             rate.record(WINDOW, 200.0, second * 1_000);
@@ -86,7 +85,8 @@ mod tests {
         assert_eq!(rate.excess(WINDOW, 100.0, 10_000), Duration::from_secs(10));
     }
 
-    /// The example of Kafka's ClientQuotaManagerTest: 500 a second, and 2300 in one of ten seconds.
+    /// The example from Kafka's ClientQuotaManagerTest: a limit of 500 per second and a burst of
+    /// 2300.
     #[test]
     fn a_burst_is_throttled_as_by_apache_kafka() {
         let mut rate = Rate::default();
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_older_than_the_window_does_not_count() {
+    fn ignores_samples_outside_window() {
         let mut rate = Rate::default();
         rate.record(WINDOW, 1e9, 0);
         assert!(!rate.excess(WINDOW, 100.0, 10_999).is_zero());
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_taken_back_does_not_count() {
+    fn negative_amount_undoes_usage() {
         let mut rate = Rate::default();
         rate.record(WINDOW, 5_000.0, 7);
         rate.record(WINDOW, -5_000.0, 9);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_are_as_many_as_the_window_has_and_one_that_ends() {
+    fn sample_count_is_bounded() {
         let mut rate = Rate::default();
         for at_ms in 0..100_000 {
             rate.record(WINDOW, 1.0, at_ms);
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn no_wait_is_longer_than_a_response_can_express() {
+    fn throttle_time_fits_in_i32() {
         let mut rate = Rate::default();
         rate.record(WINDOW, f64::MAX, 0);
         assert_eq!(rate.excess(WINDOW, 1e-300, 0).as_millis(), i32::MAX as u128);

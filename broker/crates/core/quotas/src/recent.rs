@@ -1,16 +1,17 @@
-//! What is remembered of those who were seen lately, and no more of others.
+//! A bounded cache of recently used keys.
 
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::mem;
 
-/// Those seen last who are remembered for certain. Never are there more than twice as many.
+/// The number of most recent keys that are guaranteed to fit. The cache holds at most twice as
+/// many.
 pub const REMEMBERED_MIN: usize = 10_000;
 
-/// A value for each key that was used lately.
+/// A two-generation cache.
 ///
-/// There are two generations. When the newer one is full, or as old as a value lasts, it becomes
-/// the older one, and what was the older one is forgotten: nothing is ever searched for.
+/// When the newer generation is full or reaches the TTL, it replaces the older generation, so
+/// eviction needs no scan.
 #[derive(Debug)]
 pub struct Recent<K, V> {
     newer: HashMap<K, V>,
@@ -25,47 +26,48 @@ impl<K, V> Default for Recent<K, V> {
 }
 
 impl<K: Eq + Hash, V> Recent<K, V> {
-    /// The value of a key. One that was not used for `lasts_ms` says nothing any more.
-    pub fn get(&mut self, key: K, now_ms: i64, lasts_ms: i64) -> &mut V
+    /// Returns the value for `key`, inserting the default if absent. Entries idle for `ttl_ms` may
+    /// be evicted.
+    pub fn get(&mut self, key: K, now_ms: i64, ttl_ms: i64) -> &mut V
     where
         V: Default,
     {
-        self.get_or_insert_with(key, now_ms, lasts_ms, V::default)
+        self.get_or_insert_with(key, now_ms, ttl_ms, V::default)
     }
 
-    /// The same for values that begin with what is known of their key.
+    /// Like [`Self::get`], but creates a missing value with `new`.
     pub fn get_or_insert_with(
         &mut self,
         key: K,
         now_ms: i64,
-        lasts_ms: i64,
+        ttl_ms: i64,
         new: impl FnOnce() -> V,
     ) -> &mut V {
-        self.forget(now_ms, lasts_ms);
+        self.maybe_rotate(now_ms, ttl_ms);
         let before = self.older.remove(&key);
         self.newer.entry(key).or_insert_with(|| before.unwrap_or_else(new))
     }
 
-    /// All values that are remembered.
-    pub fn values_mut(&mut self, now_ms: i64, lasts_ms: i64) -> impl Iterator<Item = &mut V> {
-        self.forget(now_ms, lasts_ms);
+    /// All cached values.
+    pub fn values_mut(&mut self, now_ms: i64, ttl_ms: i64) -> impl Iterator<Item = &mut V> {
+        self.maybe_rotate(now_ms, ttl_ms);
         self.newer.values_mut().chain(self.older.values_mut())
     }
 
-    fn forget(&mut self, now_ms: i64, lasts_ms: i64) {
-        if self.newer.len() >= REMEMBERED_MIN || now_ms - self.since_ms >= lasts_ms {
+    fn maybe_rotate(&mut self, now_ms: i64, ttl_ms: i64) {
+        if self.newer.len() >= REMEMBERED_MIN || now_ms - self.since_ms >= ttl_ms {
             self.older = mem::take(&mut self.newer);
             self.since_ms = now_ms;
         }
     }
 
-    /// How many keys are remembered.
+    /// The number of cached keys.
     #[must_use]
     pub fn len(&self) -> usize {
         self.newer.len() + self.older.len()
     }
 
-    /// Whether none is.
+    /// Whether the cache is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -77,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn those_seen_last_are_remembered_and_others_make_room() {
+    fn keeps_most_recent_keys_within_capacity() {
         let mut recent = Recent::<usize, bool>::default();
         for key in 0..10 * REMEMBERED_MIN {
             assert!(!*recent.get(key, 5, 100), "{key} is new");
@@ -91,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_idle_is_forgotten() {
+    fn evicts_idle_keys() {
         let mut recent = Recent::<&str, u8>::default();
         *recent.get("idle", 0, 100) = 1;
         for at_ms in (0..=300).step_by(10) {
@@ -101,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_idle_is_forgotten_also_when_nobody_else_comes() {
+    fn evicts_idle_keys_without_inserts() {
         let mut recent = Recent::<&str, u8>::default();
         *recent.get("idle", 0, 100) = 1;
         let mut values = |now_ms| recent.values_mut(now_ms, 100).count();
