@@ -1,22 +1,22 @@
-//! Who sends metrics.
+//! The identity of a client that pushes metrics.
 
 use std::net::SocketAddr;
 
 use barnabas_metadata::config::{ClientAttribute, ClientMetricsConfig};
 use barnabas_wire::Uuid;
 
-/// What is known of a client.
+/// The attributes of a client.
 #[derive(Clone, Copy, Debug)]
 pub struct Client<'a> {
-    /// The id that it got from a broker.
+    /// The client instance id assigned by a broker.
     pub instance_id: Uuid,
     /// `client.id`.
     pub client_id: Option<&'a str>,
-    /// The name of its library, if it sent one.
+    /// The client software name, if reported.
     pub software_name: Option<&'a str>,
-    /// The version of its library, if it sent one.
+    /// The client software version, if reported.
     pub software_version: Option<&'a str>,
-    /// Where it connects from.
+    /// The source address.
     pub peer: SocketAddr,
 }
 
@@ -34,8 +34,8 @@ impl Client<'_> {
         }
     }
 
-    /// Whether a subscription is for this client.
-    pub(crate) fn fits(&self, config: &ClientMetricsConfig) -> bool {
+    /// Whether this client matches a subscription's patterns.
+    pub(crate) fn matches(&self, config: &ClientMetricsConfig) -> bool {
         config.patterns.iter().all(|(attribute, pattern)| {
             self.attribute(*attribute).is_some_and(|value| pattern.matches(&value))
         })

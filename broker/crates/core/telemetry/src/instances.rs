@@ -1,4 +1,4 @@
-//! The clients that send metrics, and how often they may.
+//! Client instances and their push rate limits.
 
 use std::net::SocketAddr;
 
@@ -7,32 +7,32 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::{Client, Subscription, Subscriptions};
 
-/// How long a client is remembered at least, ms: the longest interval.
-const LASTS_MS: i64 = 3_600_000;
-/// The last of the codecs of records, which metrics are compressed with, too.
+/// Minimum retention of an idle client instance: the maximum push interval.
+const TTL_MS: i64 = 3_600_000;
+/// The highest compression codec id. Metrics use the same codecs as records.
 const LAST_CODEC: i8 = 4;
 
-/// The client instances that were seen lately, with what they may do next.
+/// The state of recently seen client instances.
 #[derive(Debug)]
 pub struct Instances {
     subscriptions: Subscriptions,
-    /// Counts changes of the subscriptions.
+    /// Incremented when the subscriptions change.
     version: u64,
-    /// By connection: a client that connects anew begins anew.
+    /// Keyed by connection, so that a reconnecting client starts with fresh state.
     seen: Recent<(Uuid, SocketAddr), Option<Instance>>,
     max_bytes: usize,
 }
 
-/// A push without its metrics.
+/// A PushTelemetry request without its payload.
 #[derive(Clone, Copy, Debug)]
 pub struct Push {
-    /// What the client believes to be asked for.
+    /// The id of the subscription that the client last received.
     pub subscription_id: i32,
     /// Whether it is the client's last push.
     pub is_terminating: bool,
-    /// The codec of its metrics.
+    /// The compression codec of the payload.
     pub codec: i8,
-    /// The size of its metrics, as they came.
+    /// The payload size as received.
     pub bytes: usize,
 }
 
@@ -41,61 +41,64 @@ struct Instance {
     version: u64,
     subscription_id: i32,
     interval_ms: i64,
-    /// When it last asked for its subscription or sent metrics, and did not come too early.
+    /// The time of the last subscription request or push that was not throttled.
     last_ms: Option<i64>,
-    /// Whether it has sent nothing since it asked.
-    has_asked: bool,
+    /// Whether the client has not pushed since its last subscription request.
+    awaits_first_push: bool,
     is_terminating: bool,
-    /// The error code of its last push; none after it has received a subscription.
+    /// The error code of the last push. Reset by a subscription request.
     last_error: ErrorCode,
 }
 
 impl Instances {
-    /// None yet. `max_bytes` is the largest push.
+    /// Creates an empty registry. `max_bytes` limits the size of a push.
     #[must_use]
     pub fn new(max_bytes: usize) -> Self {
         let subscriptions = Subscriptions::default();
         Self { subscriptions, version: 0, seen: Recent::default(), max_bytes }
     }
 
-    /// Takes over other subscriptions: clients may ask for theirs at once.
+    /// Replaces the subscriptions. Clients may request their new subscription immediately.
     pub fn subscribe(&mut self, subscriptions: Subscriptions) {
         self.subscriptions = subscriptions;
         self.version += 1;
     }
 
-    /// How many are remembered.
+    /// The number of tracked instances.
     #[must_use]
     pub fn len(&self) -> usize {
         self.seen.len()
     }
 
-    /// Whether none is.
+    /// Whether no instances are tracked.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.seen.is_empty()
     }
 
-    /// What a client is asked for.
+    /// Handles GetTelemetrySubscriptions.
     ///
     /// # Errors
-    /// `THROTTLING_QUOTA_EXCEEDED` if it asks too early, unless its last error requires a new
-    /// subscription.
+    ///
+    /// Fails with `THROTTLING_QUOTA_EXCEEDED` if the request is too early, unless the client's last
+    /// error requires a new subscription.
     pub fn ask(&mut self, client: &Client<'_>, now_ms: i64) -> Result<Subscription, ErrorCode> {
         let instance = self.instance(client, now_ms);
-        if !instance.is_due(now_ms) && !instance.has_to_ask() {
+        if !instance.is_due(now_ms) && !instance.needs_subscription() {
             return Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED);
         }
-        // Apache Kafka forgets who had to ask, and refuses the next metrics if they come early.
-        (instance.last_ms, instance.has_asked) = (Some(now_ms), true);
+        // Apache Kafka does not record a request that an error forced, and so throttles an early
+        // first push.
+        (instance.last_ms, instance.awaits_first_push) = (Some(now_ms), true);
         instance.last_error = ErrorCode::NONE;
         Ok(self.subscriptions.of(client))
     }
 
-    /// Whether the metrics of a push are taken.
+    /// Validates a PushTelemetry request.
     ///
     /// # Errors
-    /// The error code for the client.
+    ///
+    /// Fails with the error code to return to the client.
     pub fn push(&mut self, client: &Client<'_>, push: Push, now_ms: i64) -> Result<(), ErrorCode> {
         if [Uuid::ZERO, Uuid::ONE].contains(&client.instance_id) {
             return Err(ErrorCode::INVALID_REQUEST);
@@ -110,7 +113,7 @@ impl Instances {
 
     fn instance(&mut self, client: &Client<'_>, now_ms: i64) -> &mut Instance {
         let (version, subscriptions) = (self.version, &self.subscriptions);
-        let known = self.seen.get((client.instance_id, client.peer), now_ms, LASTS_MS);
+        let known = self.seen.get((client.instance_id, client.peer), now_ms, TTL_MS);
         if known.as_ref().is_some_and(|instance| instance.version != version) {
             *known = None;
         }
@@ -125,7 +128,7 @@ impl Instance {
             subscription_id: subscription.id,
             interval_ms: subscription.interval_ms.into(),
             last_ms: None,
-            has_asked: false,
+            awaits_first_push: false,
             is_terminating: false,
             last_error: ErrorCode::NONE,
         }
@@ -135,8 +138,8 @@ impl Instance {
         self.last_ms.is_none_or(|last_ms| now_ms - last_ms >= self.interval_ms)
     }
 
-    /// Whether its last error requires a new subscription.
-    fn has_to_ask(&self) -> bool {
+    /// Whether the last error requires a new subscription.
+    fn needs_subscription(&self) -> bool {
         [ErrorCode::UNKNOWN_SUBSCRIPTION_ID, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE]
             .contains(&self.last_error)
     }
@@ -146,8 +149,8 @@ impl Instance {
             return Err(ErrorCode::INVALID_REQUEST);
         }
         // Clients send the first metrics at a random time, up to half an interval early.
-        if self.has_asked || self.is_due(now_ms) {
-            (self.last_ms, self.has_asked) = (Some(now_ms), false);
+        if self.awaits_first_push || self.is_due(now_ms) {
+            (self.last_ms, self.awaits_first_push) = (Some(now_ms), false);
         } else if !push.is_terminating {
             return Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED);
         }

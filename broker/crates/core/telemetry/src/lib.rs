@@ -1,8 +1,7 @@
-//! Client metrics (KIP-714): which clients are asked for which metrics, how often these may come,
-//! and how they are labelled before they are passed on.
+//! Client metrics (KIP-714): subscriptions, push rate limits, and labelling before export.
 //!
-//! [`Instances`] answers as `ClientMetricsManager` of Apache Kafka does. The metrics themselves are
-//! decompressed and sent by the shell.
+//! [`Instances`] behaves like Apache Kafka's `ClientMetricsManager`. The caller decompresses and
+//! exports the metrics.
 
 mod client;
 mod instances;

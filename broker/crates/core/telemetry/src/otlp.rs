@@ -1,13 +1,13 @@
-//! Labels for metrics in the format of OpenTelemetry.
+//! Adds labels to OTLP metrics.
 //!
-//! A push is a `MetricsData`: one `ResourceMetrics` after the other. A part of a protobuf message
-//! that occurs twice is merged. So each `ResourceMetrics` gets another `Resource` at its end, with
-//! the labels. Attributes that a client names like a label are left out: with them, it could pass
-//! for another client. The metrics themselves are not read.
+//! A push is a `MetricsData`, a sequence of `ResourceMetrics`. Protobuf merges repeated occurrences
+//! of a message field, so the labels are appended to each `ResourceMetrics` as a second `Resource`.
+//! Client attributes with the name of a label are dropped to prevent impersonation. The metrics
+//! themselves are not parsed.
 
 use crate::protobuf::{Fields, Malformed, field};
 
-/// What the labels of one push may take, bytes.
+/// Maximum total size of the labels added to one push.
 const LABEL_BYTES_MAX: usize = 8 << 20;
 /// `MetricsData.resource_metrics`.
 const RESOURCE_METRICS: u8 = 1;
@@ -22,14 +22,14 @@ const VALUE: u8 = 2;
 /// `AnyValue.string_value`.
 const STRING_VALUE: u8 = 1;
 
-/// Why a push gets no labels: whoever wrote it is at fault.
+/// A client error that prevents labelling a push.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LabelError {
-    /// It is something else.
-    #[error("no metrics in the format of OpenTelemetry")]
+    /// The payload is not OTLP metrics.
+    #[error("the payload is not valid OpenTelemetry metrics")]
     NotMetrics,
-    /// A small push may have many resources, and each gets all labels.
-    #[error("the labels of all resources are too large together")]
+    /// The labels, repeated for every resource, exceed the size limit.
+    #[error("the total size of the resource labels is too large")]
     TooLarge,
 }
 
@@ -39,11 +39,12 @@ impl From<Malformed> for LabelError {
     }
 }
 
-/// Adds labels to all metrics of a push. The result is what a collector takes as an
-/// `ExportMetricsServiceRequest`; several of them in a row are one, too.
+/// Adds labels to all metrics of a push. The result is a valid `ExportMetricsServiceRequest`, as is
+/// any concatenation of results.
 ///
 /// # Errors
-/// [`LabelError`].
+///
+/// Fails if the payload is malformed or the labels are too large.
 pub fn labelled(metrics: &[u8], labels: &[(&str, String)]) -> Result<Vec<u8>, LabelError> {
     let resource = resource(labels);
     let mut left = LABEL_BYTES_MAX;
@@ -54,15 +55,15 @@ pub fn labelled(metrics: &[u8], labels: &[(&str, String)]) -> Result<Vec<u8>, La
             return Err(LabelError::NotMetrics);
         }
         left = left.checked_sub(resource.len()).ok_or(LabelError::TooLarge)?;
-        let mut content = without(labels, part.content)?;
+        let mut content = strip_labels(labels, part.content)?;
         content.extend_from_slice(&resource);
         out.extend(field(RESOURCE_METRICS, &content));
     }
     Ok(out)
 }
 
-/// A `ResourceMetrics` without the attributes that are named like a label.
-fn without(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Malformed> {
+/// Strips attributes with the name of a label from a `ResourceMetrics`.
+fn strip_labels(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Malformed> {
     let mut out = Vec::with_capacity(metrics.len());
     for part in Fields(metrics) {
         let part = part?;
@@ -73,7 +74,7 @@ fn without(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Malform
         let mut kept = Vec::with_capacity(part.content.len());
         for part in Fields(part.content) {
             let part = part?;
-            if !part.is(ATTRIBUTES) || !is_named_like(labels, part.content)? {
+            if !part.is(ATTRIBUTES) || !has_label_name(labels, part.content)? {
                 kept.extend_from_slice(part.whole);
             }
         }
@@ -83,7 +84,7 @@ fn without(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Malform
 }
 
 /// Whether an attribute has the name of one of the labels.
-fn is_named_like(labels: &[(&str, String)], attribute: &[u8]) -> Result<bool, Malformed> {
+fn has_label_name(labels: &[(&str, String)], attribute: &[u8]) -> Result<bool, Malformed> {
     for part in Fields(attribute) {
         let part = part?;
         if part.is(KEY) && labels.iter().any(|(key, _)| key.as_bytes() == part.content) {
@@ -93,7 +94,7 @@ fn is_named_like(labels: &[(&str, String)], attribute: &[u8]) -> Result<bool, Ma
     Ok(false)
 }
 
-/// The field `resource` with these attributes.
+/// Encodes a `resource` field with the labels as attributes.
 fn resource(labels: &[(&str, String)]) -> Vec<u8> {
     let attributes = labels.iter().flat_map(|(key, value)| {
         let value = field(VALUE, &field(STRING_VALUE, value.as_bytes()));
@@ -134,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn no_client_labels_its_metrics_itself() {
+    fn drops_client_attributes_that_shadow_labels() {
         let with = |keys: &[&str]| {
             let attributes = keys.iter().map(|key| field(ATTRIBUTES, &field(KEY, key.as_bytes())));
             field(RESOURCE, &attributes.collect::<Vec<_>>().concat())
@@ -145,14 +146,14 @@ mod tests {
     }
 
     #[test]
-    fn other_bytes_are_refused() {
+    fn rejects_malformed_payload() {
         for other in [&b"{}"[..], &[0x0a], &[0x0a, 1], &[0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 1]] {
             assert_eq!(labelled(other, &labels()), Err(LabelError::NotMetrics), "{other:?}");
         }
     }
 
     #[test]
-    fn a_small_push_does_not_become_a_huge_one() {
+    fn limits_total_label_size() {
         let label = [("client_id", "a".repeat(30_000))];
         let metrics = [0x0a_u8, 0].repeat(1000);
         assert_eq!(labelled(&metrics, &label), Err(LabelError::TooLarge));
@@ -161,9 +162,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_bytes_are_too_odd(bytes: Vec<u8>) {
-            if let Ok(passed_on) = labelled(&bytes, &labels()) {
-                prop_assert!(labelled(&passed_on, &labels()).is_ok(), "{passed_on:?}");
+        fn handles_arbitrary_bytes(bytes: Vec<u8>) {
+            if let Ok(exported) = labelled(&bytes, &labels()) {
+                prop_assert!(labelled(&exported, &labels()).is_ok(), "{exported:?}");
             }
         }
     }

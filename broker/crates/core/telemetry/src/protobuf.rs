@@ -1,13 +1,13 @@
-//! The encoding of protobuf: messages are read and written field by field, without a schema.
+//! Schemaless, field-by-field protobuf encoding and decoding.
 
 use std::mem;
 
-/// Longest number, bytes.
-const NUMBER_BYTES_MAX: usize = 10;
-/// The type of texts, bytes and messages: they have a length.
-const WITH_LENGTH: u32 = 2;
+/// Maximum length of a varint.
+const VARINT_BYTES_MAX: usize = 10;
+/// The wire type of strings, bytes and messages.
+const LENGTH_DELIMITED: u32 = 2;
 
-/// The bytes are no message.
+/// The input is not a valid protobuf message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Malformed;
 
@@ -16,15 +16,15 @@ pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
 /// A field of a message.
 pub(crate) struct Field<'a> {
-    /// Its number and type.
+    /// The field number and wire type.
     tag: u32,
     pub(crate) content: &'a [u8],
-    /// All of it, as it came.
+    /// The raw field, including its tag.
     pub(crate) whole: &'a [u8],
 }
 
 impl Field<'_> {
-    /// Whether it has this number, and holds a text, bytes or a message.
+    /// Whether this is a length-delimited field with the given number.
     pub(crate) fn is(&self, number: u8) -> bool {
         self.tag == tag(number)
     }
@@ -34,7 +34,7 @@ impl<'a> Iterator for Fields<'a> {
     type Item = Result<Field<'a>, Malformed>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        // Nothing follows what is malformed.
+        // Stop iterating after an error.
         let message = mem::take(&mut self.0);
         if message.is_empty() {
             return None;
@@ -46,15 +46,15 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
-/// The first field of a message, and what follows it.
+/// Reads one field and returns it with the remaining input.
 fn read(message: &[u8]) -> Result<(Field<'_>, &[u8]), Malformed> {
-    let (tag, after) = read_number(message)?;
+    let (tag, after) = read_varint(message)?;
     let tag = u32::try_from(tag).map_err(|_| Malformed)?;
     let (len, after) = match tag & 7 {
-        0 => (after.len() - read_number(after)?.1.len(), after),
+        0 => (after.len() - read_varint(after)?.1.len(), after),
         1 => (8, after),
-        WITH_LENGTH => {
-            let (len, after) = read_number(after)?;
+        LENGTH_DELIMITED => {
+            let (len, after) = read_varint(after)?;
             (usize::try_from(len).map_err(|_| Malformed)?, after)
         }
         5 => (4, after),
@@ -65,10 +65,10 @@ fn read(message: &[u8]) -> Result<(Field<'_>, &[u8]), Malformed> {
     Ok((Field { tag, content, whole }, after))
 }
 
-/// A number, and what follows it.
-fn read_number(bytes: &[u8]) -> Result<(u64, &[u8]), Malformed> {
+/// Reads a varint and returns it with the remaining input.
+fn read_varint(bytes: &[u8]) -> Result<(u64, &[u8]), Malformed> {
     let mut number = 0;
-    for (index, byte) in bytes.iter().enumerate().take(NUMBER_BYTES_MAX) {
+    for (index, byte) in bytes.iter().enumerate().take(VARINT_BYTES_MAX) {
         number |= u64::from(byte & 0x7f) << (7 * index);
         if byte & 0x80 == 0 {
             return Ok((number, &bytes[index + 1..]));
@@ -77,20 +77,20 @@ fn read_number(bytes: &[u8]) -> Result<(u64, &[u8]), Malformed> {
     Err(Malformed)
 }
 
-/// A field that holds a text, bytes or a message.
+/// Encodes a length-delimited field.
 pub(crate) fn field(number: u8, content: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(content.len() + NUMBER_BYTES_MAX);
-    put_number(tag(number).into(), &mut out);
-    put_number(content.len() as u64, &mut out);
+    let mut out = Vec::with_capacity(content.len() + VARINT_BYTES_MAX);
+    put_varint(tag(number).into(), &mut out);
+    put_varint(content.len() as u64, &mut out);
     out.extend_from_slice(content);
     out
 }
 
 fn tag(number: u8) -> u32 {
-    u32::from(number) << 3 | WITH_LENGTH
+    u32::from(number) << 3 | LENGTH_DELIMITED
 }
 
-fn put_number(mut number: u64, out: &mut Vec<u8>) {
+fn put_varint(mut number: u64, out: &mut Vec<u8>) {
     while number >= 0x80 {
         out.push((number & 0x7f) as u8 | 0x80);
         number >>= 7;
@@ -117,8 +117,8 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_is_cut_or_has_no_type_is_malformed() {
-        // The last one has a number that some would take for 1.
+    fn rejects_truncated_fields_and_unknown_wire_types() {
+        // The last case has a field number that truncates to 1 in 32 bits.
         let wrong: [&[u8]; 6] = [
             &[0x08],
             &[0x0d, 1],

@@ -1,4 +1,4 @@
-//! What clients are asked for.
+//! Client metrics subscriptions.
 
 use std::collections::BTreeSet;
 
@@ -7,42 +7,41 @@ use twox_hash::XxHash32;
 
 use crate::Client;
 
-/// Stands for all metrics.
+/// The wildcard for all metrics.
 const ALL: &str = "*";
-/// How often a client asks again that no subscription is for, ms.
+/// The polling interval for clients that match no subscription.
 const IDLE_INTERVAL_MS: i32 = 300_000;
 
-/// Every subscription.
+/// All configured subscriptions.
 #[derive(Debug, Default)]
 pub struct Subscriptions(Vec<ClientMetricsConfig>);
 
-/// What one client is asked for, by all subscriptions together.
+/// The union of the subscriptions that match one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
-    /// Another number for other metrics, another interval or another client. Each broker comes to
-    /// the same one.
+    /// A hash of the client instance, interval and metrics, identical on all brokers.
     pub id: i32,
-    /// Time between two pushes, ms.
+    /// The push interval.
     pub interval_ms: i32,
-    /// How the names of the metrics begin; `*` alone stands for all, none for no metrics.
+    /// Metric name prefixes. A lone `*` selects all metrics, and an empty list selects none.
     pub metrics: Vec<String>,
 }
 
 impl Subscriptions {
-    /// Those with these configs.
+    /// Creates the subscriptions from their configs.
     #[must_use]
     pub fn new(configs: Vec<ClientMetricsConfig>) -> Self {
         Self(configs)
     }
 
-    /// What a client is asked for.
+    /// Computes the effective subscription of a client.
     #[must_use]
     pub fn of(&self, client: &Client<'_>) -> Subscription {
-        let fitting: Vec<_> = self.0.iter().filter(|config| client.fits(config)).collect();
-        let interval_ms = fitting.iter().map(|config| config.interval_ms).min();
+        let matching: Vec<_> = self.0.iter().filter(|config| client.matches(config)).collect();
+        let interval_ms = matching.iter().map(|config| config.interval_ms).min();
         let interval_ms = interval_ms.unwrap_or(IDLE_INTERVAL_MS);
         let mut metrics: BTreeSet<&str> =
-            fitting.iter().flat_map(|config| &config.metrics).map(String::as_str).collect();
+            matching.iter().flat_map(|config| &config.metrics).map(String::as_str).collect();
         if metrics.contains(ALL) {
             metrics = BTreeSet::from([ALL]);
         }
@@ -82,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_is_asked_for_what_all_fitting_subscriptions_want() {
+    fn merges_matching_subscriptions() {
         let subscriptions = Subscriptions::new(vec![
             config(&[("metrics", "b,a"), ("interval.ms", "60000")]),
             config(&[("metrics", "a,c"), ("interval.ms", "1000"), ("match", "client_id=app-.*")]),
@@ -94,17 +93,17 @@ mod tests {
         assert_eq!((app.interval_ms, app.metrics.join(",").as_str()), (1000, "a,b,c"));
         assert_eq!(subscriptions.of(&client("all")).metrics, ["*"]);
         assert_ne!(other.id, app.id);
-        assert_eq!(other, subscriptions.of(&client("another")), "nothing else counts");
+        assert_eq!(other, subscriptions.of(&client("another")), "the client id is not hashed");
     }
 
     #[test]
-    fn what_is_not_known_of_a_client_fits_no_pattern() {
+    fn missing_attribute_matches_no_pattern() {
         let config = config(&[("metrics", "*"), ("match", "client_software_name=.*")]);
         let subscriptions = Subscriptions::new(vec![config]);
-        let silent = client("app");
-        let asked = subscriptions.of(&silent);
-        assert_eq!((asked.interval_ms, asked.metrics.len()), (IDLE_INTERVAL_MS, 0));
-        let named = Client { software_name: Some("librdkafka"), ..silent };
+        let unnamed = client("app");
+        let subscription = subscriptions.of(&unnamed);
+        assert_eq!((subscription.interval_ms, subscription.metrics.len()), (IDLE_INTERVAL_MS, 0));
+        let named = Client { software_name: Some("librdkafka"), ..unnamed };
         assert_eq!(subscriptions.of(&named).metrics, ["*"]);
     }
 }

@@ -35,11 +35,11 @@ fn push(subscription_id: i32) -> Push {
 }
 
 #[test]
-fn metrics_come_once_in_an_interval() {
+fn allows_one_push_per_interval() {
     let (mut instances, client) = (instances(), client(1));
     let id = instances.ask(&client, 5).unwrap().id;
     assert_eq!(instances.ask(&client, 6), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
-    assert_eq!(instances.push(&client, push(id), 7), Ok(()), "the first may come early");
+    assert_eq!(instances.push(&client, push(id), 7), Ok(()), "the first push may be early");
     let early = instances.push(&client, push(id), 6 + INTERVAL_MS);
     assert_eq!(early, Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
     assert_eq!(instances.push(&client, push(id), 7 + INTERVAL_MS), Ok(()));
@@ -47,7 +47,7 @@ fn metrics_come_once_in_an_interval() {
 }
 
 #[test]
-fn a_client_that_is_asked_for_something_else_may_ask_at_once() {
+fn subscription_change_allows_immediate_request() {
     let (mut instances, client) = (instances(), client(1));
     let old = instances.ask(&client, 0).unwrap().id;
     instances.subscribe(subscriptions("b"));
@@ -56,13 +56,13 @@ fn a_client_that_is_asked_for_something_else_may_ask_at_once() {
     assert_eq!(new.metrics, ["b"]);
     assert_eq!(instances.ask(&client, 3), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
     let first_ms = 2 + INTERVAL_MS / 2;
-    assert_eq!(instances.push(&client, push(new.id), first_ms), Ok(()), "the first may come early");
+    assert_eq!(instances.push(&client, push(new.id), first_ms), Ok(()), "first push may be early");
     let early = instances.push(&client, push(new.id), first_ms + INTERVAL_MS - 1);
     assert_eq!(early, Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
 }
 
 #[test]
-fn the_last_push_is_never_too_early_and_nothing_comes_after_it() {
+fn terminating_push_is_unthrottled_and_final() {
     let (mut instances, client) = (instances(), client(1));
     let id = instances.ask(&client, 0).unwrap().id;
     assert_eq!(instances.push(&client, push(id), 1), Ok(()));
@@ -72,7 +72,7 @@ fn the_last_push_is_never_too_early_and_nothing_comes_after_it() {
 }
 
 #[test]
-fn another_broker_or_connection_takes_a_push_without_a_question() {
+fn accepts_push_on_another_broker_or_connection() {
     let mut instances = instances();
     let id = instances.ask(&client(1), 0).unwrap().id;
     assert_eq!(instances.push(&client(2), push(id), 1), Ok(()));
@@ -81,9 +81,9 @@ fn another_broker_or_connection_takes_a_push_without_a_question() {
 }
 
 #[test]
-fn a_push_that_cannot_be_taken_is_refused_with_the_reason() {
-    let nobody = Client { instance_id: Uuid::ZERO, ..client(1) };
-    assert_eq!(instances().push(&nobody, push(0), 0), Err(ErrorCode::INVALID_REQUEST));
+fn rejects_invalid_pushes() {
+    let anonymous = Client { instance_id: Uuid::ZERO, ..client(1) };
+    assert_eq!(instances().push(&anonymous, push(0), 0), Err(ErrorCode::INVALID_REQUEST));
     let id = instances().ask(&client(1), 0).unwrap().id;
     let cases = [
         (Push { codec: 5, ..push(id) }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
