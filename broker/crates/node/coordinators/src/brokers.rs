@@ -7,9 +7,10 @@ use barnabas_metadata::Image;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_wire::Request;
 
-/// How long a broker may be silent: longer than it waits for replicas. `request.timeout.ms` can
-/// only raise it, or a marker would be sent again while the first is still being written.
-const ANSWER_MAX: Duration = Duration::from_secs(30);
+/// The minimum request timeout, longer than the remote broker's wait for replicas.
+/// `request.timeout.ms` can only raise it; otherwise a marker could be resent while still being
+/// written.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why a request for another broker got no response.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
@@ -33,18 +34,18 @@ pub(crate) struct Brokers {
 }
 
 impl Brokers {
-    /// Asks another broker; `None` if it does not answer.
+    /// Sends a request to another broker. Returns `None` if there is no response.
     pub(crate) async fn ask<R: Request + Send + 'static>(
         &self,
         image: &Image,
         broker: i32,
         request: R,
     ) -> Option<R::Response> {
-        self.try_ask(image, broker, request).await.ok()
+        self.try_send(image, broker, request).await.ok()
     }
 
-    /// Like [`Self::ask`], with the reason for a missing response.
-    pub(crate) async fn try_ask<R: Request + Send + 'static>(
+    /// Like [`Self::ask`], but returns the cause of a failure.
+    pub(crate) async fn try_send<R: Request + Send + 'static>(
         &self,
         image: &Image,
         broker: i32,
@@ -55,11 +56,11 @@ impl Brokers {
         let endpoint = self.settings.endpoint(registered).ok_or(NoResponse::NoEndpoint)?;
         let (host, port) = (endpoint.host.clone(), endpoint.port);
         let to = PeerAddress { id: broker, host, port };
-        let limit = self.peers.request_timeout_or(ANSWER_MAX).max(ANSWER_MAX);
-        let answer = self.peers.call(&to, request, limit).await;
-        answer
+        let limit = self.peers.request_timeout_or(REQUEST_TIMEOUT).max(REQUEST_TIMEOUT);
+        let response = self.peers.call(&to, request, limit).await;
+        response
             .inspect_err(|error| {
-                tracing::debug!(broker, %error, api = %R::KEY, "a broker does not answer");
+                tracing::debug!(broker, %error, api = %R::KEY, "request to broker failed");
             })
             .map_err(NoResponse::Peer)
     }

@@ -1,4 +1,4 @@
-//! Partitions of an internal topic that somebody has to look at.
+//! A work queue of internal topic partitions.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -7,20 +7,20 @@ use std::sync::Mutex;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Notify;
 
-/// The numbers of the partitions, each once, however often it is named.
+/// A deduplicated set of partitions that need processing.
 #[derive(Debug, Default)]
-pub(super) struct Due {
+pub(super) struct DuePartitions {
     partitions: Mutex<BTreeSet<i32>>,
     has_some: Notify,
 }
 
-impl Due {
+impl DuePartitions {
     pub(super) fn add(&self, partition: i32) {
         self.partitions.lock().unpoisoned().insert(partition);
         self.has_some.notify_one();
     }
 
-    /// Waits until there are some, and takes them.
+    /// Waits for partitions and drains the set.
     pub(super) async fn take(&self) -> BTreeSet<i32> {
         self.has_some.notified().await;
         mem::take(&mut *self.partitions.lock().unpoisoned())
@@ -34,8 +34,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_partitions_that_were_named_are_due_and_each_once() {
-        let due = Due::default();
+    fn take_returns_each_added_partition_once() {
+        let due = DuePartitions::default();
         assert_eq!(due.take().now_or_never(), None);
         for partition in [7, 3, 7] {
             due.add(partition);

@@ -1,4 +1,4 @@
-//! The groups of this broker: the shards of `__consumer_offsets`.
+//! The group coordinator: this broker's shards of `__consumer_offsets`.
 
 mod cluster;
 mod placement;
@@ -37,7 +37,7 @@ pub struct GroupCoordinator {
 }
 
 impl GroupCoordinator {
-    /// A coordinator without shards: they come with the metadata, see [`Self::apply`].
+    /// Creates a coordinator without shards. [`Self::apply`] adds them.
     #[must_use]
     pub fn new(node_id: i32, settings: GroupSettings, partitions: Arc<Partitions>) -> Self {
         let (cluster, log) = (CurrentCluster::new(settings.bounds.clone()), settings.log);
@@ -46,14 +46,14 @@ impl GroupCoordinator {
         Self { settings, partitions, cluster, shards }
     }
 
-    /// `__consumer_offsets`, as it is to be made.
+    /// The creation request for `__consumer_offsets`.
     #[must_use]
     pub fn topic(&self) -> CreatableTopic {
         topic::definition(&self.settings)
     }
 
-    /// Follows the leadership of `__consumer_offsets` and the topics. To be called with every
-    /// published image in turn, after the partitions have been.
+    /// Applies `__consumer_offsets` leadership changes and topic changes. Call with every published
+    /// image, in order, after applying it to the partitions.
     pub fn apply(&self, image: &Arc<Image>, changes: &Changes) {
         self.cluster.set(image, changes);
         self.shards.apply(image);
@@ -67,7 +67,7 @@ impl GroupCoordinator {
             .collect();
         if !deleted.is_empty() {
             for shard in self.all() {
-                shard.alone(|core, now_ms, step| {
+                shard.run_internal(|core, now_ms, step| {
                     core.topics_deleted(&deleted, step);
                     core.share_topics_deleted(&deleted, now_ms, step);
                 });
@@ -75,11 +75,12 @@ impl GroupCoordinator {
         }
     }
 
-    /// The shard of a group.
+    /// Returns the shard of a group.
     ///
     /// # Errors
-    /// NOT_COORDINATOR when another broker has it, COORDINATOR_NOT_AVAILABLE before there is a
-    /// topic, COORDINATOR_LOAD_IN_PROGRESS while its log is being opened.
+    ///
+    /// Fails with NOT_COORDINATOR if another broker leads it, COORDINATOR_NOT_AVAILABLE if the
+    /// topic does not exist, or COORDINATOR_LOAD_IN_PROGRESS while its log is being opened.
     pub fn shard_of(&self, image: &Image, group: &str) -> Result<Arc<GroupShard>, ErrorCode> {
         let number = partition_for(image, group).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
         self.shards.get(image, number)
@@ -91,7 +92,7 @@ impl GroupCoordinator {
         self.shards.all()
     }
 
-    /// Gives up all groups, because the broker stops.
+    /// Unloads all shards at shutdown.
     pub fn stop(&self) {
         self.shards.stop();
     }
@@ -101,8 +102,8 @@ impl GroupCoordinator {
         self.shards.run_timers().await;
     }
 
-    /// A partition of `__consumer_offsets` has got a marker up to `end_offset`: the offsets of the
-    /// transaction count from now on, or never.
+    /// Applies a transaction marker appended to `__consumer_offsets` up to `end_offset`, which
+    /// commits or discards the producer's pending offsets.
     pub(crate) fn transaction_ended(
         &self,
         partition: &PartitionKey,
@@ -117,21 +118,21 @@ impl GroupCoordinator {
 }
 
 impl GroupShard {
-    /// Its groups and offsets in numbers; none while it is not active.
+    /// Group and offset counts. Empty while the shard is inactive.
     #[must_use]
     pub fn census(&self) -> Census {
         self.inspect(Coordinator::census).unwrap_or_default()
     }
 
-    /// How far its next groups behind a name have read; nothing while it is not active. Clients
-    /// wait meanwhile.
+    /// The offsets of the groups whose ids sort after `after`. Empty while the shard is inactive.
+    /// Blocks the shard's requests while it runs.
     #[must_use]
-    pub fn progress(&self, behind: Option<&str>, groups_max: usize) -> Vec<Progress> {
-        self.inspect(|core| core.progress(behind, groups_max)).unwrap_or_default()
+    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<Progress> {
+        self.inspect(|core| core.progress(after, groups_max)).unwrap_or_default()
     }
 
-    /// Its share groups with their partitions, see [`Coordinator::share_groups`]; none while it is
-    /// not active. Clients wait meanwhile.
+    /// See [`Coordinator::share_groups`]. Empty while the shard is inactive. Blocks the shard's
+    /// requests while it runs.
     #[must_use]
     pub fn share_groups(
         &self,

@@ -1,12 +1,12 @@
-//! What a broker coordinates: groups with their offsets, transactions, and share partitions.
+//! The broker's group, transaction and share coordinators.
 //!
-//! A [`Shard`] is a partition of an internal topic that this broker leads: a pure [`Core`] behind a
-//! lock, its log, and the requests that wait. The [`GroupCoordinator`] has those of
-//! `__consumer_offsets`, the [`TransactionCoordinator`] those of `__transaction_state`, the
-//! [`ShareCoordinator`] those of `__share_group_state`. The last one keeps the state of
-//! [`SharePartitions`], each of which is with the leader of its topic partition.
+//! A [`Shard`] is an internal topic partition that this broker leads: a pure [`Core`] behind a
+//! lock, its log, and pending requests. [`GroupCoordinator`] owns the shards of
+//! `__consumer_offsets`, [`TransactionCoordinator`] those of `__transaction_state`, and
+//! [`ShareCoordinator`] those of `__share_group_state`. The share coordinator persists the state of
+//! [`SharePartitions`], which run on the leaders of their topic partitions.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "unit tests are not simulated"))]
 
 mod brokers;
 mod due;

@@ -1,4 +1,4 @@
-//! Reading a partition of an internal topic into the core.
+//! Replays an internal topic partition into its state machine.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::state_machine::{Core, LogRecord};
 
-/// The largest that a compressed batch may become.
+/// Maximum decompressed size of a batch.
 pub(super) const BATCH_MAX_BYTES: usize = 100 << 20;
 
 /// Why a partition cannot be loaded.
@@ -17,25 +17,25 @@ pub(super) const BATCH_MAX_BYTES: usize = 100 << 20;
 pub(super) enum LoadError {
     #[error(transparent)]
     Batch(#[from] BatchError),
-    #[error("the batch at offset {offset} is damaged: {error}")]
-    Damaged { offset: i64, error: BatchError },
+    #[error("the batch at offset {offset} is corrupt: {error}")]
+    Corrupt { offset: i64, error: BatchError },
     #[error(transparent)]
     Disk(#[from] DiskError),
-    #[error("the log ends at offset {0} before its end")]
+    #[error("unexpected end of log at offset {0}")]
     Gap(i64),
-    #[error("the batch after offset {0} is damaged: its offsets are out of order")]
+    #[error("the batch after offset {0} is corrupt: its offsets are out of order")]
     Order(i64),
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
 impl LoadError {
-    /// The error of the disk, if that is the cause.
+    /// The underlying disk error, if any.
     pub(super) fn disk(&self) -> Option<&DiskError> {
         match self {
             Self::Disk(error) | Self::Read(ReadError::Disk(error)) => Some(error),
             Self::Batch(_)
-            | Self::Damaged { .. }
+            | Self::Corrupt { .. }
             | Self::Gap(_)
             | Self::Order(_)
             | Self::Read(_) => None,
@@ -43,21 +43,19 @@ impl LoadError {
     }
 }
 
-/// A core with what the log says up to an offset.
+/// A state machine replayed up to `end_offset`.
 pub(super) struct Loaded<C: Core> {
     pub(super) core: C,
-    /// What was noted about the log.
-    pub(super) notes: C::Notes,
+    pub(super) stats: C::ReplayStats,
     pub(super) end_offset: i64,
 }
 
 impl<C: Core> Loaded<C> {
-    /// A core that knows nothing yet.
     pub(super) fn new(config: &C::Config) -> Self {
-        Self { core: C::new(config), notes: C::Notes::default(), end_offset: 0 }
+        Self { core: C::new(config), stats: C::ReplayStats::default(), end_offset: 0 }
     }
 
-    /// Takes over the rest of the log, up to its end as it is now.
+    /// Replays the rest of the log, up to its current end.
     pub(super) fn load(mut self, log: &Log, buffer_bytes: usize) -> Result<Self, LoadError> {
         let (start, end) = (log.start_offset(), log.end_offset());
         let mut next = self.end_offset.max(start);
@@ -68,7 +66,7 @@ impl<C: Core> Loaded<C> {
             if batch.header.is_control() {
                 end_transaction(&mut self.core, batch)?;
             } else if !left_out {
-                replay(&mut self.core, &mut self.notes, batch, start)?;
+                replay(&mut self.core, &mut self.stats, batch, start)?;
             }
             Ok(())
         })?;
@@ -77,7 +75,7 @@ impl<C: Core> Loaded<C> {
     }
 }
 
-/// Visits every batch of a log with one of these offsets, reading so many bytes at a time.
+/// Visits every batch that overlaps `offsets`, reading `buffer_bytes` at a time.
 pub(super) fn for_each_batch(
     log: &Log,
     offsets: Range<i64>,
@@ -87,7 +85,7 @@ pub(super) fn for_each_batch(
     let Range { start: mut offset, end } = offsets;
     while offset < end {
         let Some(bytes) = read(log, offset, end, buffer_bytes)? else {
-            // Compaction by Apache Kafka may have left nothing up to the end.
+            // Compaction by Apache Kafka may have removed all remaining batches.
             break;
         };
         let before = offset;
@@ -107,21 +105,21 @@ pub(super) fn for_each_batch(
 /// base offset, and one that is too high would make the load skip the batches below it.
 fn check(batch: &RecordBatch, unread: &Range<i64>) -> Result<(), LoadError> {
     let offset = batch.header.base_offset;
-    batch.verify().map_err(|error| LoadError::Damaged { offset, error })?;
+    batch.verify().map_err(|error| LoadError::Corrupt { offset, error })?;
     if !unread.contains(&batch.header.last_offset()) {
         return Err(LoadError::Order(unread.start - 1));
     }
     Ok(())
 }
 
-/// Batches from an offset on; none if there are none below `end`.
+/// Reads batches from `offset`. Returns `None` if there are none below `end`.
 fn read(log: &Log, offset: i64, end: i64, max_bytes: usize) -> Result<Option<Bytes>, LoadError> {
     let request = ReadRequest { offset, max_bytes, upper: end, min_one: true, aborted: false };
     let range = log.read(&request)?.range;
     Ok(range.map(|range| range.read()).transpose()?)
 }
 
-/// Takes over what the markers of a control batch end.
+/// Applies the transaction markers of a control batch.
 fn end_transaction<C: Core>(core: &mut C, batch: &RecordBatch) -> Result<(), LoadError> {
     let payload = batch.decompress(BATCH_MAX_BYTES)?;
     for record in batch.records(&payload) {
@@ -136,7 +134,7 @@ fn end_transaction<C: Core>(core: &mut C, batch: &RecordBatch) -> Result<(), Loa
 
 fn replay<C: Core>(
     core: &mut C,
-    notes: &mut C::Notes,
+    stats: &mut C::ReplayStats,
     batch: &RecordBatch,
     start: i64,
 ) -> Result<(), LoadError> {
@@ -147,7 +145,7 @@ fn replay<C: Core>(
         let Some(key) = record.key.filter(|_| record.offset >= start) else { continue };
         let key = Bytes::copy_from_slice(key);
         let value = record.value.map(Bytes::copy_from_slice);
-        core.replay(LogRecord { offset: record.offset, transaction_of, key, value }, notes);
+        core.replay(LogRecord { offset: record.offset, transaction_of, key, value }, stats);
     }
     Ok(())
 }

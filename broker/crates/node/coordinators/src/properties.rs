@@ -1,4 +1,4 @@
-//! Values of the properties file, by type. They were checked when the file was read.
+//! Typed access to broker properties, which were validated when the file was read.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ impl<'a> Properties<'a> {
         Self { file, dynamic: ResourceConfigs::new() }
     }
 
-    /// Whether the file has it, with the default or another value.
+    /// Whether the file sets the config explicitly, even to its default.
     pub(crate) fn is_set(&self, name: &str) -> bool {
         self.file.contains_key(defined(name))
     }
@@ -30,7 +30,7 @@ impl<'a> Properties<'a> {
         match self.layers().value(defined(name)) {
             Some(Value::Integer(number)) => number,
             other => {
-                debug_assert!(other.is_none(), "{name} is no integer");
+                debug_assert!(other.is_none(), "{name} is not an integer");
                 0
             }
         }
@@ -54,8 +54,8 @@ impl<'a> Properties<'a> {
     }
 }
 
-/// A mistyped name would be read as 0 or as empty.
+/// Asserts that the config exists, because a mistyped name would read as 0 or empty.
 fn defined(name: &str) -> &str {
-    debug_assert!(definition(Scope::Broker, name).is_some(), "{name} is no config of brokers");
+    debug_assert!(definition(Scope::Broker, name).is_some(), "{name} is not a broker config");
     name
 }

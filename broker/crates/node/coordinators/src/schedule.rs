@@ -1,4 +1,4 @@
-//! The one timer of all shards of a topic.
+//! The timer shared by all shards of a topic.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -24,7 +24,7 @@ struct Pending {
 }
 
 impl Schedule {
-    /// Sets when a shard has something to do.
+    /// Sets or clears a shard's next deadline.
     pub(super) fn set(&self, shard: i32, deadline_ms: Option<i64>) {
         let mut pending = self.pending();
         if pending.by_shard.get(&shard).copied() == deadline_ms {

@@ -16,7 +16,7 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use crate::due::Due;
+use crate::due::DuePartitions;
 use crate::load::{LoadError, Loaded};
 use crate::schedule::Schedule;
 use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
@@ -25,19 +25,19 @@ use crate::time::CoordinatorTime;
 /// How long to wait before a partition that failed is loaded again.
 const RELOAD_DELAY: Duration = Duration::from_secs(1);
 
-/// How long timers wait that could not write, ms.
+/// Retry delay for timers while the log is not writable.
 const TIMER_DELAY_MS: i64 = 1_000;
 
-/// Room that a batch's header and the frame of its last record take, in bytes.
+/// Bytes reserved for the batch header and the framing of the last record.
 const BATCH_OVERHEAD: usize = 256;
 
 type KeyValue = (Bytes, Option<Bytes>);
 
-/// The state that a partition keeps, with its log and the requests that wait.
+/// The state machine of one partition, with its log and pending requests.
 ///
-/// Every change is appended while the lock is held, so the log has them in the order in which they
-/// happened. Every answer is given out when all that was appended before it is below the
-/// high watermark: what a client sees in an answer is never lost.
+/// Records are appended under the lock, so log order matches the order of changes. A response is
+/// held until all earlier appends are below the high watermark, so it never exposes state that
+/// could be lost.
 #[derive(Debug)]
 pub struct Shard<C: Core> {
     parts: ShardParts<C>,
@@ -45,7 +45,7 @@ pub struct Shard<C: Core> {
     load_ms: AtomicI64,
 }
 
-/// What a shard is made of.
+/// The dependencies of a shard.
 #[derive(Debug)]
 pub(super) struct ShardParts<C: Core> {
     pub(super) replica: Arc<Replica>,
@@ -56,24 +56,24 @@ pub(super) struct ShardParts<C: Core> {
     pub(super) time: CoordinatorTime,
     pub(super) schedule: Arc<Schedule>,
     /// Notified when the shard has loaded or changed.
-    pub(super) changed: Arc<Due>,
+    pub(super) changed: Arc<DuePartitions>,
 }
 
-/// How shards read and write their logs.
+/// Log settings for shards.
 #[derive(Clone, Copy, Debug)]
 pub struct LogSettings {
-    /// How long to wait until records are committed, ms.
+    /// The timeout for records to be committed.
     pub commit_timeout_ms: i64,
-    /// Bytes read at once when a log is loaded.
+    /// The read size during loading.
     pub load_buffer_bytes: usize,
-    /// Compresses the records.
+    /// The compression codec for appended records.
     pub codec: Codec,
 }
 
 /// The transaction that records are part of.
 #[derive(Clone, Copy, Debug)]
 pub struct ProducerTransaction {
-    /// Whose transaction.
+    /// The transaction's producer.
     pub producer: Producer,
     /// From [`Shard::verify`], once the coordinator of the transaction has confirmed the partition.
     pub guard: Option<VerificationGuard>,
@@ -81,23 +81,23 @@ pub struct ProducerTransaction {
 
 #[derive(Debug)]
 enum ShardState<C: Core> {
-    /// Made, and not asked to load yet.
+    /// Loading has not started.
     New,
     /// The log is being read.
     Loading,
     /// Serving.
     Active(Box<Active<C>>),
-    /// This broker leads the partition no longer.
+    /// This broker no longer leads the partition.
     Unloaded,
 }
 
 #[derive(Debug)]
 struct Active<C: Core> {
     core: C,
-    /// Requests without an answer, by their number.
+    /// Pending requests, by request number.
     waiting: BTreeMap<u64, oneshot::Sender<C::Reply>>,
     next_request: u64,
-    /// Where the log ends, as far as this shard has written it.
+    /// The log end offset after this shard's last write.
     end_offset: i64,
 }
 
@@ -106,164 +106,173 @@ impl<C: Core> Shard<C> {
         Self { parts, state: Mutex::new(ShardState::New), load_ms: AtomicI64::new(0) }
     }
 
-    /// Asks the core something that may change its state and append records.
+    /// Runs a write operation and waits until its records are committed.
     ///
     /// # Errors
-    /// Why nothing was done, or that it is not known whether it lasts.
+    ///
+    /// Fails if the shard is not writable, or if the append or commit fails, in which case the
+    /// outcome is unknown.
     pub async fn change<T>(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64, &mut C::Step) -> T,
     ) -> Result<T, ErrorCode> {
-        let (answer, end_offset) = {
+        let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
             let mut step = C::Step::default();
-            let answer = run(&mut active.core, self.parts.time.now_ms(), &mut step);
-            (answer, self.settle(&mut state, step)?)
+            let result = run(&mut active.core, self.parts.time.now_ms(), &mut step);
+            (result, self.append_and_reply(&mut state, step)?)
         };
         self.committed(end_offset).await?;
-        Ok(answer)
+        Ok(result)
     }
 
-    /// Asks the core for records that become part of a producer's transaction. The core changes
-    /// nothing: it takes them over when the log has them, which refuses them if the transaction has
-    /// ended.
+    /// Appends the records from `run` within a producer's transaction. They are applied only after
+    /// the append, because the log rejects them if the transaction has ended.
     ///
     /// # Errors
-    /// Why nothing was done, or that it is not known whether it lasts.
+    ///
+    /// Fails if nothing could be appended, or if the commit fails, in which case the outcome is
+    /// unknown.
     pub async fn append_to<T>(
         self: &Arc<Self>,
         transaction: ProducerTransaction,
         run: impl FnOnce(&C, i64, &mut C::Step) -> T,
     ) -> Result<T, ErrorCode> {
-        let (answer, end_offset) = {
+        let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
             let mut step = C::Step::default();
-            let answer = run(&active.core, self.parts.time.now_ms(), &mut step);
+            let result = run(&active.core, self.parts.time.now_ms(), &mut step);
             let records = C::outcome(step).records;
             let appended = self.append(&records, Some(transaction));
-            if let Some(end_offset) = appended.map_err(|fault| refusal(&fault))? {
+            if let Some(end_offset) = appended.map_err(|fault| client_error(&fault))? {
                 active.end_offset = end_offset;
-                let (transaction_of, mut notes) =
-                    (Some(transaction.producer.id), C::Notes::default());
+                let (transaction_of, mut stats) =
+                    (Some(transaction.producer.id), C::ReplayStats::default());
                 let first = end_offset - i64::try_from(records.len()).unwrap_or(0);
                 for (offset, (key, value)) in (first..).zip(records) {
                     let record = LogRecord { offset, transaction_of, key, value };
-                    active.core.replay(record, &mut notes);
+                    active.core.replay(record, &mut stats);
                 }
                 active.core.appended(end_offset, self.parts.replica.high_watermark());
             }
-            (answer, active.end_offset)
+            (result, active.end_offset)
         };
         self.committed(end_offset).await?;
-        Ok(answer)
+        Ok(result)
     }
 
-    /// Begins to verify a transaction, unless it has records in the partition already: then there
-    /// is nothing to ask its coordinator.
+    /// Starts transaction verification. Returns `None` if the transaction already has records in
+    /// this partition and needs no verification.
     ///
     /// # Errors
-    /// Why no records could be appended.
+    ///
+    /// Fails if the producer cannot append to the partition.
     pub fn verify(
         &self,
         producer: Producer,
         has_epoch_per_transaction: bool,
     ) -> Result<Option<VerificationGuard>, ErrorCode> {
         let guard = self.parts.replica.verify(fields(producer), has_epoch_per_transaction);
-        guard.map_err(|fault| refusal(&fault))
+        guard.map_err(|fault| client_error(&fault))
     }
 
-    /// Asks the core something that it may answer later. `run` gets the number of the request,
-    /// which the answer has to name.
+    /// Runs a write operation whose reply may be deferred. `run` receives the request number that
+    /// the reply must carry.
     ///
     /// # Errors
-    /// Why nothing was done, or that the answer was lost because the coordinator moved.
+    ///
+    /// Fails if the shard is not writable, or if the coordinator moves before replying.
     pub async fn ask(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, u64, i64, &mut C::Step),
     ) -> Result<C::Reply, ErrorCode> {
-        let answer = {
+        let receiver = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
             let request = active.next_request;
             active.next_request += 1;
-            let (sender, answer) = oneshot::channel();
+            let (sender, receiver) = oneshot::channel();
             active.waiting.insert(request, sender);
             let mut step = C::Step::default();
             run(&mut active.core, request, self.parts.time.now_ms(), &mut step);
-            self.settle(&mut state, step)?;
-            answer
+            self.append_and_reply(&mut state, step)?;
+            receiver
         };
-        answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
+        receiver.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
     }
 
-    /// Asks the core something that appends nothing, as long as that is about the present.
+    /// Runs an operation that appends nothing, and waits until the state that it read is committed.
     ///
     /// # Errors
-    /// Why it cannot be answered.
+    ///
+    /// Fails if the shard is not active or the state is not committed in time.
     pub async fn look<T>(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64) -> T,
     ) -> Result<T, ErrorCode> {
-        let (answer, end_offset) = self.read(run)?;
+        let (result, end_offset) = self.read(run)?;
         self.committed(end_offset).await?;
-        Ok(answer)
+        Ok(result)
     }
 
     /// Like [`Self::look`], but returns `None` without waiting. A [`Self::change`] that follows
     /// then takes effect in the same poll, before the next request of the connection.
     ///
     /// # Errors
-    /// Why it cannot be answered.
+    ///
+    /// Fails if the shard is not active or the state is not committed in time.
     pub async fn try_look<T>(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64) -> Option<T>,
     ) -> Result<Option<T>, ErrorCode> {
-        let (answer, end_offset) = self.read(run)?;
-        if answer.is_some() {
+        let (result, end_offset) = self.read(run)?;
+        if result.is_some() {
             self.committed(end_offset).await?;
         }
-        Ok(answer)
+        Ok(result)
     }
 
     /// Returns the result of `run`, and the offset up to which the log has to be committed first.
     fn read<T>(&self, run: impl FnOnce(&mut C, i64) -> T) -> Result<(T, i64), ErrorCode> {
         let mut state = self.state();
         let active = self.readable(&mut state)?;
-        let answer = run(&mut active.core, self.parts.time.now_ms());
+        let result = run(&mut active.core, self.parts.time.now_ms());
         self.parts.schedule.set(self.partition(), active.core.next_deadline());
-        Ok((answer, active.end_offset))
+        Ok((result, active.end_offset))
     }
 
-    /// Asks the core how things stand, for people: they want to know it also while nothing can be
-    /// committed.
+    /// Reads the state without waiting for a commit, so that admin requests work even when nothing
+    /// can be committed.
     ///
     /// # Errors
-    /// Why it cannot be answered.
+    ///
+    /// Fails if the shard is not active or has lost leadership.
     pub fn peek<T>(&self, run: impl FnOnce(&C) -> T) -> Result<T, ErrorCode> {
         let mut state = self.state();
         self.readable(&mut state).map(|active| run(&active.core))
     }
 
-    /// Records below are committed.
+    /// The partition's high watermark.
     #[must_use]
     pub fn high_watermark(&self) -> i64 {
         self.parts.replica.high_watermark()
     }
 
-    /// Deletes the records below an offset, which say nothing that later ones do not.
+    /// Deletes the redundant records below `before`.
     pub(super) async fn prune(&self, before: i64) {
         let replica = Arc::clone(&self.parts.replica);
         let threads = replica.dir().threads.clone();
         let pruned = threads.run(move || replica.delete_records(before)).await;
         if let Ok(Err(error)) = pruned {
             let partition = self.partition();
-            tracing::warn!(partition, %error, "cannot delete old records of {}", C::CONTENT);
+            tracing::warn!(partition, %error, "failed to prune the log of {}", C::CONTENT);
         }
     }
 
-    /// Looks at the core, whether its log is lost or not; `None` while it is not active.
+    /// Reads the state machine, even if its log is offline. Returns `None` while the shard is
+    /// inactive.
     pub(super) fn inspect<T>(&self, run: impl FnOnce(&C) -> T) -> Option<T> {
         match &*self.state() {
             ShardState::Active(active) => Some(run(&active.core)),
@@ -271,32 +280,32 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// Whether it serves; otherwise its log is being read.
+    /// Whether the shard is loaded and serving.
     #[must_use]
     pub fn is_active(&self) -> bool {
         matches!(*self.state(), ShardState::Active(_))
     }
 
-    /// How long it took to read the log, ms; 0 until that is done.
+    /// The load time in milliseconds, or 0 until loading completes.
     #[must_use]
     pub fn load_ms(&self) -> i64 {
         self.load_ms.load(Ordering::Relaxed)
     }
 
-    /// The epoch since which this broker leads the partition.
+    /// The epoch in which this broker became the leader.
     #[must_use]
     pub fn leader_epoch(&self) -> i32 {
         self.parts.leader_epoch
     }
 
-    /// Whether it is the shard of a partition which this broker has led ever since: then what was
-    /// loaded is all that there is.
+    /// Whether this is the shard of `key` and leadership has been continuous, so that the loaded
+    /// state is complete.
     pub(super) fn is_current(&self, key: &PartitionKey) -> bool {
         let since = LeaderEpoch(self.parts.leader_epoch);
         self.parts.replica.key == *key && self.parts.replica.inspect(|core| core.leads_since(since))
     }
 
-    /// Starts to read the log, once.
+    /// Starts loading, unless it has already started.
     pub(super) fn start_loading(self: &Arc<Self>) {
         let mut state = self.state();
         if matches!(*state, ShardState::New) {
@@ -306,18 +315,18 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// Stops serving. Waiting clients get an answer that makes them look for the new coordinator.
+    /// Stops serving. Pending requests fail, so that clients rediscover the coordinator.
     pub(super) fn unload(&self) {
         let mut state = self.state();
         let before = std::mem::replace(&mut *state, ShardState::Unloaded);
         drop(state);
         self.parts.schedule.set(self.partition(), None);
         if let ShardState::Active(active) = before {
-            active.dismiss();
+            active.fail_pending();
         }
     }
 
-    /// Runs the timers that are due, or lets them wait for replicas.
+    /// Runs the expired timers, or defers them while too few replicas are in sync.
     pub(super) fn expire(self: &Arc<Self>) {
         if C::TIMERS_WAIT {
             let mut state = self.state();
@@ -328,11 +337,11 @@ impl<C: Core> Shard<C> {
                 return;
             }
         }
-        self.alone(C::expire);
+        self.run_internal(C::expire);
     }
 
-    /// The log has got a marker up to `end_offset` that ends a producer's transaction. While the
-    /// shard is loading, it finds the marker in the log.
+    /// Applies a transaction marker appended up to `end_offset`. A loading shard reads it from the
+    /// log instead.
     pub(super) fn transaction_ended(
         self: &Arc<Self>,
         producer_id: i64,
@@ -347,20 +356,20 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// Runs something that nobody asked for.
-    pub(super) fn alone(self: &Arc<Self>, run: impl FnOnce(&mut C, i64, &mut C::Step)) {
+    /// Runs an operation that no client waits for.
+    pub(super) fn run_internal(self: &Arc<Self>, run: impl FnOnce(&mut C, i64, &mut C::Step)) {
         let mut state = self.state();
         let Ok(active) = active(&mut state) else { return };
         active.core.refresh(&self.parts.config);
         active.core.set_bounds(self.bounds());
         let mut step = C::Step::default();
         run(&mut active.core, self.parts.time.now_ms(), &mut step);
-        // What fails is undone by loading again, which also brings the timers back.
-        let _ = self.settle(&mut state, step);
+        // A failure triggers a reload, which reverts the change and restores the timers.
+        let _ = self.append_and_reply(&mut state, step);
     }
 
     async fn load(self: Arc<Self>) {
-        let began_ms = self.parts.time.now_ms();
+        let started_ms = self.parts.time.now_ms();
         let mut loaded = Loaded::<C>::new(&self.parts.config);
         loop {
             let threads = self.parts.replica.dir().threads.clone();
@@ -374,22 +383,22 @@ impl<C: Core> Shard<C> {
                 Ok(Err(error)) => return self.load_failed(&error),
                 Err(error) => {
                     let partition = self.partition();
-                    tracing::warn!(partition, %error, "cannot load {} yet; retrying", C::CONTENT);
+                    tracing::warn!(partition, %error, "failed to load {}; retrying", C::CONTENT);
                     return self.load_later();
                 }
             };
             match self.activate(loaded) {
                 Some(rest) => loaded = rest,
                 None => {
-                    let load_ms = self.parts.time.now_ms() - began_ms;
+                    let load_ms = self.parts.time.now_ms() - started_ms;
                     return self.load_ms.store(load_ms, Ordering::Relaxed);
                 }
             }
         }
     }
 
-    /// Begins to serve. Returns what was loaded if the log has more by now: markers are appended
-    /// meanwhile, see [`Self::transaction_ended`].
+    /// Starts serving. Returns `loaded` for further replay if markers were appended during the
+    /// load; see [`Self::transaction_ended`].
     fn activate(self: &Arc<Self>, loaded: Loaded<C>) -> Option<Loaded<C>> {
         let mut state = self.state();
         if !matches!(*state, ShardState::Loading) {
@@ -398,12 +407,12 @@ impl<C: Core> Shard<C> {
         if self.parts.replica.log.end_offset() != loaded.end_offset {
             return Some(loaded);
         }
-        let Loaded { core, notes, end_offset } = loaded;
+        let Loaded { core, stats, end_offset } = loaded;
         let mut active = Active { core, waiting: BTreeMap::new(), next_request: 0, end_offset };
         let mut step = C::Step::default();
-        active.core.loaded(notes, self.parts.time.now_ms(), &mut step);
+        active.core.loaded(stats, self.parts.time.now_ms(), &mut step);
         *state = ShardState::Active(Box::new(active));
-        let _ = self.settle(&mut state, step);
+        let _ = self.append_and_reply(&mut state, step);
         self.parts.changed.add(self.partition());
         None
     }
@@ -419,7 +428,8 @@ impl<C: Core> Shard<C> {
             topic = replica.topic(),
             partition = self.partition(),
             %error,
-            "cannot load {}; if this persists, move the partition's leadership to another replica",
+            "failed to load {}; if this persists, move the partition's leadership to another \
+             replica",
             C::CONTENT
         );
         if let Some(error) = error.disk() {
@@ -437,8 +447,9 @@ impl<C: Core> Shard<C> {
         });
     }
 
-    /// The core, unless its log is lost, or another broker leads already: then what was loaded here
-    /// may be old. The partition hears of a new leader before the coordinator (KAFKA-21181).
+    /// Returns the active state, unless the log is offline or leadership has moved and the state
+    /// may be stale. The partition applies a leader change before the coordinator does
+    /// (KAFKA-21181).
     fn readable<'a>(&self, state: &'a mut ShardState<C>) -> Result<&'a mut Active<C>, ErrorCode> {
         let since = LeaderEpoch(self.parts.leader_epoch);
         let replica = &self.parts.replica;
@@ -450,7 +461,7 @@ impl<C: Core> Shard<C> {
         Ok(active)
     }
 
-    /// The core, if records could be appended now: it must not change otherwise.
+    /// Returns the active state if records can be appended. It must not be modified otherwise.
     fn writable<'a>(&self, state: &'a mut ShardState<C>) -> Result<&'a mut Active<C>, ErrorCode> {
         let active = self.readable(state)?;
         let checked = self.parts.replica.inspect(barnabas_replication::Partition::check_min_isr);
@@ -467,9 +478,9 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// Appends what a step wants appended and gives out its replies when that is committed.
-    /// Returns the offset up to which the log must be committed before the step is answered.
-    fn settle(
+    /// Appends an operation's records and sends its replies once they are committed. Returns the
+    /// offset that must be committed before responding.
+    fn append_and_reply(
         self: &Arc<Self>,
         state: &mut ShardState<C>,
         step: C::Step,
@@ -495,27 +506,28 @@ impl<C: Core> Shard<C> {
             return Ok(end_offset);
         }
         if self.is_committed(end_offset) {
-            give(replies);
+            send_replies(replies);
         } else {
             let shard = Arc::clone(self);
             machine::spawn(async move {
-                // Otherwise the senders are dropped, which wakes the waiters without an answer.
+                // On failure the senders are dropped, which wakes the waiters with an error.
                 if shard.committed(end_offset).await.is_ok() {
-                    give(replies);
+                    send_replies(replies);
                 }
             });
         }
         Ok(end_offset)
     }
 
-    /// The state has gone ahead of the log: it is given up and read again.
+    /// Discards state that is ahead of the log after a failed append, and reloads if still the
+    /// leader.
     fn abandon(self: &Arc<Self>, state: &mut ShardState<C>, fault: &Fault) -> ErrorCode {
         let partition = self.partition();
-        tracing::warn!(partition, error = %fault, "cannot append records of {}", C::CONTENT);
+        tracing::warn!(partition, error = %fault, "failed to append records of {}", C::CONTENT);
         let lost = matches!(fault, Fault::NotLeader);
         let next = if lost { ShardState::Unloaded } else { ShardState::Loading };
         if let ShardState::Active(active) = std::mem::replace(state, next) {
-            active.dismiss();
+            active.fail_pending();
         }
         self.parts.schedule.set(partition, None);
         if lost {
@@ -586,7 +598,7 @@ impl<C: Core> Shard<C> {
         }
     }
 
-    /// The number of the partition.
+    /// The partition index.
     #[must_use]
     pub fn partition(&self) -> i32 {
         self.parts.replica.key.partition
@@ -598,11 +610,13 @@ impl<C: Core> Shard<C> {
 }
 
 impl<C: Core> Active<C> {
-    /// Answers everybody who waits: the coordinator moves.
-    fn dismiss(mut self) {
+    /// Fails all pending requests because the coordinator is moving.
+    fn fail_pending(mut self) {
         let replies = C::outcome(self.core.unload()).replies.into_iter();
         let waiting = &mut self.waiting;
-        give(replies.filter_map(|(request, reply)| Some((waiting.remove(&request)?, reply))));
+        send_replies(
+            replies.filter_map(|(request, reply)| Some((waiting.remove(&request)?, reply))),
+        );
     }
 }
 
@@ -614,13 +628,13 @@ fn active<C: Core>(state: &mut ShardState<C>) -> Result<&mut Active<C>, ErrorCod
     }
 }
 
-/// Coordinators write without sequences.
+/// Coordinators write without sequence numbers.
 fn fields(producer: Producer) -> ProducerFields {
     ProducerFields { id: producer.id, epoch: producer.epoch, base_sequence: -1 }
 }
 
-/// The error code that a client gets for records that are not appended.
-fn refusal(fault: &Fault) -> ErrorCode {
+/// Maps an append failure to the client's error code.
+fn client_error(fault: &Fault) -> ErrorCode {
     match fault.code() {
         ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => {
             ErrorCode::NOT_COORDINATOR
@@ -630,14 +644,14 @@ fn refusal(fault: &Fault) -> ErrorCode {
     }
 }
 
-/// A client that has gone does not take its answer.
-fn give<R>(replies: impl IntoIterator<Item = (oneshot::Sender<R>, R)>) {
+/// Sends replies, ignoring clients that have disconnected.
+fn send_replies<R>(replies: impl IntoIterator<Item = (oneshot::Sender<R>, R)>) {
     for (sender, reply) in replies {
         let _ = sender.send(reply);
     }
 }
 
-/// Records in as few batches as the largest message permits.
+/// Packs records into as few batches as `max_bytes` allows.
 fn batches(
     records: &[KeyValue],
     options: BatchOptions,

@@ -1,4 +1,4 @@
-//! The shards of an internal topic: they follow the leaders of its partitions, and have one timer.
+//! The shards of an internal topic, which follow partition leadership and share one timer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, RwLock};
@@ -9,7 +9,7 @@ use barnabas_partitions::{PartitionKey, Partitions};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ErrorCode;
 
-use crate::due::Due;
+use crate::due::DuePartitions;
 use crate::schedule::Schedule;
 use crate::shard::{LogSettings, Shard, ShardParts};
 use crate::state_machine::Core;
@@ -25,7 +25,7 @@ pub(crate) struct Shards<C: Core> {
     log: LogSettings,
     time: CoordinatorTime,
     schedule: Arc<Schedule>,
-    changed: Arc<Due>,
+    changed: Arc<DuePartitions>,
     by_partition: RwLock<BTreeMap<i32, Arc<Shard<C>>>>,
     applied: Mutex<Applied>,
 }
@@ -34,13 +34,13 @@ pub(crate) struct Shards<C: Core> {
 #[derive(Debug, Default)]
 struct Applied {
     topic: Option<Arc<TopicImage>>,
-    /// Whether every partition that this broker leads has its shard. One that could not be opened
-    /// is opened later, without news in the metadata.
-    whole: bool,
+    /// Whether every led partition has a shard. A log that failed to open may open later without a
+    /// metadata change.
+    is_complete: bool,
 }
 
 impl<C: Core> Shards<C> {
-    /// No shards: they come with the metadata, see [`Self::apply`].
+    /// Creates an empty set. [`Self::apply`] adds shards.
     pub(crate) fn new(
         topic: &'static str,
         node_id: i32,
@@ -63,11 +63,12 @@ impl<C: Core> Shards<C> {
         }
     }
 
-    /// The shard of a partition.
+    /// Returns the shard of a partition.
     ///
     /// # Errors
-    /// NOT_COORDINATOR when another broker has it, COORDINATOR_LOAD_IN_PROGRESS while its log is
-    /// being opened.
+    ///
+    /// Fails with NOT_COORDINATOR if another broker leads it, or COORDINATOR_LOAD_IN_PROGRESS while
+    /// its log is being opened.
     pub(crate) fn get(&self, image: &Image, number: i32) -> Result<Arc<Shard<C>>, ErrorCode> {
         let shards = self.by_partition.read().unpoisoned();
         if let Some(shard) = shards.get(&number) {
@@ -87,10 +88,11 @@ impl<C: Core> Shards<C> {
         shards.values().cloned().collect()
     }
 
-    /// The shards of all partitions that this broker leads.
+    /// Returns the shards of all partitions that this broker leads.
     ///
     /// # Errors
-    /// COORDINATOR_LOAD_IN_PROGRESS while a log is being opened.
+    ///
+    /// Fails with COORDINATOR_LOAD_IN_PROGRESS while a log is being opened.
     pub(crate) fn led(&self, image: &Image) -> Result<Vec<Arc<Shard<C>>>, ErrorCode> {
         let topic = image.topics.by_name(self.topic);
         let partitions = topic.into_iter().flat_map(|topic| topic.partitions.iter());
@@ -98,13 +100,12 @@ impl<C: Core> Shards<C> {
         led.map(|(number, _)| self.get(image, *number)).collect()
     }
 
-    /// The time that the cores are given.
+    /// The monotonic time passed to the state machines.
     pub(crate) fn now_ms(&self) -> i64 {
         self.time.now_ms()
     }
 
-    /// Gives up all shards, because the broker stops: whoever waits for others is answered, so that
-    /// nobody keeps it from stopping.
+    /// Unloads all shards and fails their pending requests, so that they do not block shutdown.
     pub(crate) fn stop(&self) {
         for shard in self.all() {
             shard.unload();
@@ -116,8 +117,8 @@ impl<C: Core> Shards<C> {
         self.changed.take().await
     }
 
-    /// Ends the wait for a change, as if the shard had changed.
-    pub(crate) fn look_again(&self, partition: i32) {
+    /// Makes [`Self::changed`] return this partition.
+    pub(crate) fn mark_changed(&self, partition: i32) {
         self.changed.add(partition);
     }
 
@@ -136,8 +137,8 @@ impl<C: Core> Shards<C> {
         }
     }
 
-    /// Follows the leadership of the topic. To be called with every published image in turn, after
-    /// the partitions have been.
+    /// Applies leadership changes. Call with every published image, in order, after applying it to
+    /// the partitions.
     pub(crate) fn apply(&self, image: &Image) {
         let topic = image.topics.by_name(self.topic);
         let mut applied = self.applied.lock().unpoisoned();
@@ -146,35 +147,35 @@ impl<C: Core> Shards<C> {
             (None, None) => true,
             _ => false,
         };
-        if unchanged && applied.whole {
+        if unchanged && applied.is_complete {
             return;
         }
-        let mut wanted = BTreeMap::new();
+        let mut desired = BTreeMap::new();
         let mut led = 0;
         if let Some(topic) = topic {
             let leads = |partition: &PartitionImage| partition.leader == self.node_id;
             for (number, partition) in topic.partitions.iter().filter(|(_, it)| leads(it)) {
                 led += 1;
                 let shard = self.shard_for(topic, *number, partition);
-                wanted.extend(shard.map(|shard| (*number, shard)));
+                desired.extend(shard.map(|shard| (*number, shard)));
             }
         }
-        *applied = Applied { topic: topic.cloned(), whole: wanted.len() == led };
+        *applied = Applied { topic: topic.cloned(), is_complete: desired.len() == led };
         let mut shards = self.by_partition.write().unpoisoned();
-        let before = std::mem::replace(&mut *shards, wanted.clone());
+        let before = std::mem::replace(&mut *shards, desired.clone());
         drop(shards);
         for (number, shard) in before {
-            if !wanted.get(&number).is_some_and(|kept| Arc::ptr_eq(kept, &shard)) {
+            if !desired.get(&number).is_some_and(|kept| Arc::ptr_eq(kept, &shard)) {
                 shard.unload();
             }
         }
-        for shard in wanted.values() {
+        for shard in desired.values() {
             shard.start_loading();
         }
     }
 
-    /// The shard of a partition that this broker leads: the one there is if it led all the time.
-    /// `None` while its log is not open.
+    /// Reuses a partition's shard if leadership was continuous, or creates a new shard. Returns
+    /// `None` while the log is not open.
     fn shard_for(
         &self,
         topic: &TopicImage,

@@ -26,19 +26,19 @@ use barnabas_shares::{
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::Notify;
 
-use self::leading::Leading;
+use self::leading::LedSharePartition;
 use self::rules::Defaults;
 use crate::Persister;
 use crate::properties::Properties;
 
-/// How long a share partition that cannot be loaded stays so.
-const FAILURE_PAUSE: Duration = Duration::from_secs(1);
+/// The backoff after a share partition fails to load.
+const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 
-/// Names a connection for as long as it is open: its listener and its other side.
+/// Identifies an open connection by listener name and peer address.
 pub type Connection = (Arc<str>, SocketAddr);
 
-/// A share partition that this broker leads, or why it does not.
-type Led = Result<Arc<Leading>, ErrorCode>;
+/// A led share partition, or the error to return for it.
+type Led = Result<Arc<LedSharePartition>, ErrorCode>;
 
 /// All share partitions that this broker leads.
 #[derive(Debug)]
@@ -47,15 +47,15 @@ pub struct SharePartitions {
     persister: Arc<Persister>,
     defaults: Defaults,
     image: RwLock<Arc<Image>>,
-    led: Mutex<BTreeMap<ShareKey, Arc<Leading>>>,
+    led: Mutex<BTreeMap<ShareKey, Arc<LedSharePartition>>>,
     sessions: Mutex<ShareSessions<Connection>>,
-    /// Connections that were closed, until their sessions are ended.
+    /// Closed connections whose sessions have not been ended yet.
     closed: Mutex<Vec<Connection>>,
     has_closed: Notify,
 }
 
 impl SharePartitions {
-    /// None yet: they are loaded when a member asks for them.
+    /// Creates an empty set. Share partitions are loaded on their first fetch.
     #[must_use]
     pub fn new(
         properties: &BTreeMap<String, String>,
@@ -75,14 +75,14 @@ impl SharePartitions {
         }
     }
 
-    /// Whether nothing is kept of any share partition.
+    /// Whether no share partitions are in memory.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.led().is_empty()
     }
 
-    /// Follows the metadata. To be called with every published image in turn, after the partitions
-    /// have been.
+    /// Applies leadership changes. Call with every published image, in order, after applying it to
+    /// the partitions.
     pub fn apply(&self, image: &Arc<Image>) {
         *self.image.write().unpoisoned() = Arc::clone(image);
         let mut lost = Vec::new();
@@ -94,7 +94,7 @@ impl SharePartitions {
             is_current
         });
         for leading in lost {
-            leading.lose(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            leading.resign(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
     }
 
@@ -112,7 +112,7 @@ impl SharePartitions {
         }
     }
 
-    /// A connection was closed.
+    /// Queues the sessions of a closed connection for removal.
     pub fn hang_up(&self, connection: Connection) {
         if !self.sessions().is_empty() {
             self.closed.lock().unpoisoned().push(connection);
@@ -120,10 +120,11 @@ impl SharePartitions {
         }
     }
 
-    /// The partitions that a ShareFetch is about, see [`ShareSessions::fetch`].
+    /// Updates the session for a ShareFetch; see [`ShareSessions::fetch`].
     ///
     /// # Errors
-    /// If the request does not fit its session.
+    ///
+    /// Fails if the request is invalid for its session.
     pub fn session_fetch(
         &self,
         request: SessionRequest<'_, Connection>,
@@ -131,10 +132,11 @@ impl SharePartitions {
         self.sessions().fetch(request)
     }
 
-    /// A ShareAcknowledge has come, see [`ShareSessions::acknowledge`].
+    /// Updates the session for a ShareAcknowledge; see [`ShareSessions::acknowledge`].
     ///
     /// # Errors
-    /// If the request does not fit its session.
+    ///
+    /// Fails if the request is invalid for its session.
     pub fn session_acknowledge(
         &self,
         group_id: &str,
@@ -144,7 +146,7 @@ impl SharePartitions {
         self.sessions().acknowledge(group_id, member_id, epoch)
     }
 
-    /// Ends the session of a member, whose records are free for others.
+    /// Ends a member's session and releases its records.
     pub fn end_session(self: &Arc<Self>, group_id: &str, member_id: &str) {
         let ended = self.sessions().end(group_id, member_id);
         if let Some(session) = ended {
@@ -152,17 +154,18 @@ impl SharePartitions {
         }
     }
 
-    /// What applies to a group.
+    /// The effective configs of a group.
     #[must_use]
     pub fn rules(&self, group_id: &str) -> GroupRules {
         self.defaults.of(&self.image(), group_id)
     }
 
-    /// Takes what a member says of its records, and waits until the coordinator has kept it.
+    /// Applies a member's acknowledgements and waits until they are persisted.
     ///
     /// # Errors
-    /// Why it was not taken, or that nobody knows whether it was kept: then the member still has
-    /// the records.
+    ///
+    /// Fails if they are rejected or the write is not confirmed. The member then still holds the
+    /// records.
     pub async fn acknowledge(
         self: &Arc<Self>,
         group_id: &str,
@@ -171,27 +174,27 @@ impl SharePartitions {
         acknowledged: &[Acknowledgement],
     ) -> Result<(), ErrorCode> {
         let leading = self.led().get(&key(group_id, partition)).cloned();
-        let leading = leading.ok_or_else(|| self.absence(partition))?;
+        let leading = leading.ok_or_else(|| self.not_loaded_error(partition))?;
         let now_ms = self.partitions.clock().monotonic_ms();
         let limits = self.rules(group_id).limits;
         self.expire(&leading, &limits, now_ms);
-        let kept = leading.acknowledge(member, acknowledged, &limits, now_ms);
-        self.keep_writing(&leading);
-        match kept? {
-            Some(kept) if !is_seeded(Bug::AcknowledgeSharesEarly) => {
-                kept.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER))
+        let persisted = leading.acknowledge(member, acknowledged, &limits, now_ms);
+        self.flush(&leading);
+        match persisted? {
+            Some(persisted) if !is_seeded(Bug::AcknowledgeSharesEarly) => {
+                persisted.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER))
             }
             _ => Ok(()),
         }
     }
 
-    /// Takes records away from members that had them for too long, and counts them.
-    fn expire(&self, leading: &Leading, limits: &Limits, now_ms: i64) {
+    /// Expires acquisition locks and updates the metric.
+    fn expire(&self, leading: &LedSharePartition, limits: &Limits, now_ms: i64) {
         self.partitions.metrics.shares.timed_out(leading.expire(limits, now_ms));
     }
 
-    /// Why no member has records of a partition.
-    fn absence(&self, partition: TopicPartition) -> ErrorCode {
+    /// The error for an acknowledgement of a share partition that is not loaded.
+    fn not_loaded_error(&self, partition: TopicPartition) -> ErrorCode {
         if self.leader(partition).is_some() {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
         } else {
@@ -199,8 +202,9 @@ impl SharePartitions {
         }
     }
 
-    /// The replica and its epoch, if it leads. One whose disk has failed does not, although the
-    /// controller does not know it yet: its members would load it in turn, and wake each other.
+    /// The local replica and its epoch, if it is the leader. An offline replica is excluded even
+    /// before the controller reacts; otherwise members would keep reloading it and waking each
+    /// other.
     fn leader(&self, partition: TopicPartition) -> Option<(Arc<Replica>, i32)> {
         let TopicPartition { topic_id, partition } = partition;
         let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition })?;
@@ -208,23 +212,23 @@ impl SharePartitions {
         Some((replica, epoch.0))
     }
 
-    /// The share partition, which is loaded if it is not there yet.
-    fn lead(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> Led {
+    /// Returns the share partition, starting a load if needed.
+    fn get_or_load(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> Led {
         let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);
         let mut led = self.led();
         if let Some(known) = led.get(&key) {
             match known.failure() {
-                // Whoever asks next has it loaded again.
+                // The next request triggers a reload.
                 Some(error) => {
                     led.remove(&key);
                     return Err(error);
                 }
                 None if known.is_current() => return Ok(Arc::clone(known)),
-                None => known.lose(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+                None => known.resign(ErrorCode::NOT_LEADER_OR_FOLLOWER),
             }
         }
-        let leading = Arc::new(Leading::new(key.clone(), replica, epoch));
+        let leading = Arc::new(LedSharePartition::new(key.clone(), replica, epoch));
         led.insert(key, Arc::clone(&leading));
         drop(led);
         let (partitions, loading) = (Arc::clone(self), Arc::clone(&leading));
@@ -232,25 +236,25 @@ impl SharePartitions {
             match partitions.load(&loading).await {
                 Ok(core) => loading.activate(core),
                 Err(error) => {
-                    // Members ask again at once.
-                    tokio::time::sleep(FAILURE_PAUSE).await;
-                    loading.lose(error);
+                    // Back off, because members retry immediately.
+                    tokio::time::sleep(LOAD_BACKOFF).await;
+                    loading.resign(error);
                 }
             }
-            // Who asked for it may have gone, and been the last.
-            partitions.forget(&loading.key.group_id);
+            // The group's last member may have left during the load.
+            partitions.evict_idle(&loading.key.group_id);
         });
         Ok(leading)
     }
 
     /// Sends unwritten state to the coordinator, unless a task does so already.
-    fn keep_writing(self: &Arc<Self>, leading: &Arc<Leading>) {
+    fn flush(self: &Arc<Self>, leading: &Arc<LedSharePartition>) {
         if let Some(write) = leading.next_write() {
             machine::spawn(Arc::clone(self).write_all(Arc::clone(leading), write));
         }
     }
 
-    async fn write_all(self: Arc<Self>, leading: Arc<Leading>, first: Write) {
+    async fn write_all(self: Arc<Self>, leading: Arc<LedSharePartition>, first: Write) {
         let group_id = &leading.key.group_id;
         let mut next = Some(first);
         while let Some(write) = next {
@@ -265,15 +269,15 @@ impl SharePartitions {
             let now_ms = self.partitions.clock().monotonic_ms();
             leading.written(outcome, &self.rules(group_id).limits, now_ms);
             if let Err(error) = outcome {
-                tracing::warn!(share_partition = %leading.key, %error, "cannot keep its state");
+                tracing::warn!(share_partition = %leading.key, %error, "state write failed");
                 if error != ErrorCode::COORDINATOR_NOT_AVAILABLE {
-                    // The state belongs to somebody else, or is gone.
-                    leading.lose(error);
+                    // This leader was fenced, or the state was deleted.
+                    leading.resign(error);
                 }
             }
             next = leading.next_write();
         }
-        self.forget(group_id);
+        self.evict_idle(group_id);
     }
 
     fn release(self: &Arc<Self>, session: &Ended) {
@@ -284,17 +288,17 @@ impl SharePartitions {
             if let Some(leading) = leading {
                 self.expire(&leading, &limits, now_ms);
                 leading.release(&session.member_id, &limits);
-                self.keep_writing(&leading);
+                self.flush(&leading);
             }
         }
-        self.forget(&session.group_id);
+        self.evict_idle(&session.group_id);
     }
 
-    /// Forgets what can be loaded again, if the group has no members here.
-    fn forget(&self, group_id: &str) {
+    /// Evicts a group's idle share partitions if it has no sessions on this broker.
+    fn evict_idle(&self, group_id: &str) {
         let first = TopicPartition { topic_id: Uuid::ZERO, partition: i32::MIN };
         let mut led = self.led();
-        // A member begins its session before it looks for share partitions.
+        // A member opens its session before it looks up share partitions.
         if self.sessions().has_members(group_id) {
             return;
         }
@@ -310,7 +314,7 @@ impl SharePartitions {
         Arc::clone(&self.image.read().unpoisoned())
     }
 
-    fn led(&self) -> MutexGuard<'_, BTreeMap<ShareKey, Arc<Leading>>> {
+    fn led(&self) -> MutexGuard<'_, BTreeMap<ShareKey, Arc<LedSharePartition>>> {
         self.led.lock().unpoisoned()
     }
 

@@ -33,7 +33,7 @@ pub struct ShareCoordinator {
 }
 
 impl ShareCoordinator {
-    /// A coordinator without shards: they come with the metadata, see [`Self::apply`].
+    /// Creates a coordinator without shards. [`Self::apply`] adds them.
     #[must_use]
     pub fn new(node_id: i32, settings: ShareSettings, partitions: Arc<Partitions>) -> Self {
         let (core, log) = (settings.core, settings.log);
@@ -41,14 +41,14 @@ impl ShareCoordinator {
         Self { settings, partitions, shards }
     }
 
-    /// `__share_group_state`, as it is to be made.
+    /// The creation request for `__share_group_state`.
     #[must_use]
     pub fn topic(&self) -> CreatableTopic {
         topic::definition(&self.settings)
     }
 
-    /// Follows the leadership of `__share_group_state` and the topics. To be called with every
-    /// published image in turn, after the partitions have been.
+    /// Applies `__share_group_state` leadership changes and topic deletions. Call with every
+    /// published image, in order, after applying it to the partitions.
     pub fn apply(&self, image: &Image, changes: &Changes) {
         self.shards.apply(image);
         let deleted = changes.topics.values().filter_map(|change| match change {
@@ -58,7 +58,7 @@ impl ShareCoordinator {
         let deleted: BTreeSet<Uuid> = deleted.collect();
         if !deleted.is_empty() {
             for shard in self.shards.all() {
-                shard.alone(|core, _, records| core.topics_deleted(&deleted, records));
+                shard.run_internal(|core, _, records| core.topics_deleted(&deleted, records));
             }
         }
     }
@@ -69,14 +69,14 @@ impl ShareCoordinator {
         self.shards.all()
     }
 
-    /// Gives up all state, because the broker stops.
+    /// Unloads all shards at shutdown.
     pub fn stop(&self) {
         self.shards.stop();
     }
 
     /// Runs timers, and deletes old records, for as long as the broker runs.
     pub async fn run(self: Arc<Self>) {
-        tokio::join!(self.shards.run_timers(), self.keep_pruning());
+        tokio::join!(self.shards.run_timers(), self.prune_loop());
     }
 
     fn shard_of(
@@ -88,12 +88,12 @@ impl ShareCoordinator {
         self.shards.get(image, number.ok_or(ErrorCode::NOT_COORDINATOR)?)
     }
 
-    async fn keep_pruning(&self) {
+    async fn prune_loop(&self) {
         let mut pruned: BTreeMap<i32, i64> = BTreeMap::new();
         loop {
             tokio::time::sleep(self.settings.prune_interval).await;
             for shard in self.shards.all() {
-                // It waits until the later records are committed.
+                // This waits until the superseding records are committed.
                 let redundant = shard.look(|core, _| core.redundant_below()).await;
                 let Ok(below) = redundant else { continue };
                 if pruned.insert(shard.partition(), below) != Some(below) {

@@ -1,11 +1,10 @@
-//! Time as coordinators see it.
+//! The coordinators' clock.
 
 use std::sync::Arc;
 
 use barnabas_runtime::Clock;
 
-/// Time as coordinators see it: that of the wall when the broker started. From then on it never
-/// jumps.
+/// A monotonic clock that starts at the wall-clock time of broker startup.
 #[derive(Clone, Debug)]
 pub(super) struct CoordinatorTime {
     pub(super) clock: Arc<dyn Clock>,
@@ -22,7 +21,7 @@ impl CoordinatorTime {
         self.clock.monotonic_ms() + self.offset_ms
     }
 
-    /// How far the clock on the wall has jumped ahead since.
+    /// How far the wall clock has jumped ahead since startup.
     pub(super) fn wall_ahead_ms(&self) -> i64 {
         self.clock.wall_ms() - self.now_ms()
     }

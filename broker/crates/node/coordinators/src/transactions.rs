@@ -1,5 +1,4 @@
-//! The transactions of this broker: the shards of `__transaction_state`, and the markers that end
-//! transactions in the partitions of their records.
+//! The transaction coordinator: this broker's shards of `__transaction_state`, and marker delivery.
 
 mod channels;
 mod completions;
@@ -17,7 +16,7 @@ mod unknown;
 pub use self::participants::Joining;
 pub use self::settings::TransactionSettings;
 pub use self::topic::{TRANSACTIONS_TOPIC, transaction_partition_for};
-pub(crate) use self::unknown::Suspects;
+pub(crate) use self::unknown::HangingCandidates;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -63,7 +62,7 @@ pub struct TransactionCoordinator {
     groups: Arc<GroupCoordinator>,
     shards: Shards<Coordinator>,
     channels: Channels,
-    /// Asks about transactions: that does not wait behind markers.
+    /// Connections to other coordinators, separate so that requests do not queue behind markers.
     coordinators: Brokers,
     in_flight: InFlight,
     warnings: Warnings,
@@ -80,8 +79,8 @@ pub struct TransactionCoordinator {
 }
 
 impl TransactionCoordinator {
-    /// A coordinator without shards: they come with the metadata, see [`Self::apply`]. `peers`
-    /// makes connections to other brokers, by what they are for.
+    /// Creates a coordinator without shards. [`Self::apply`] adds them. `peers` creates the
+    /// inter-broker connections for a named purpose.
     #[must_use]
     pub fn new(
         node_id: i32,
@@ -114,28 +113,29 @@ impl TransactionCoordinator {
         }
     }
 
-    /// `__transaction_state`, as it is to be made.
+    /// The creation request for `__transaction_state`.
     #[must_use]
     pub fn topic(&self) -> CreatableTopic {
         topic::definition(&self.settings)
     }
 
-    /// Follows the leadership of `__transaction_state`. To be called with every published image in
-    /// turn, after the partitions have been.
+    /// Applies `__transaction_state` leadership changes. Call with every published image, in order,
+    /// after applying it to the partitions.
     pub fn apply(&self, image: &Image) {
         self.shards.apply(image);
         self.applied.notify_waiters();
     }
 
-    /// Whether leaders verify the transactions of clients that add partitions themselves.
+    /// Sets whether leaders verify the transactions of clients that add partitions themselves.
     pub fn set_verifies(&self, verifies: bool) {
         self.verifies.store(verifies, Ordering::Relaxed);
     }
 
-    /// The shard of a transactional id.
+    /// Returns the shard of a transactional id.
     ///
     /// # Errors
-    /// NOT_COORDINATOR when another broker has it, or none, because there is no topic yet;
+    ///
+    /// Fails with NOT_COORDINATOR if another broker leads it or the topic does not exist, or
     /// COORDINATOR_LOAD_IN_PROGRESS while its log is being opened.
     pub fn shard_of(
         &self,
@@ -152,24 +152,25 @@ impl TransactionCoordinator {
         self.shards.all()
     }
 
-    /// Gives up all transactions, because the broker stops.
+    /// Unloads all shards at shutdown.
     pub fn stop(&self) {
         self.shards.stop();
     }
 
-    /// Ends transactions for as long as the broker runs.
+    /// Runs timers, marker delivery and hanging transaction checks until shutdown.
     pub async fn run(self: Arc<Self>, image: impl Fn() -> Arc<Image> + Send + Sync + 'static) {
         let image: Images = Arc::new(image);
-        let decided = self.keep_ending_decided(&image);
-        let unknown = self.keep_ending_unknown(&image);
+        let decided = self.marker_loop(&image);
+        let unknown = self.hanging_check_loop(&image);
         tokio::join!(self.shards.run_timers(), decided, unknown);
     }
 
-    /// ListTransactions, apart from its pattern: the transactional ids of this broker.
+    /// Handles ListTransactions for this broker, except for the id pattern filter.
     ///
     /// # Errors
-    /// COORDINATOR_LOAD_IN_PROGRESS while some of them are being loaded. UNKNOWN_SERVER_ERROR if
-    /// the request asks for producers, and a record that cannot be read may be about them.
+    ///
+    /// Fails with COORDINATOR_LOAD_IN_PROGRESS while a shard is loading, or UNKNOWN_SERVER_ERROR if
+    /// the request filters by producer and an unreadable record might match.
     pub fn list(
         &self,
         image: &Image,
@@ -210,26 +211,26 @@ impl TransactionCoordinator {
         }
     }
 
-    async fn keep_ending_decided(self: &Arc<Self>, image: &Images) {
+    async fn marker_loop(self: &Arc<Self>, image: &Images) {
         loop {
             let changed = self.shards.changed().await;
-            self.end_decided(image, &changed);
+            self.send_pending_markers(image, &changed);
         }
     }
 
-    async fn keep_ending_unknown(&self, image: &Images) {
-        let mut suspects = Suspects::default();
+    async fn hanging_check_loop(&self, image: &Images) {
+        let mut candidates = HangingCandidates::default();
         loop {
             tokio::time::sleep(INTERVAL).await;
             let now_ms = self.partitions.clock().monotonic_ms();
-            self.end_unknown(&image(), &mut suspects, now_ms).await;
+            self.end_unknown(&image(), &mut candidates, now_ms).await;
         }
     }
 }
 
 impl TransactionShard {
-    /// How many transactional ids are in each state, and how many transactions were aborted for
-    /// their age since the shard was loaded; none while it is not active.
+    /// The number of transactional ids per state, and of timeouts since the shard was loaded. Empty
+    /// while the shard is inactive.
     #[must_use]
     pub fn census(&self) -> (BTreeMap<&'static str, usize>, u64) {
         self.inspect(|core| (core.states(), core.timed_out())).unwrap_or_default()

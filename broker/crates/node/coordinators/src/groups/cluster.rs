@@ -1,4 +1,4 @@
-//! The cluster as groups see it.
+//! The view of cluster metadata that is passed to groups.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
@@ -11,7 +11,7 @@ use barnabas_wire::Uuid;
 
 use crate::properties::Properties;
 
-/// The configs that a group may have for itself, and those with their bounds.
+/// Per-group configs, each with the broker configs for its minimum and maximum.
 const GROUP_CONFIGS: [(&str, &str, &str); 9] = [
     (
         "consumer.assignment.interval.ms",
@@ -60,15 +60,15 @@ const GROUP_CONFIGS: [(&str, &str, &str); 9] = [
     ),
 ];
 
-/// How many standby tasks a group may ask for, and the most that it gets.
+/// The per-group standby count config and the broker config for its maximum.
 const STANDBYS: (&str, &str) =
     ("streams.num.standby.replicas", "group.streams.max.standby.replicas");
 
-/// The latest cluster, for all shards.
+/// The latest metadata view, shared by all shards.
 #[derive(Clone, Debug)]
 pub(super) struct CurrentCluster(Arc<RwLock<Arc<View>>>);
 
-/// An image, and how often its topics have changed.
+/// A metadata image with its topics version.
 #[derive(Debug)]
 struct View {
     image: Arc<Image>,
@@ -76,7 +76,7 @@ struct View {
     bounds: ConfigBounds,
 }
 
-/// The lowest and the highest value with an effect of each config that a group may have for itself.
+/// The range to which each per-group config is clamped.
 #[derive(Clone, Debug)]
 pub(super) struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
 
@@ -84,8 +84,8 @@ impl ConfigBounds {
     pub(super) fn new(file: &Properties<'_>) -> Self {
         let bounds = GROUP_CONFIGS.map(|(name, min, max)| (name, (file.int(min), file.int(max))));
         let mut bounds = BTreeMap::from(bounds);
-        let (standbys, most) = STANDBYS;
-        bounds.insert(standbys, (0, file.int(most)));
+        let (standbys, standbys_max) = STANDBYS;
+        bounds.insert(standbys, (0, file.int(standbys_max)));
         Self(Arc::new(bounds))
     }
 }
@@ -118,11 +118,11 @@ impl CurrentCluster {
 
 impl Cluster for View {
     fn topic_named(&self, name: &str) -> Option<Topic> {
-        self.image.topics.by_name(name).map(|topic| known(topic))
+        self.image.topics.by_name(name).map(|topic| group_topic(topic))
     }
 
     fn topic(&self, id: Uuid) -> Option<Topic> {
-        self.image.topics.by_id(id).map(|topic| known(topic))
+        self.image.topics.by_id(id).map(|topic| group_topic(topic))
     }
 
     fn topics_version(&self) -> i64 {
@@ -138,7 +138,7 @@ impl Cluster for View {
     }
 }
 
-fn known(topic: &TopicImage) -> Topic {
+fn group_topic(topic: &TopicImage) -> Topic {
     Topic {
         id: topic.id,
         name: Arc::clone(&topic.name),
@@ -157,7 +157,7 @@ mod tests {
 
     const TOPIC: Uuid = Uuid([7; 16]);
 
-    /// Publishes the records; returns what cores see then.
+    /// Applies the records and returns the resulting view.
     fn publish(
         current: &CurrentCluster,
         image: &mut Arc<Image>,
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn only_new_and_larger_topics_are_news() {
+    fn topics_version_ignores_leader_changes() {
         let (current, mut image) = start();
         let topic = TopicRecord { name: "t".to_owned(), topic_id: TOPIC };
         let created = publish(&current, &mut image, vec![topic.into(), partition(0)]);

@@ -1,4 +1,4 @@
-//! How groups are spread over `__consumer_offsets`, and what the logs here show of it.
+//! Infers the group placement scheme from the local `__consumer_offsets` logs.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use super::topic::agreed;
 use super::{GroupCoordinator, OFFSETS_TOPIC};
 use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 
-/// Offsets that are looked at first, from the end of a log. The newest group with a negative hash
-/// decides, so it rarely takes more.
-const FIRST_LOOK: i64 = 1_000;
+/// The number of offsets scanned first, from the end of a log. This usually suffices, because only
+/// the newest group with a negative hash is needed.
+const INITIAL_SCAN: i64 = 1_000;
 
 impl GroupCoordinator {
-    /// The level of [`Placement::FEATURE`] that the logs of this broker show. If they show nothing,
-    /// the broker stays with what the first releases began: other logs may have such groups.
+    /// The [`Placement::FEATURE`] level inferred from the local logs. Without evidence, keeps the
+    /// legacy scheme if the cluster uses it, since other brokers may hold affected groups.
     pub async fn placement_level(&self, image: &Image) -> i16 {
         let Some(topic) = image.topics.by_name(OFFSETS_TOPIC) else { return 0 };
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
@@ -27,14 +27,14 @@ impl GroupCoordinator {
                 continue;
             };
             let (dir, buffer_bytes) = (replica.dir(), self.settings.log.load_buffer_bytes);
-            let looked = dir.threads.run(move || look(&replica, partitions, buffer_bytes)).await;
-            match looked {
+            let scanned = dir.threads.run(move || scan(&replica, partitions, buffer_bytes)).await;
+            match scanned {
                 Ok(Ok(found)) => evidence.merge(found),
                 Ok(Err(error)) => {
-                    tracing::warn!(partition = number, %error, "cannot see which groups are here");
+                    tracing::warn!(partition = number, %error, "failed to detect group placement");
                 }
                 Err(error) => {
-                    tracing::warn!(partition = number, %error, "cannot see which groups are here");
+                    tracing::warn!(partition = number, %error, "failed to detect group placement");
                 }
             }
         }
@@ -46,24 +46,24 @@ impl GroupCoordinator {
     }
 }
 
-/// Looks at the end of a log, and ever further back until it finds evidence.
-fn look(
+/// Scans backwards from the end of a log, in growing ranges, until it finds evidence.
+fn scan(
     replica: &Arc<Replica>,
     partitions: i32,
     buffer_bytes: usize,
 ) -> Result<Evidence, LoadError> {
     let mut evidence = Evidence::default();
     let (start, mut end) = (replica.log.start_offset(), replica.log.end_offset());
-    let mut width = FIRST_LOOK;
+    let mut width = INITIAL_SCAN;
     while evidence.is_empty() && end > start {
         let from = end.saturating_sub(width).max(start);
-        look_at(replica, from..end, partitions, buffer_bytes, &mut evidence)?;
+        scan_range(replica, from..end, partitions, buffer_bytes, &mut evidence)?;
         (end, width) = (from, width.saturating_mul(4));
     }
     Ok(evidence)
 }
 
-fn look_at(
+fn scan_range(
     replica: &Replica,
     offsets: Range<i64>,
     partitions: i32,
@@ -77,7 +77,8 @@ fn look_at(
         let payload = batch.decompress(BATCH_MAX_BYTES)?;
         for record in batch.records(&payload) {
             let record = record?;
-            // Whoever takes over a cluster later removes groups from where they are, too.
+            // Skip tombstones: a coordinator writes them wherever it finds a group, regardless of
+            // its own scheme.
             if let (Some(key), Some(_)) = (record.key, record.value) {
                 evidence.note(key, record.timestamp, replica.key.partition, partitions);
             }

@@ -1,4 +1,4 @@
-//! What an operator can set about groups and their topic.
+//! Configs of the group coordinator and its topic.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,12 @@ use super::cluster::ConfigBounds;
 use crate::LogSettings;
 use crate::properties::Properties;
 
-/// Group configs of the broker, and those of the topic that keeps the groups. None is dynamic.
+/// Static broker configs for groups and `__consumer_offsets`.
 #[derive(Clone, Debug)]
 pub struct GroupSettings {
-    /// What the core obeys.
+    /// The state machine's configs.
     pub core: Config,
-    /// How far the configs of single groups may differ.
+    /// Bounds on per-group configs.
     pub(super) bounds: ConfigBounds,
     /// `offsets.commit.timeout.ms`, `offsets.load.buffer.size` and
     /// `offsets.topic.compression.codec`.
@@ -28,7 +28,7 @@ pub struct GroupSettings {
 }
 
 impl GroupSettings {
-    /// The settings that a properties file makes. Its values were checked when it was read.
+    /// Reads the settings from validated broker properties.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
         let file = Properties::new(properties);
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_are_kafkas() {
+    fn defaults_match_kafka() {
         let settings = GroupSettings::new(&BTreeMap::new());
         let (core, default) = (settings.core, Config::default());
         assert_eq!(core.initial_rebalance_delay_ms, default.initial_rebalance_delay_ms);
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_decides() {
+    fn properties_override_defaults() {
         let file = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         let settings = GroupSettings::new(&BTreeMap::from([
             file("offsets.topic.replication.factor", "1"),

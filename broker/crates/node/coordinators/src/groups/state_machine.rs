@@ -1,23 +1,23 @@
-//! Groups as the state that a shard keeps.
+//! Runs the group coordinator as a shard's state machine.
 
 use barnabas_groups::{Config, Coordinator, Decoded, Reply, Step};
 
 use super::cluster::CurrentCluster;
 use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
 
-/// Types of records about the topics of early share and streams groups. Groups do without them now.
+/// Obsolete topic metadata record types of early share and streams groups.
 const OBSOLETE: [i16; 2] = [9, 18];
 
-/// What the core obeys.
+/// The configs and cluster metadata of a group shard.
 #[derive(Clone, Debug)]
 pub struct ShardConfig {
     pub(super) core: Config,
     pub(super) cluster: CurrentCluster,
 }
 
-/// What was noted about a log of groups.
+/// Statistics collected during log replay.
 #[derive(Debug, Default)]
-pub struct Notes {
+pub struct ReplayStats {
     skipped: u64,
 }
 
@@ -27,7 +27,7 @@ impl Core for Coordinator {
     type Config = ShardConfig;
     type Step = Step;
     type Reply = Reply;
-    type Notes = Notes;
+    type ReplayStats = ReplayStats;
 
     fn new(config: &ShardConfig) -> Self {
         let mut core = Self::new(config.core.clone());
@@ -35,7 +35,7 @@ impl Core for Coordinator {
         core
     }
 
-    fn replay(&mut self, record: LogRecord, notes: &mut Notes) {
+    fn replay(&mut self, record: LogRecord, stats: &mut ReplayStats) {
         let LogRecord { transaction_of, key, value, .. } = record;
         let decoded = match transaction_of {
             Some(producer_id) => self.replay_transactional(producer_id, key, value),
@@ -46,20 +46,17 @@ impl Core for Coordinator {
             Ok(_) => false,
             Err(_) => true,
         };
-        notes.skipped += u64::from(is_skipped);
+        stats.skipped += u64::from(is_skipped);
     }
 
     fn end_transaction(&mut self, producer_id: i64, is_committed: bool) {
         self.end_transaction(producer_id, is_committed);
     }
 
-    fn loaded(&mut self, notes: Notes, now_ms: i64, step: &mut Step) {
-        if notes.skipped > 0 {
-            let skipped = notes.skipped;
-            tracing::warn!(
-                skipped,
-                "skipped what is no record of a known type while loading groups"
-            );
+    fn loaded(&mut self, stats: ReplayStats, now_ms: i64, step: &mut Step) {
+        if stats.skipped > 0 {
+            let skipped = stats.skipped;
+            tracing::warn!(skipped, "skipped unknown or malformed records while loading groups");
         }
         self.loaded(now_ms, step);
     }

@@ -1,5 +1,4 @@
-//! The topic that keeps groups and offsets, made when it is first needed, and which of its
-//! partitions has which group.
+//! The definition of `__consumer_offsets`, which is created on demand, and its partitioning.
 
 use barnabas_groups::Placement;
 use barnabas_metadata::Image;
@@ -9,10 +8,10 @@ use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::GroupSettings;
 
-/// Keeps the groups and their offsets.
+/// The internal topic for groups and their offsets.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The topic, as it is to be made.
+/// The topic's creation request.
 pub(super) fn definition(settings: &GroupSettings) -> CreatableTopic {
     let config = |name: &str, value: String| CreatableTopicConfig {
         name: name.to_owned(),
@@ -39,15 +38,15 @@ pub fn partition_for(image: &Image, group: &str) -> Option<i32> {
     Some(agreed(image).partition_of(group, count))
 }
 
-/// What the registered brokers go by. One that is down counts until it is unregistered: it may come
-/// back with groups in its logs, and the first releases know one placement only.
+/// The placement scheme of the registered brokers. Offline brokers are included until unregistered:
+/// they may return with groups in their logs, and the first releases support only one scheme.
 pub(super) fn agreed(image: &Image) -> Placement {
     Placement::agreed(image.cluster.brokers().map(|broker| registered_level(broker)))
 }
 
-/// None for a broker of the first releases. Apache Kafka does not know the feature either, and says
-/// nothing about groups: it names its features in the order of a hash table, which begins with
-/// others.
+/// The broker's placement level, or `None` for a Barnabas release that predates the feature. Apache
+/// Kafka also lacks the feature but gets level 0. It is recognized by its feature list, which is in
+/// hash order and so starts differently.
 fn registered_level(broker: &BrokerImage) -> Option<i16> {
     let mut names = broker.features.iter().map(|feature| feature.name.as_str());
     let is_ours = names.next() == Some(METADATA_VERSION) && names.next() == Some(KRAFT_VERSION);

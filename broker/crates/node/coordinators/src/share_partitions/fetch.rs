@@ -1,4 +1,4 @@
-//! Members fetch records (`DelayedShareFetch`).
+//! ShareFetch handling (`DelayedShareFetch`).
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,73 +12,73 @@ use bytes::Bytes;
 use futures::future::{pending, select_all};
 use tokio::sync::futures::Notified;
 
-use super::leading::Leading;
+use super::leading::LedSharePartition;
 use super::read_batches::ReadBatches;
 use super::rules::GroupRules;
 use super::{Led, SharePartitions, key};
 
-/// The most bytes that one answer holds in memory; a single larger batch is sent all the same.
+/// Maximum record bytes buffered per response. A single larger batch is still sent.
 const BYTES_MAX: usize = 1 << 20;
-/// The most partitions that one answer has records of: their files are open until it is made.
+/// Maximum number of partitions with records per response. Their files stay open until it is built.
 const PARTITIONS_MAX: usize = 64;
 
-/// What a member asks for.
+/// The parameters of a ShareFetch.
 #[derive(Debug)]
 pub struct ShareFetch<'a> {
     /// The share group of the member that fetches.
     pub group_id: &'a str,
-    /// Who asks.
+    /// The member id.
     pub member: Arc<str>,
-    /// How `records` is meant.
+    /// How strictly `records` is applied.
     pub mode: AcquireMode,
-    /// The most records.
+    /// The maximum number of records.
     pub records: i64,
-    /// About how many records it wants to acknowledge at once.
+    /// The preferred number of records per acknowledgement batch.
     pub batch_size: i64,
-    /// It waits for so many bytes.
+    /// The number of bytes to wait for.
     pub min_bytes: u64,
-    /// The most bytes.
+    /// The maximum number of bytes.
     pub max_bytes: usize,
-    /// When it is answered with whatever there is, monotonic ms.
+    /// The monotonic time at which the fetch returns even with too few bytes.
     pub deadline_ms: i64,
 }
 
 impl ShareFetch<'_> {
-    /// The bytes that end its wait: an answer has no more than [`BYTES_MAX`], whatever it asks for.
+    /// `min_bytes`, capped at [`BYTES_MAX`], which a response does not exceed.
     fn awaited_bytes(&self) -> u64 {
         self.min_bytes.clamp(1, BYTES_MAX as u64)
     }
 }
 
-/// What a member gets of a partition.
+/// The fetch result for one partition.
 #[derive(Debug, Default)]
 pub struct Fetched {
     /// Record batches.
     pub records: Bytes,
-    /// Which of their records the member has.
+    /// The records in those batches that the member acquired.
     pub acquired: Vec<Acquired>,
 }
 
-/// What there is in a partition.
-enum Look {
-    Refused(ErrorCode),
-    /// Members have everything that there is room for.
+/// The result of reading a partition, before acquisition.
+enum PartitionRead {
+    Failed(ErrorCode),
+    /// No records can be acquired now.
     Nothing,
     Records(i64, Box<Read>),
 }
 
-impl Look {
+impl PartitionRead {
     fn bytes(&self) -> usize {
         match self {
             Self::Records(_, read) => read.range.as_ref().map_or(0, FileRange::len),
-            Self::Refused(_) | Self::Nothing => 0,
+            Self::Failed(_) | Self::Nothing => 0,
         }
     }
 
-    /// Whether waiting adds nothing.
+    /// Whether waiting cannot improve the result.
     fn is_final(&self) -> bool {
         match self {
-            Self::Refused(_) => true,
+            Self::Failed(_) => true,
             Self::Records(_, read) => read.is_final && read.range.is_some(),
             Self::Nothing => false,
         }
@@ -86,42 +86,46 @@ impl Look {
 }
 
 impl SharePartitions {
-    /// Gives records to a member, and waits for some if there are too few. Answers the partitions
-    /// in their order.
+    /// Acquires records for a member, waiting if too few are available. Results are in the order of
+    /// `partitions`.
     pub async fn fetch(
         self: &Arc<Self>,
-        asked: &ShareFetch<'_>,
+        request: &ShareFetch<'_>,
         partitions: &[TopicPartition],
     ) -> Vec<Result<Fetched, ErrorCode>> {
-        if asked.records <= 0 || asked.max_bytes == 0 {
+        if request.records <= 0 || request.max_bytes == 0 {
             return partitions.iter().map(|_| Ok(Fetched::default())).collect();
         }
-        let was_loaded: Vec<bool> =
-            partitions.iter().map(|partition| self.is_loaded(asked.group_id, *partition)).collect();
+        let was_loaded: Vec<bool> = partitions
+            .iter()
+            .map(|partition| self.is_loaded(request.group_id, *partition))
+            .collect();
         loop {
-            let led: Vec<Led> =
-                partitions.iter().map(|partition| self.lead(asked.group_id, *partition)).collect();
-            // From here on, no change is missed.
+            let led: Vec<Led> = partitions
+                .iter()
+                .map(|partition| self.get_or_load(request.group_id, *partition))
+                .collect();
+            // Subscribe before reading, so that no change is missed.
             let changes = led.iter().flatten().map(|leading| Box::pin(leading.changed())).collect();
-            let rules = self.rules(asked.group_id);
-            let mut looks = self.look(asked, &rules, &led);
-            let is_over = self.partitions.clock().monotonic_ms() >= asked.deadline_ms;
-            let bytes: usize = looks.iter().map(Look::bytes).sum();
-            let is_enough = bytes as u64 >= asked.awaited_bytes();
-            if is_over || is_enough || looks.iter().any(Look::is_final) {
-                defer_newly_loaded(&mut looks, &was_loaded, asked.awaited_bytes());
-                let fetched = self.take(asked, &rules, &led, looks);
-                let is_answer = |fetched: &Result<Fetched, ErrorCode>| {
+            let rules = self.rules(request.group_id);
+            let mut results = self.read_partitions(request, &rules, &led);
+            let is_expired = self.partitions.clock().monotonic_ms() >= request.deadline_ms;
+            let bytes: usize = results.iter().map(PartitionRead::bytes).sum();
+            let is_enough = bytes as u64 >= request.awaited_bytes();
+            if is_expired || is_enough || results.iter().any(PartitionRead::is_final) {
+                defer_newly_loaded(&mut results, &was_loaded, request.awaited_bytes());
+                let fetched = self.acquire_all(request, &rules, &led, results);
+                let is_ready = |fetched: &Result<Fetched, ErrorCode>| {
                     !fetched.as_ref().is_ok_and(|fetched| fetched.acquired.is_empty())
                 };
-                if is_over || fetched.iter().any(is_answer) {
+                if is_expired || fetched.iter().any(is_ready) {
                     return fetched;
                 }
-                // Others were faster, or what there was is for nobody.
+                // Other members acquired the records first, or all were hidden.
                 tokio::task::yield_now().await;
                 continue;
             }
-            self.wait(asked, &led, &looks, changes).await;
+            self.wait(request, &led, &results, changes).await;
         }
     }
 
@@ -129,30 +133,30 @@ impl SharePartitions {
         self.led().get(&key(group_id, partition)).is_some_and(|leading| leading.is_active())
     }
 
-    /// Finds records, without giving them to anybody yet.
-    fn look(
+    /// Reads the partitions without acquiring records.
+    fn read_partitions(
         self: &Arc<Self>,
-        asked: &ShareFetch<'_>,
+        request: &ShareFetch<'_>,
         rules: &GroupRules,
         led: &[Led],
-    ) -> Vec<Look> {
+    ) -> Vec<PartitionRead> {
         let now_ms = self.partitions.clock().monotonic_ms();
-        let mut left = asked.max_bytes.min(BYTES_MAX);
+        let mut left = request.max_bytes.min(BYTES_MAX);
         let mut found = 0;
-        let looks = led.iter().map(|leading| {
+        let results = led.iter().map(|leading| {
             let leading = match leading {
                 Ok(leading) => leading,
-                Err(error) => return Look::Refused(*error),
+                Err(error) => return PartitionRead::Failed(*error),
             };
             self.expire(leading, &rules.limits, now_ms);
             let offset = leading.fetch_offset(&rules.limits);
-            // Locks that have ended are news for the coordinator.
-            self.keep_writing(leading);
+            // Persist any expired locks.
+            self.flush(leading);
             let offset = match offset {
                 Ok(Some(offset)) if left > 0 => offset,
-                // Or the answer is full: others have their turn with the next one.
-                Ok(_) => return Look::Nothing,
-                Err(error) => return Look::Refused(error),
+                // Nothing is available, or the response is full.
+                Ok(_) => return PartitionRead::Nothing,
+                Err(error) => return PartitionRead::Failed(error),
             };
             let read = leading.replica.read(&Wanted {
                 offset,
@@ -165,101 +169,106 @@ impl SharePartitions {
             });
             let mut read = match read {
                 Ok(read) => read,
-                // The log was cut, and has not come as far again.
+                // The log was truncated and has not reached this offset again.
                 Err(fault) if fault.code() == ErrorCode::OFFSET_OUT_OF_RANGE => {
-                    return Look::Nothing;
+                    return PartitionRead::Nothing;
                 }
-                Err(fault) => return Look::Refused(fault.code()),
+                Err(fault) => return PartitionRead::Failed(fault.code()),
             };
             if let Some(range) = &read.range {
                 found += 1;
                 left = left.saturating_sub(range.len());
                 if found == PARTITIONS_MAX {
-                    // Nothing more fits: there is nothing to wait for.
+                    // The response is full, so do not wait.
                     (left, read.is_final) = (0, true);
                 }
             }
-            Look::Records(offset, Box::new(read))
+            PartitionRead::Records(offset, Box::new(read))
         });
-        looks.collect()
+        results.collect()
     }
 
-    /// Gives what was found to the member.
-    fn take(
+    /// Acquires the records that were read.
+    fn acquire_all(
         &self,
-        asked: &ShareFetch<'_>,
+        request: &ShareFetch<'_>,
         rules: &GroupRules,
         led: &[Led],
-        looks: Vec<Look>,
+        results: Vec<PartitionRead>,
     ) -> Vec<Result<Fetched, ErrorCode>> {
-        let mut left = asked.records;
-        let taken = led.iter().zip(looks).map(|(leading, look)| -> Result<Fetched, ErrorCode> {
-            let leading = leading.as_ref().map_err(|error| member_error(*error))?;
-            let (offset, read) = match look {
-                Look::Refused(error) => return Err(member_error(error)),
-                Look::Records(offset, read) if left > 0 => (offset, read),
-                Look::Records(..) | Look::Nothing => return Ok(Fetched::default()),
-            };
-            let fetched = self.acquire(asked, rules, leading, (offset, &read), left)?;
-            left -= fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
-            Ok(fetched)
-        });
+        let mut left = request.records;
+        let taken =
+            led.iter().zip(results).map(|(leading, result)| -> Result<Fetched, ErrorCode> {
+                let leading = leading.as_ref().map_err(|error| member_error(*error))?;
+                let (offset, read) = match result {
+                    PartitionRead::Failed(error) => return Err(member_error(error)),
+                    PartitionRead::Records(offset, read) if left > 0 => (offset, read),
+                    PartitionRead::Records(..) | PartitionRead::Nothing => {
+                        return Ok(Fetched::default());
+                    }
+                };
+                let fetched = self.acquire(request, rules, leading, (offset, &read), left)?;
+                left -= fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
+                Ok(fetched)
+            });
         taken.collect()
     }
 
     fn acquire(
         &self,
-        asked: &ShareFetch<'_>,
+        request: &ShareFetch<'_>,
         rules: &GroupRules,
-        leading: &Leading,
+        leading: &LedSharePartition,
         (offset, read): (i64, &Read),
-        most: i64,
+        max_records: i64,
     ) -> Result<Fetched, ErrorCode> {
         let Some(range) = &read.range else { return Ok(Fetched::default()) };
         let partition = leading.replica.key;
         let bytes = range.read().map_err(|error| {
-            tracing::error!(%partition, %error, "cannot read");
+            tracing::error!(%partition, %error, "failed to read records for a share fetch");
             ErrorCode::KAFKA_STORAGE_ERROR
         })?;
         let aborted = read.aborted.as_deref().unwrap_or_default();
         let found = ReadBatches::new(bytes, aborted).map_err(|error| {
-            tracing::error!(%partition, %error, "cannot read");
+            tracing::error!(%partition, %error, "failed to parse records for a share fetch");
             ErrorCode::CORRUPT_MESSAGE
         })?;
-        let ShareFetch { member, mode, batch_size, .. } = asked;
-        let wish = Asked { member, mode: *mode, records: most, batch_size: *batch_size };
+        let ShareFetch { member, mode, batch_size, .. } = request;
+        let params = Asked { member, mode: *mode, records: max_records, batch_size: *batch_size };
         let now_ms = self.partitions.clock().monotonic_ms();
-        let acquired = leading.acquire(&wish, (offset, &found.batches), &rules.limits, now_ms);
+        let acquired = leading.acquire(&params, (offset, &found.batches), &rules.limits, now_ms);
         let records = found.holding(&acquired);
         leading.replica.counters.fetched(records.len() as u64);
         Ok(Fetched { records, acquired })
     }
 
-    /// Waits until there may be enough: logs grow, members give records back, or their locks end.
+    /// Waits until logs grow, records are released or locks expire.
     async fn wait(
         &self,
-        asked: &ShareFetch<'_>,
+        request: &ShareFetch<'_>,
         led: &[Led],
-        looks: &[Look],
+        results: &[PartitionRead],
         changes: Vec<Pin<Box<Notified<'_>>>>,
     ) {
-        let waits = led.iter().zip(looks).filter_map(|(leading, look)| {
-            let (Ok(leading), Look::Records(_, read)) = (leading, look) else { return None };
+        let waits = led.iter().zip(results).filter_map(|(leading, result)| {
+            let (Ok(leading), PartitionRead::Records(_, read)) = (leading, result) else {
+                return None;
+            };
             Some(WaitingFetch {
                 partition: leading.replica.key,
                 bound: Bound::HighWatermark,
-                available: look.bytes() as u64,
-                max_bytes: asked.max_bytes as u64,
+                available: result.bytes() as u64,
+                max_bytes: request.max_bytes as u64,
                 seen: read.progress,
             })
         });
         let unlocks = led.iter().flatten().filter_map(|leading| leading.next_deadline());
-        let until_ms = unlocks.fold(asked.deadline_ms, i64::min);
+        let until_ms = unlocks.fold(request.deadline_ms, i64::min);
         let progress = |key: &PartitionKey| {
             let replica = self.partitions.get(key)?;
             replica.inspect(|core| core.is_leader().then(|| core.progress()))
         };
-        let min_bytes = asked.awaited_bytes();
+        let min_bytes = request.awaited_bytes();
         let waiters = &self.partitions.waiters;
         tokio::select! {
             biased;
@@ -272,22 +281,22 @@ impl SharePartitions {
 /// Leaves partitions that were loaded during this fetch to the next one, once the response has
 /// `awaited_bytes`. A fetch thus ends with the first load that satisfies it, as in Apache Kafka,
 /// even if other loads finish before its task runs. librdkafka's test 0179 relies on that.
-fn defer_newly_loaded(looks: &mut [Look], was_loaded: &[bool], awaited_bytes: u64) {
-    let loaded = looks.iter().zip(was_loaded).filter(|(_, was_loaded)| **was_loaded);
-    let mut bytes: usize = loaded.map(|(look, _)| look.bytes()).sum();
-    for (look, was_loaded) in looks.iter_mut().zip(was_loaded) {
-        if *was_loaded || look.bytes() == 0 {
+fn defer_newly_loaded(results: &mut [PartitionRead], was_loaded: &[bool], awaited_bytes: u64) {
+    let loaded = results.iter().zip(was_loaded).filter(|(_, was_loaded)| **was_loaded);
+    let mut bytes: usize = loaded.map(|(result, _)| result.bytes()).sum();
+    for (result, was_loaded) in results.iter_mut().zip(was_loaded) {
+        if *was_loaded || result.bytes() == 0 {
             continue;
         }
         if bytes as u64 >= awaited_bytes {
-            *look = Look::Nothing;
+            *result = PartitionRead::Nothing;
         } else {
-            bytes += look.bytes();
+            bytes += result.bytes();
         }
     }
 }
 
-/// The code, or one that makes members try again: most codes end their program
+/// Maps transient errors to a retriable code, because clients treat most codes as fatal
 /// (`ShareFetchCollector`).
 fn member_error(error: ErrorCode) -> ErrorCode {
     match error {

@@ -1,5 +1,5 @@
-//! A share partition of a topic partition that this broker leads: the core behind a lock, and the
-//! members that wait for the coordinator to know what they said.
+//! A share partition that this broker leads: its state behind a lock, and the acknowledgements
+//! waiting to be persisted.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -15,14 +15,14 @@ use barnabas_wire::ErrorCode;
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, oneshot};
 
-/// Resolves when a member's acknowledgements are kept, or with the reason why they are not.
-pub(super) type Kept = oneshot::Receiver<Result<(), ErrorCode>>;
+/// Resolves when a member's acknowledgements are persisted or have failed.
+pub(super) type Persisted = oneshot::Receiver<Result<(), ErrorCode>>;
 
 #[derive(Debug)]
-pub(super) struct Leading {
+pub(super) struct LedSharePartition {
     pub(super) key: ShareKey,
     pub(super) replica: Arc<Replica>,
-    /// The epoch in which this broker has read the state.
+    /// The leader epoch in which the state was read.
     pub(super) leader_epoch: i32,
     state: Mutex<LeaderState>,
     changed: Notify,
@@ -30,10 +30,10 @@ pub(super) struct Leading {
 
 #[derive(Debug)]
 enum LeaderState {
-    /// The coordinator is asked for it.
+    /// The state is being read from the coordinator.
     Loading,
     Active(Box<Active>),
-    /// Another broker has it, or the coordinator does not know it.
+    /// Leadership moved, or the coordinator has no state for the partition.
     Lost(ErrorCode),
 }
 
@@ -43,13 +43,13 @@ struct Active {
     waiting: BTreeMap<WriteNumber, Vec<oneshot::Sender<Result<(), ErrorCode>>>>,
 }
 
-impl Leading {
+impl LedSharePartition {
     pub(super) fn new(key: ShareKey, replica: Arc<Replica>, leader_epoch: i32) -> Self {
         let state = Mutex::new(LeaderState::Loading);
         Self { key, replica, leader_epoch, state, changed: Notify::new() }
     }
 
-    /// Whether this broker has led the partition ever since.
+    /// Whether this broker has led the partition continuously since `leader_epoch`.
     pub(super) fn is_current(&self) -> bool {
         let since = LeaderEpoch(self.leader_epoch);
         !self.replica.is_offline() && self.replica.inspect(|core| core.leads_since(since))
@@ -60,7 +60,7 @@ impl Leading {
         matches!(*self.state(), LeaderState::Active(_))
     }
 
-    /// Why nobody can use it any longer.
+    /// The error that made this share partition unusable, if any.
     pub(super) fn failure(&self) -> Option<ErrorCode> {
         match &*self.state() {
             LeaderState::Lost(error) => Some(*error),
@@ -68,14 +68,14 @@ impl Leading {
         }
     }
 
-    /// Ends when there may be records for others, or another answer.
+    /// Resolves when records may have become available or the leader state has changed.
     pub(super) fn changed(&self) -> Notified<'_> {
         self.changed.notified()
     }
 
     pub(super) fn activate(&self, core: SharePartition) {
         let mut state = self.state();
-        // Another broker may lead by now.
+        // Leadership may have moved during the load.
         if matches!(*state, LeaderState::Loading) {
             let active = Active { core, waiting: BTreeMap::new() };
             *state = LeaderState::Active(Box::new(active));
@@ -84,16 +84,16 @@ impl Leading {
         self.changed.notify_waiters();
     }
 
-    /// Gives it up; members that wait get the error.
-    pub(super) fn lose(&self, error: ErrorCode) {
+    /// Resigns leadership of the share partition. Waiting requests fail with `error`.
+    pub(super) fn resign(&self, error: ErrorCode) {
         let before = std::mem::replace(&mut *self.state(), LeaderState::Lost(error));
         if let LeaderState::Active(active) = before {
-            answer(active.waiting, Err(error));
+            notify(active.waiting, Err(error));
         }
         self.changed.notify_waiters();
     }
 
-    /// Takes records away from members that had them for too long; returns how many there were.
+    /// Releases records with expired locks and returns their number.
     pub(super) fn expire(&self, limits: &Limits, now_ms: i64) -> u64 {
         match &mut *self.state() {
             LeaderState::Active(active) => active.core.expire(limits, now_ms),
@@ -101,7 +101,7 @@ impl Leading {
         }
     }
 
-    /// Where to read next; none while members can get nothing.
+    /// The next fetch offset, or `None` while no records can be acquired.
     pub(super) fn fetch_offset(&self, limits: &Limits) -> Result<Option<i64>, ErrorCode> {
         let log_start = self.replica.log.start_offset();
         match &mut *self.state() {
@@ -115,7 +115,7 @@ impl Leading {
         }
     }
 
-    /// When the next lock ends.
+    /// The expiry time of the next acquisition lock.
     pub(super) fn next_deadline(&self) -> Option<i64> {
         match &*self.state() {
             LeaderState::Active(active) => active.core.next_deadline(),
@@ -125,25 +125,25 @@ impl Leading {
 
     pub(super) fn acquire(
         &self,
-        asked: &Asked<'_>,
+        request: &Asked<'_>,
         read: (i64, &[ReadBatch]),
         limits: &Limits,
         now_ms: i64,
     ) -> Vec<Acquired> {
         match &mut *self.state() {
-            LeaderState::Active(active) => active.core.acquire(asked, read, limits, now_ms),
+            LeaderState::Active(active) => active.core.acquire(request, read, limits, now_ms),
             LeaderState::Loading | LeaderState::Lost(_) => Vec::new(),
         }
     }
 
-    /// Takes what a member says; none if there is nothing to keep.
+    /// Applies acknowledgements. Returns `None` if nothing needs to be persisted.
     pub(super) fn acknowledge(
         &self,
         member: &Arc<str>,
         acknowledged: &[Acknowledgement],
         limits: &Limits,
         now_ms: i64,
-    ) -> Result<Option<Kept>, ErrorCode> {
+    ) -> Result<Option<Persisted>, ErrorCode> {
         let mut state = self.state();
         let active = match &mut *state {
             LeaderState::Active(active) => active,
@@ -153,20 +153,20 @@ impl Leading {
         let taken = active.core.acknowledge(member, acknowledged, limits, now_ms);
         let number = taken.map_err(AckError::code)?;
         Ok(number.map(|number| {
-            let (sender, kept) = oneshot::channel();
+            let (sender, persisted) = oneshot::channel();
             active.waiting.entry(number).or_default().push(sender);
-            kept
+            persisted
         }))
     }
 
-    /// A member has gone.
+    /// Releases the records of a departed member.
     pub(super) fn release(&self, member: &str, limits: &Limits) {
         if let LeaderState::Active(active) = &mut *self.state() {
             active.core.release(member, limits);
         }
     }
 
-    /// What to send to the coordinator now.
+    /// Starts the next state write, if any.
     pub(super) fn next_write(&self) -> Option<Write> {
         match &mut *self.state() {
             LeaderState::Active(active) => active.core.next_write(),
@@ -174,27 +174,27 @@ impl Leading {
         }
     }
 
-    /// The coordinator knows, or does not.
+    /// Completes the in-flight write and resolves its acknowledgements.
     pub(super) fn written(&self, outcome: Result<(), ErrorCode>, limits: &Limits, now_ms: i64) {
         let mut state = self.state();
         let LeaderState::Active(active) = &mut *state else { return };
         let was_full = !active.core.can_acquire(limits);
         let number = active.core.written(outcome.is_ok(), limits, now_ms);
-        let has_room = was_full && active.core.can_acquire(limits);
-        let is_news = has_room || active.core.has_returned();
+        let has_capacity = was_full && active.core.can_acquire(limits);
+        let should_wake = has_capacity || active.core.has_returned();
         let mut done = BTreeMap::new();
         while let Some(first) = active.waiting.first_entry().filter(|it| *it.key() <= number) {
             done.extend([first.remove_entry()]);
         }
         drop(state);
-        answer(done, outcome);
-        // Members that wait for the log to grow are left alone.
-        if is_news {
+        notify(done, outcome);
+        // Wake fetches only if records became acquirable.
+        if should_wake {
             self.changed.notify_waiters();
         }
     }
 
-    /// Whether nothing is lost without it.
+    /// Whether the share partition can be evicted without losing state.
     pub(super) fn is_idle(&self) -> bool {
         match &*self.state() {
             LeaderState::Active(active) => active.core.is_written() && !active.core.is_acquired(),
@@ -208,8 +208,8 @@ impl Leading {
     }
 }
 
-/// A member that has gone does not take its answer.
-fn answer(
+/// Sends the outcome to all waiters, ignoring those that have disconnected.
+fn notify(
     waiting: BTreeMap<WriteNumber, Vec<oneshot::Sender<Result<(), ErrorCode>>>>,
     outcome: Result<(), ErrorCode>,
 ) {

@@ -8,16 +8,16 @@ use barnabas_shares::{Acquired, ReadBatch};
 use barnabas_storage::AbortedTxn;
 use bytes::Bytes;
 
-/// What was read, and where each batch is in it.
+/// The bytes read, with the position of each batch.
 #[derive(Debug)]
 pub(super) struct ReadBatches {
     bytes: Bytes,
     pub(super) batches: Vec<ReadBatch>,
-    places: Vec<Range<usize>>,
+    positions: Vec<Range<usize>>,
 }
 
 impl ReadBatches {
-    /// Looks at the headers of all whole batches.
+    /// Parses the headers of all complete batches.
     pub(super) fn new(bytes: Bytes, aborted: &[AbortedTxn]) -> Result<Self, BatchError> {
         // The transactions of a producer do not overlap: only the one that ends next matters.
         let aborted: BTreeSet<(i64, i64, i64)> = aborted
@@ -30,7 +30,7 @@ impl ReadBatches {
             let next = aborted.range((producer_id, offset, i64::MIN)..).next();
             next.is_some_and(|(id, _, first)| *id == producer_id && *first <= offset)
         };
-        let (mut batches, mut places, mut at) = (Vec::new(), Vec::new(), 0);
+        let (mut batches, mut positions, mut at) = (Vec::new(), Vec::new(), 0);
         for batch in Batches::new(bytes.clone()) {
             let header = batch?.header;
             let is_empty = header.is_control() || header.records_count == 0;
@@ -39,20 +39,20 @@ impl ReadBatches {
                     && is_aborted(header.producer_id, header.base_offset));
             let (first, last) = (header.base_offset, header.last_offset());
             batches.push(ReadBatch { first, last, is_hidden });
-            places.push(at..at + header.size());
+            positions.push(at..at + header.size());
             at += header.size();
         }
-        Ok(Self { bytes, batches, places })
+        Ok(Self { bytes, batches, positions })
     }
 
-    /// The batches with these records.
+    /// The batches that contain the acquired records.
     pub(super) fn holding(&self, acquired: &[Acquired]) -> Bytes {
         let (Some(begin), Some(end)) = (acquired.first(), acquired.last()) else {
             return Bytes::new();
         };
         let from = self.batches.partition_point(|batch| batch.last < begin.first);
         let until = self.batches.partition_point(|batch| batch.first <= end.last);
-        match self.places.get(from..until) {
+        match self.positions.get(from..until) {
             Some([first, .., last]) => self.bytes.slice(first.start..last.end),
             Some([only]) => self.bytes.slice(only.clone()),
             _ => Bytes::new(),

@@ -1,4 +1,4 @@
-//! What applies to a share group: its own configs, or those of all.
+//! Effective share group configs: per-group overrides on top of broker defaults.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use barnabas_shares::Limits;
 
 use crate::properties::Properties;
 
-/// What applies to one group.
+/// The effective configs of one share group.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupRules {
-    /// Locks and deliveries.
+    /// Lock and delivery limits.
     pub limits: Limits,
     /// `share.isolation.level`.
     pub(super) kind: ReadKind,
@@ -21,7 +21,7 @@ pub struct GroupRules {
     pub(super) reset: OffsetReset,
 }
 
-/// What applies to all groups, and how far a group may differ.
+/// Broker defaults, and the bounds on per-group overrides.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Defaults {
     limits: Limits,
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_has_its_own_rules_within_bounds() {
+    fn clamps_group_overrides() {
         let defaults = Defaults::new(&BTreeMap::new());
         let mut image = Image::default();
         let rules = defaults.of(&image, "g");

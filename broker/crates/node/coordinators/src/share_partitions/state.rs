@@ -1,4 +1,4 @@
-//! The leader of a share partition reads and writes its state at the coordinator.
+//! Reads and writes share partition state through the share coordinator.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -14,31 +14,34 @@ use barnabas_wire::api::{
 };
 
 use super::SharePartitions;
-use super::leading::Leading;
+use super::leading::LedSharePartition;
 
-/// Pause before a coordinator is asked again, the first and the longest.
+/// Initial and maximum backoff between requests to the coordinator.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 impl SharePartitions {
-    /// The share partition as the last leader has left it.
-    pub(super) async fn load(&self, leading: &Leading) -> Result<SharePartition, ErrorCode> {
+    /// Loads the state that the previous leader persisted.
+    pub(super) async fn load(
+        &self,
+        leading: &LedSharePartition,
+    ) -> Result<SharePartition, ErrorCode> {
         let mut progress = self.read(leading).await?;
         if progress.start_offset < 0 {
             progress.start_offset = self.choose_start(leading).await?;
-            // A later leader has to start there, too: what members have not acknowledged would be
-            // lost otherwise.
-            let begun = StateUpdate {
+            // Persist the start offset, or a later leader would choose again and skip
+            // unacknowledged records.
+            let initial = StateUpdate {
                 state_epoch: progress.state_epoch,
                 leader_epoch: leading.leader_epoch,
                 start_offset: progress.start_offset,
                 delivery_complete_count: 0,
                 batches: Vec::new(),
             };
-            self.write(leading, &begun).await?;
+            self.write(leading, &initial).await?;
         }
         SharePartition::new(&progress).map_err(|error| {
-            tracing::error!(share_partition = %leading.key, %error, "cannot load");
+            tracing::error!(share_partition = %leading.key, %error, "failed to load share state");
             ErrorCode::UNKNOWN_SERVER_ERROR
         })
     }
@@ -46,7 +49,7 @@ impl SharePartitions {
     /// WriteShareGroupState.
     pub(super) async fn write(
         &self,
-        leading: &Leading,
+        leading: &LedSharePartition,
         update: &StateUpdate,
     ) -> Result<(), ErrorCode> {
         let batch = |batch: &StateBatch| {
@@ -72,17 +75,17 @@ impl SharePartitions {
         };
         let group_id = leading.key.group_id.clone();
         let request = WriteShareGroupStateRequest { group_id, topics: vec![topic] };
-        let written = insist(|| async {
-            let answer = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
-            let topic = answer.and_then(|mut answer| answer.results.pop());
-            let answer = topic.and_then(|mut topic| topic.partitions.pop());
-            check(answer.map(|answer| (answer.error_code, answer))).map(|_| ())
+        let written = with_retries(|| async {
+            let response = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
+            let topic = response.and_then(|mut response| response.results.pop());
+            let response = topic.and_then(|mut topic| topic.partitions.pop());
+            check(response.map(|response| (response.error_code, response))).map(|_| ())
         });
         written.await
     }
 
     /// ReadShareGroupState.
-    async fn read(&self, leading: &Leading) -> Result<Progress, ErrorCode> {
+    async fn read(&self, leading: &LedSharePartition) -> Result<Progress, ErrorCode> {
         let partition = read_share_group_state::PartitionData {
             partition: leading.key.partition,
             leader_epoch: leading.leader_epoch,
@@ -93,11 +96,11 @@ impl SharePartitions {
         };
         let group_id = leading.key.group_id.clone();
         let request = ReadShareGroupStateRequest { group_id, topics: vec![topic] };
-        let read = insist(|| async {
-            let answer = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
-            let topic = answer.and_then(|mut answer| answer.results.pop());
-            let answer = topic.and_then(|mut topic| topic.partitions.pop());
-            check(answer.map(|answer| (answer.error_code, answer)))
+        let read = with_retries(|| async {
+            let response = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
+            let topic = response.and_then(|mut response| response.results.pop());
+            let response = topic.and_then(|mut topic| topic.partitions.pop());
+            check(response.map(|response| (response.error_code, response)))
         });
         let read = read.await?;
         let batch = |batch: read_share_group_state::StateBatch| StateBatch {
@@ -113,8 +116,8 @@ impl SharePartitions {
         })
     }
 
-    /// Where a group starts that is new to the partition.
-    async fn choose_start(&self, leading: &Leading) -> Result<i64, ErrorCode> {
+    /// Resolves `share.auto.offset.reset` for a group that is new to the partition.
+    async fn choose_start(&self, leading: &LedSharePartition) -> Result<i64, ErrorCode> {
         let rules = self.rules(&leading.key.group_id);
         let latest = |replica: &Replica| {
             let latest = replica.latest(ReadKind::Uncommitted);
@@ -139,28 +142,30 @@ impl SharePartitions {
     }
 }
 
-/// Asks again while the coordinator moves.
-async fn insist<T, F>(ask: impl Fn() -> F) -> Result<T, ErrorCode>
+/// Retries with backoff while the coordinator is unavailable.
+async fn with_retries<T, F>(send: impl Fn() -> F) -> Result<T, ErrorCode>
 where
     F: Future<Output = Result<T, ErrorCode>>,
 {
     let mut pause = PAUSE_MIN;
     loop {
-        let answer = ask().await;
-        let is_passing = matches!(answer, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-        if !is_passing || pause > PAUSE_MAX {
-            return answer;
+        let response = send().await;
+        let is_transient = matches!(response, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+        if !is_transient || pause > PAUSE_MAX {
+            return response;
         }
         tokio::time::sleep(pause).await;
         pause *= 2;
     }
 }
 
-/// The answer, or the error code that a member gets (`SharePartition.fetchPersisterError`).
-fn check<T>(answer: Option<(ErrorCode, T)>) -> Result<T, ErrorCode> {
-    let Some((error, answer)) = answer else { return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) };
+/// Returns the response, or the error code for the member (`SharePartition.fetchPersisterError`).
+fn check<T>(response: Option<(ErrorCode, T)>) -> Result<T, ErrorCode> {
+    let Some((error, response)) = response else {
+        return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    };
     match error {
-        ErrorCode::NONE => Ok(answer),
+        ErrorCode::NONE => Ok(response),
         ErrorCode::NOT_COORDINATOR
         | ErrorCode::COORDINATOR_NOT_AVAILABLE
         | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),

@@ -1,4 +1,5 @@
-//! Asks the coordinator of a share partition, here or on another broker (`PersisterStateManager`).
+//! Sends requests to the local or remote coordinator of a share partition
+//! (`PersisterStateManager`).
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,16 +17,16 @@ use barnabas_wire::api::{
 use super::{ShareCoordinator, share_coordinator_of};
 use crate::brokers::Brokers;
 
-/// Whoever wants to know or to change the state of share partitions.
+/// A client for reading and writing share partition state.
 #[derive(Debug)]
 pub struct Persister {
-    here: Arc<ShareCoordinator>,
+    local: Arc<ShareCoordinator>,
     brokers: Brokers,
 }
 
-/// A request that share coordinators answer.
+/// A request that share coordinators handle.
 pub trait StateRequest: Request + Send + 'static {
-    /// Answers it on this broker.
+    /// Handles the request on this broker.
     fn serve(
         self,
         coordinator: &ShareCoordinator,
@@ -52,19 +53,19 @@ served! {
 }
 
 impl Persister {
-    /// Asks `here` what this broker coordinates, and others over connections of `peers`.
+    /// Creates a client that calls `local` directly and reaches other coordinators through `peers`.
     #[must_use]
     pub fn new(
         node_id: i32,
-        here: Arc<ShareCoordinator>,
+        local: Arc<ShareCoordinator>,
         peers: Peers,
         settings: ReplicaSettings,
     ) -> Self {
-        Self { here, brokers: Brokers { node_id, peers, settings } }
+        Self { local, brokers: Brokers { node_id, peers, settings } }
     }
 
-    /// Asks the coordinator of a share partition something about it; `None` if there is none, or it
-    /// does not answer.
+    /// Sends a request to the coordinator of `key`. Returns `None` if there is no coordinator or no
+    /// response.
     pub async fn ask<R: StateRequest>(
         &self,
         image: &Image,
@@ -74,7 +75,7 @@ impl Persister {
         self.ask_broker(image, share_coordinator_of(image, key)?, request).await
     }
 
-    /// Asks a broker about share partitions that it coordinates; `None` if it does not answer.
+    /// Sends a request to the coordinator on `broker`. Returns `None` if there is no response.
     pub async fn ask_broker<R: StateRequest>(
         &self,
         image: &Image,
@@ -82,7 +83,7 @@ impl Persister {
         request: R,
     ) -> Option<R::Response> {
         if broker == self.brokers.node_id {
-            return Some(request.serve(&self.here, image).await);
+            return Some(request.serve(&self.local, image).await);
         }
         self.brokers.ask(image, broker, request).await
     }

@@ -1,5 +1,5 @@
-//! What leaders and the group coordinator ask about share partitions. Each partition is answered
-//! for itself.
+//! Handlers for share state requests from partition leaders and the group coordinator. Each
+//! partition gets its own result.
 
 use std::future::Future;
 
@@ -18,11 +18,11 @@ use futures::future::join_all;
 
 use super::ShareCoordinator;
 
-/// Why a partition is refused, with what the log of whoever asks should say.
-type Refusal = (ErrorCode, Option<String>);
+/// A partition's error code and message.
+type PartitionError = (ErrorCode, Option<String>);
 
 impl ShareCoordinator {
-    /// InitializeShareGroupState.
+    /// Handles InitializeShareGroupState.
     pub async fn initialize(
         &self,
         image: &Image,
@@ -31,8 +31,8 @@ impl ShareCoordinator {
         use initialize_share_group_state::{InitializeStateResult, PartitionData, PartitionResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, asked: PartitionData| async move {
-            let PartitionData { state_epoch, start_offset, .. } = asked;
+        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
+            let PartitionData { state_epoch, start_offset, .. } = data;
             let changed = self.change(image, &key, |core, now_ms, records| {
                 core.initialize(&key, state_epoch, start_offset, now_ms, records)
             });
@@ -44,7 +44,7 @@ impl ShareCoordinator {
         InitializeShareGroupStateResponse { results: results.map(result).collect() }
     }
 
-    /// ReadShareGroupState.
+    /// Handles ReadShareGroupState.
     pub async fn read(
         &self,
         image: &Image,
@@ -53,9 +53,9 @@ impl ShareCoordinator {
         use read_share_group_state::{PartitionData, PartitionResult, ReadStateResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, asked: PartitionData| async move {
+        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
             let read = self.change(image, &key, |core, _, records| {
-                core.read(&key, asked.leader_epoch, records)
+                core.read(&key, data.leader_epoch, records)
             });
             let partition = key.partition;
             match read.await {
@@ -76,7 +76,7 @@ impl ShareCoordinator {
         ReadShareGroupStateResponse { results: results.map(result).collect() }
     }
 
-    /// WriteShareGroupState.
+    /// Handles WriteShareGroupState.
     pub async fn write(
         &self,
         image: &Image,
@@ -85,13 +85,13 @@ impl ShareCoordinator {
         use write_share_group_state::{PartitionData, PartitionResult, WriteStateResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, asked: PartitionData| async move {
+        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
             let update = StateUpdate {
-                state_epoch: asked.state_epoch,
-                leader_epoch: asked.leader_epoch,
-                start_offset: asked.start_offset,
-                delivery_complete_count: asked.delivery_complete_count,
-                batches: asked.state_batches.iter().map(known_batch).collect(),
+                state_epoch: data.state_epoch,
+                leader_epoch: data.leader_epoch,
+                start_offset: data.start_offset,
+                delivery_complete_count: data.delivery_complete_count,
+                batches: data.state_batches.iter().map(request_batch).collect(),
             };
             let changed = self.change(image, &key, |core, now_ms, records| {
                 core.write(&key, update, now_ms, records)
@@ -107,7 +107,7 @@ impl ShareCoordinator {
         WriteShareGroupStateResponse { results: results.map(result).collect() }
     }
 
-    /// DeleteShareGroupState.
+    /// Handles DeleteShareGroupState.
     pub async fn delete(
         &self,
         image: &Image,
@@ -126,7 +126,7 @@ impl ShareCoordinator {
         DeleteShareGroupStateResponse { results: results.map(result).collect() }
     }
 
-    /// ReadShareGroupStateSummary.
+    /// Handles ReadShareGroupStateSummary.
     pub async fn summary(
         &self,
         image: &Image,
@@ -164,7 +164,7 @@ impl ShareCoordinator {
         image: &Image,
         key: &ShareKey,
         run: impl FnOnce(&mut Coordinator, i64, &mut Vec<Record>) -> Result<T, StateError>,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, PartitionError> {
         let shard = self.shard_of(image, key).map_err(|code| (code, None))?;
         if key.partition < 0 {
             return Err((ErrorCode::INVALID_REQUEST, None));
@@ -173,14 +173,14 @@ impl ShareCoordinator {
         if topic.and_then(|topic| topic.partition(key.partition)).is_none() {
             return Err((ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
         }
-        let answer = shard.change(run).await.map_err(|code| (code, None))?;
-        answer.map_err(|error| (error.code(), Some(error.to_string())))
+        let result = shard.change(run).await.map_err(|code| (code, None))?;
+        result.map_err(|error| (error.code(), Some(error.to_string())))
     }
 }
 
-/// Runs something for each partition of a request. One without a group, or with a topic without
-/// partitions, is about nothing.
-async fn each<P: Numbered, R, F: Future<Output = R>>(
+/// Calls `run` for each partition of a request. Returns no results if the group id is empty or a
+/// topic has no partitions.
+async fn each<P: HasPartition, R, F: Future<Output = R>>(
     group_id: &str,
     topics: impl Iterator<Item = (Uuid, Vec<P>)>,
     run: impl Fn(ShareKey, P) -> F,
@@ -191,23 +191,23 @@ async fn each<P: Numbered, R, F: Future<Output = R>>(
     }
     let mut results = Vec::with_capacity(topics.len());
     for (topic_id, partitions) in topics {
-        let answers = partitions.into_iter().map(|asked| {
-            let (group_id, partition) = (group_id.to_owned(), asked.number());
-            run(ShareKey { group_id, topic_id, partition }, asked)
+        let responses = partitions.into_iter().map(|data| {
+            let (group_id, partition) = (group_id.to_owned(), data.number());
+            run(ShareKey { group_id, topic_id, partition }, data)
         });
-        results.push((topic_id, join_all(answers).await));
+        results.push((topic_id, join_all(responses).await));
     }
     results
 }
 
-/// Names a partition.
-trait Numbered {
+/// Request data with a partition index.
+trait HasPartition {
     fn number(&self) -> i32;
 }
 
 macro_rules! numbered {
     ($($api:ident),*) => {$(
-        impl Numbered for $api::PartitionData {
+        impl HasPartition for $api::PartitionData {
             fn number(&self) -> i32 {
                 self.partition
             }
@@ -223,7 +223,7 @@ numbered!(
     write_share_group_state
 );
 
-fn outcome(changed: Result<(), Refusal>) -> Refusal {
+fn outcome(changed: Result<(), PartitionError>) -> PartitionError {
     changed.err().unwrap_or((ErrorCode::NONE, None))
 }
 
@@ -232,7 +232,7 @@ fn response_batch(batch: StateBatch) -> read_share_group_state::StateBatch {
     read_share_group_state::StateBatch { first_offset, last_offset, delivery_state, delivery_count }
 }
 
-fn known_batch(batch: &write_share_group_state::StateBatch) -> StateBatch {
+fn request_batch(batch: &write_share_group_state::StateBatch) -> StateBatch {
     let write_share_group_state::StateBatch {
         first_offset,
         last_offset,

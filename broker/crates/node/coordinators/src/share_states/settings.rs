@@ -1,4 +1,4 @@
-//! What an operator can set about the state of share partitions and their topic.
+//! Configs of the share coordinator and its topic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,15 +9,15 @@ use barnabas_shares::Config;
 use crate::LogSettings;
 use crate::properties::Properties;
 
-/// Replicas of the topic. Who runs fewer brokers than the default has said so for the topic of
-/// groups already, which has the same default.
+/// Falls back to the factor of the offsets topic, which has the same default and which small
+/// clusters already lower.
 const REPLICATION_FACTOR: &str = "share.coordinator.state.topic.replication.factor";
 const GROUPS_REPLICATION_FACTOR: &str = "offsets.topic.replication.factor";
 
-/// Configs of share coordinators, and those of the topic that keeps their state. None is dynamic.
+/// Static broker configs for the share coordinator and `__share_group_state`.
 #[derive(Clone, Copy, Debug)]
 pub struct ShareSettings {
-    /// What the core obeys.
+    /// The state machine's configs.
     pub core: Config,
     /// `share.coordinator.write.timeout.ms`, `share.coordinator.load.buffer.size` and
     /// `share.coordinator.state.topic.compression.codec`.
@@ -36,7 +36,7 @@ pub struct ShareSettings {
 }
 
 impl ShareSettings {
-    /// The settings that a properties file makes. Its values were checked when it was read.
+    /// Reads the settings from validated broker properties.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
         let file = Properties::new(properties);
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_are_kafkas_and_the_file_decides() {
+    fn properties_override_kafka_defaults() {
         let settings = |file: &[(&str, &str)]| {
             let text = |text: &str| text.to_owned();
             let file: BTreeMap<String, String> =
@@ -92,6 +92,6 @@ mod tests {
             ("offsets.topic.replication.factor", "1"),
         ]);
         assert_eq!((set.core.updates_per_snapshot, set.log.codec), (7, Codec::Snappy));
-        assert_eq!(set.topic_replication_factor, 1, "as many as groups have");
+        assert_eq!(set.topic_replication_factor, 1, "inherited from the offsets topic");
     }
 }

@@ -1,4 +1,4 @@
-//! The state of share partitions as what a shard keeps.
+//! Runs the share coordinator as a shard's state machine.
 
 use std::convert::Infallible;
 
@@ -12,8 +12,8 @@ impl Core for Coordinator {
     type Config = Config;
     type Step = Vec<Record>;
     type Reply = Infallible;
-    /// How many records cannot be read.
-    type Notes = u64;
+    /// The number of unreadable records.
+    type ReplayStats = u64;
 
     fn new(config: &Config) -> Self {
         Self::new(*config)
@@ -21,14 +21,14 @@ impl Core for Coordinator {
 
     fn replay(&mut self, record: LogRecord, unreadable: &mut u64) {
         if let Err(error) = self.replay(record.offset, record.key, record.value) {
-            tracing::debug!(%error, "a record of a share partition is left out");
+            tracing::debug!(%error, "skipping an unreadable share state record");
             *unreadable += 1;
         }
     }
 
     fn loaded(&mut self, unreadable: u64, now_ms: i64, _: &mut Vec<Record>) {
         if unreadable > 0 {
-            tracing::warn!(unreadable, "skipped records of share partitions that cannot be read");
+            tracing::warn!(unreadable, "skipped unreadable share state records");
         }
         self.loaded(now_ms);
     }

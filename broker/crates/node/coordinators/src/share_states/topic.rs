@@ -1,5 +1,4 @@
-//! The topic that keeps the state of share partitions, made when it is first needed, and which of
-//! its partitions has which state.
+//! The definition of `__share_group_state`, which is created on demand, and its partitioning.
 
 use barnabas_groups::Placement;
 use barnabas_metadata::Image;
@@ -8,10 +7,10 @@ use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::ShareSettings;
 
-/// Keeps the state of share partitions.
+/// The internal topic for share partition state.
 pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
-/// The topic, as it is to be made (`ShareCoordinatorService.shareGroupStateTopicConfigs`).
+/// The topic's creation request (`ShareCoordinatorService.shareGroupStateTopicConfigs`).
 pub(super) fn definition(settings: &ShareSettings) -> CreatableTopic {
     let config = |name: &str, value: String| CreatableTopicConfig {
         name: name.to_owned(),
@@ -23,8 +22,8 @@ pub(super) fn definition(settings: &ShareSettings) -> CreatableTopic {
         replication_factor: settings.topic_replication_factor,
         assignments: Vec::new(),
         configs: vec![
-            // Old records are deleted when later ones say the same, and never for another reason:
-            // `log.retention.bytes` of the brokers would delete what groups have consumed.
+            // Only the coordinator prunes records, once they are superseded. Retention is disabled
+            // because the broker's `log.retention.bytes` would delete live state.
             config("cleanup.policy", "delete".to_owned()),
             config("compression.type", "producer".to_owned()),
             config("min.insync.replicas", settings.topic_min_isr.to_string()),
@@ -59,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_default_of_the_brokers_deletes_state() {
+    fn retention_is_disabled() {
         let topic = definition(&ShareSettings::new(&BTreeMap::new()));
         for name in ["retention.bytes", "retention.ms"] {
             let config = topic.configs.iter().find(|config| config.name == name);

@@ -14,7 +14,7 @@ use crate::brokers::Brokers;
 /// Connections to one leader.
 const CONNECTIONS_MAX: usize = 8;
 
-/// The numbers of the requests without a response, by leader and connection.
+/// The sequence numbers of in-flight requests, by leader and connection.
 type Pending = BTreeMap<(i32, usize), BTreeSet<i64>>;
 
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(super) struct Channels {
     pending: Mutex<Pending>,
 }
 
-/// A connection that counts as busy until this is dropped.
+/// Marks a connection as busy until dropped.
 #[derive(Debug)]
 pub(super) struct Channel<'a> {
     pub(super) brokers: &'a Brokers,

@@ -1,7 +1,7 @@
-//! Requests that wait until a transaction is complete.
+//! Lets requests wait for a transaction to complete.
 //!
-//! A client that has committed begins its next transaction at once, while the markers of the last
-//! one are on their way. To refuse it would cost a pause, and a request more.
+//! A client starts its next transaction right after a commit, while the markers are still in
+//! flight. Rejecting it would cost a backoff and another request.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -11,13 +11,13 @@ use barnabas_runtime::Unpoisoned;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// Who waits, by transactional id.
+/// Waiters by transactional id.
 #[derive(Debug, Default)]
 pub(super) struct Completions(Mutex<Waiting>);
 
 type Waiting = BTreeMap<String, Vec<oneshot::Sender<()>>>;
 
-/// The end of a transaction, for one who waits for it.
+/// One waiter's registration.
 #[derive(Debug)]
 pub(super) struct Completion<'a> {
     completions: &'a Completions,
@@ -26,19 +26,19 @@ pub(super) struct Completion<'a> {
 }
 
 impl Completions {
-    /// The next end of a transaction. It may be over already: who asks has to look again before the
-    /// wait.
+    /// Registers for the next completion. The transaction may already be complete, so check again
+    /// before waiting.
     pub(super) fn next<'a>(&'a self, transactional_id: &'a str) -> Completion<'a> {
         let (sender, receiver) = oneshot::channel();
         self.waiting().entry(transactional_id.to_owned()).or_default().push(sender);
         Completion { completions: self, transactional_id, receiver }
     }
 
-    /// A transaction is complete: nobody waits for it any longer.
+    /// Wakes all waiters of a transactional id.
     pub(super) fn complete(&self, transactional_id: &str) {
         let waiting = self.waiting().remove(transactional_id);
         for sender in waiting.unwrap_or_default() {
-            // Who gave up does not take it.
+            // The waiter may have timed out.
             let _ = sender.send(());
         }
     }
@@ -49,7 +49,7 @@ impl Completions {
 }
 
 impl Completion<'_> {
-    /// Waits for the end, and no longer than that.
+    /// Waits for the completion for at most `limit`.
     pub(super) async fn within(&mut self, limit: Duration) {
         let _ = timeout(limit, &mut self.receiver).await;
     }
@@ -77,7 +77,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(3600);
 
     #[tokio::test]
-    async fn all_who_wait_for_a_transaction_are_woken_when_it_is_complete() {
+    async fn completion_wakes_all_waiters() {
         let completions = Completions::default();
         let (mut first, mut second) = (completions.next("a"), completions.next("a"));
         let mut other = completions.next("b");
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn who_gives_up_leaves_nothing_behind() {
+    fn dropped_waiter_is_removed() {
         let completions = Completions::default();
         let stays = completions.next("a");
         drop(completions.next("a"));

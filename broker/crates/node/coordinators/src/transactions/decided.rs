@@ -27,11 +27,11 @@ use crate::brokers::NoResponse;
 /// Backoff before markers that could not be written are retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Partitions, each with the id of a producer.
-type Endings = BTreeSet<(i64, TopicPartition)>;
+/// Pairs of producer id and partition.
+type ProducerPartitions = BTreeSet<(i64, TopicPartition)>;
 
 /// The result of a WriteTxnMarkers request.
-pub(super) type Outcome = Result<WriteTxnMarkersResponse, NoResponse>;
+pub(super) type MarkerResult = Result<WriteTxnMarkersResponse, NoResponse>;
 
 /// Claimed markers that go to one destination.
 struct Delivery {
@@ -44,7 +44,7 @@ struct Delivery {
 
 impl TransactionCoordinator {
     /// Starts to send the missing markers of the shards that have changed.
-    pub(super) fn end_decided(self: &Arc<Self>, images: &Images, changed: &BTreeSet<i32>) {
+    pub(super) fn send_pending_markers(self: &Arc<Self>, images: &Images, changed: &BTreeSet<i32>) {
         let shards = self.shards.all().into_iter();
         for shard in shards.filter(|shard| changed.contains(&shard.partition())) {
             let has_decided = shard.inspect(Coordinator::has_decided) == Some(true);
@@ -59,8 +59,8 @@ impl TransactionCoordinator {
         // Returns when the decisions are committed. Fails while the shard could not record a
         // completion, so that markers are not written again and again.
         let scanned = shard.change(|core, _, _| {
-            // A partition joins a transaction only if the coordinator knows it. So in an image that
-            // is read after the decision, a missing partition was deleted.
+            // A partition is added to a transaction only if it is in the coordinator's metadata. So
+            // a partition missing from an image read after the decision was deleted.
             let image = images();
             for (destination, markers) in destinations(&image, core.decided()) {
                 let route = Route { shard: shard.partition(), destination };
@@ -79,14 +79,14 @@ impl TransactionCoordinator {
                 self.in_flight.finish(delivery.route, &delivery.markers);
             }
         }
-        // A loading shard needs no retry: it counts as changed when it has loaded.
+        // A loading shard needs no retry: it is marked as changed once loaded.
         let is_due = scanned == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         if is_due {
             self.warn_of_shard(&shard);
             tokio::time::sleep(RETRY).await;
         }
         if self.in_flight.end_scan(shard.partition()) || is_due {
-            self.shards.look_again(shard.partition());
+            self.shards.mark_changed(shard.partition());
         }
     }
 
@@ -123,21 +123,21 @@ impl TransactionCoordinator {
             tokio::time::sleep(RETRY).await;
         }
         self.in_flight.finish(*route, &rest);
-        self.shards.look_again(route.shard);
+        self.shards.mark_changed(route.shard);
     }
 
-    async fn send(&self, leader: i32, delivery: &Delivery) -> Outcome {
+    async fn send(&self, leader: i32, delivery: &Delivery) -> MarkerResult {
         let sequence = self.next_sequence.fetch_add(1, Ordering::Relaxed);
         let request = request(delivery, sequence);
         if leader == self.coordinators.node_id {
             return Ok(self.write_markers(&delivery.image, request).await);
         }
         let channel = self.channels.take(leader, sequence);
-        channel.brokers.try_ask(&delivery.image, leader, request).await
+        channel.brokers.try_send(&delivery.image, leader, request).await
     }
 
-    /// Records that partitions have their markers, and releases these. Returns false, with the
-    /// markers still claimed, if the shard accepts no change.
+    /// Records written markers and releases their claims. Returns false, keeping the claims, if the
+    /// shard is not writable.
     async fn record(&self, shard: &Arc<TransactionShard>, done: &[Marker]) -> bool {
         let mut is_recorded = false;
         let recorded = shard.change(|core, now_ms, records| {
@@ -217,7 +217,7 @@ fn targets(image: &Image, marker: &Marker) -> Vec<MarkerTarget> {
 }
 
 /// Splits markers into those for the partitions in `done`, and the rest.
-fn split(markers: &[Marker], done: &Endings) -> (Vec<Marker>, Vec<Marker>) {
+fn split(markers: &[Marker], done: &ProducerPartitions) -> (Vec<Marker>, Vec<Marker>) {
     let select = |is_done: bool| {
         let selected = markers.iter().cloned().filter_map(|mut marker| {
             let producer_id = marker.producer_id;
@@ -230,8 +230,8 @@ fn split(markers: &[Marker], done: &Endings) -> (Vec<Marker>, Vec<Marker>) {
 }
 
 /// The partitions of a response that have the marker.
-fn written(response: &WriteTxnMarkersResponse) -> Endings {
-    let mut done = Endings::new();
+fn written(response: &WriteTxnMarkersResponse) -> ProducerPartitions {
+    let mut done = ProducerPartitions::new();
     for marker in &response.markers {
         for topic in &marker.topics {
             let has_ended = topic.partitions.iter().filter(|result| has_ended(result.error_code));

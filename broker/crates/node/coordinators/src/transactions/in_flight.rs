@@ -1,9 +1,9 @@
-//! The markers that this coordinator is sending, and the shards that it is scanning for more.
+//! Tracks in-flight markers and running shard scans.
 //!
 //! A producer that keeps its epoch (EndTxn before version 5) has identical markers for all its
 //! transactions. So a marker is claimed under the shard's lock when it is found, and released only
 //! after its response is recorded or can no longer arrive. Its transaction cannot complete in
-//! between, so the response cannot count for a later one.
+//! between, so the response cannot be attributed to a later transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -12,7 +12,7 @@ use barnabas_bugs::{Bug, is_seeded};
 use barnabas_runtime::Unpoisoned;
 use barnabas_transactions::{Marker, TopicPartition};
 
-/// Where a batch of markers comes from and goes to.
+/// The source shard and destination of a batch of markers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Route {
     pub(super) shard: i32,
@@ -30,22 +30,22 @@ pub(super) enum Destination {
 
 #[derive(Debug, Default)]
 pub(super) struct InFlight {
-    /// By producer id and partition, whichever broker leads it.
+    /// Claimed markers by producer id and partition, regardless of leader.
     markers: Mutex<BTreeSet<(i64, TopicPartition)>>,
     /// Replaces `markers` under [`Bug::CreditLateMarkers`].
     routes: Mutex<BTreeSet<Route>>,
-    /// By shard: whether it has changed again since the scan began.
+    /// For each shard being scanned, whether it has changed since the scan started.
     scans: Mutex<BTreeMap<i32, bool>>,
 }
 
 impl InFlight {
-    /// Begins to scan a shard. Returns false if a scan is running; that one is then due again.
+    /// Starts a scan. If a scan is already running, requests a rescan and returns false.
     pub(super) fn begin_scan(&self, shard: i32) -> bool {
         let mut scans = self.scans.lock().unpoisoned();
         !*scans.entry(shard).and_modify(|is_due| *is_due = true).or_insert(false)
     }
 
-    /// Ends a scan. Returns whether it is due again.
+    /// Finishes a scan and returns whether a rescan is needed.
     pub(super) fn end_scan(&self, shard: i32) -> bool {
         self.scans.lock().unpoisoned().remove(&shard).unwrap_or(false)
     }
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_has_one_scan_at_a_time_and_another_for_what_changed_meanwhile() {
+    fn change_during_scan_triggers_rescan() {
         let in_flight = InFlight::default();
         assert!(in_flight.begin_scan(1) && !in_flight.begin_scan(1) && in_flight.begin_scan(2));
         assert!(in_flight.end_scan(1));

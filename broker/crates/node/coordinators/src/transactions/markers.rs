@@ -1,4 +1,4 @@
-//! Markers in the partitions that this broker leads, as a coordinator has them written.
+//! Appends transaction markers to the partitions that this broker leads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,19 +21,19 @@ use super::TransactionCoordinator;
 use super::sequences::Sequence;
 use crate::OFFSETS_TOPIC;
 
-/// How long replicas may take to get a marker, ms (`request.timeout.ms`).
+/// The timeout for replicating a marker (`request.timeout.ms`).
 const REPLICATION_MAX_MS: i64 = 20_000;
-/// From this version of transactions on, each has an epoch of its own (KIP-890).
+/// The first transaction version that bumps the epoch for every transaction (KIP-890).
 const EPOCH_PER_TRANSACTION_SINCE: i8 = 2;
 
-/// The end of a producer's transaction.
+/// The contents of a marker to append.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ending {
+pub(super) struct MarkerSpec {
     pub(super) producer_id: i64,
     pub(super) producer_epoch: i16,
     pub(super) coordinator_epoch: i32,
     pub(super) is_committed: bool,
-    /// The version of transactions that the producer uses.
+    /// The producer's transaction version.
     pub(super) transaction_version: i8,
 }
 
@@ -100,7 +100,7 @@ impl TransactionCoordinator {
         known.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
         let replica = self.partitions.named(image, topic, partition);
         let replica = replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
-        let ending = Ending {
+        let spec = MarkerSpec {
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
             coordinator_epoch: marker.coordinator_epoch,
@@ -108,10 +108,10 @@ impl TransactionCoordinator {
             transaction_version: marker.transaction_version,
         };
         let waiting = if marker.sequence < 0 || is_seeded(Bug::AcceptRepeatedMarkers) {
-            self.end_if(&replica, ending, &|| true)?
+            self.append_marker_if(&replica, spec, &|| true)?
         } else {
             let target = targets.get(&replica.key).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
-            // Otherwise the retry may have gone to a broker that has led in between.
+            // Require continuous leadership, or the retry may have gone to an interim leader.
             let has_led = || replica.inspect(|core| core.leads_since(*target));
             if !has_led() {
                 return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -119,33 +119,32 @@ impl TransactionCoordinator {
             let (coordinator_epoch, number) = (marker.coordinator_epoch, marker.sequence);
             let key = (replica.key, marker.producer_id);
             let _admitted = self.sequences.admit(key, Sequence { coordinator_epoch, number })?;
-            self.end_if(&replica, ending, &has_led)?
+            self.append_marker_if(&replica, spec, &has_led)?
         };
         unreplicated.0.insert(replica.key, (replica, waiting));
         Ok(())
     }
 
-    /// Appends the marker that ends a transaction, if `condition` holds at that moment. Returns
-    /// what to wait for until it is replicated.
-    pub(super) fn end_if(
+    /// Appends a marker if `condition` holds at append time. Returns the replication to wait for.
+    pub(super) fn append_marker_if(
         &self,
         replica: &Replica,
-        ending: Ending,
+        spec: MarkerSpec,
         condition: &dyn Fn() -> bool,
     ) -> Result<WaitingProduce<PartitionKey>, ErrorCode> {
         let leader_epoch = replica.leading_epoch().ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let clock = self.partitions.clock().as_ref();
-        let has_next_epoch = ending.transaction_version >= EPOCH_PER_TRANSACTION_SINCE;
+        let has_next_epoch = spec.transaction_version >= EPOCH_PER_TRANSACTION_SINCE;
         let origin = if has_next_epoch { Origin::NextEpoch } else { Origin::Coordinator };
         let source = Source { origin, acks_all: true, leader_epoch: Some(leader_epoch.0) };
         let (topic, partition) = (replica.topic(), replica.key.partition);
-        let Ending { producer_id, is_committed, .. } = ending;
-        let marker = marker(ending, clock.wall_ms());
+        let MarkerSpec { producer_id, is_committed, .. } = spec;
+        let marker = marker(spec, clock.wall_ms());
         let appended =
             replica.append_if(&[marker], source, condition, clock, &self.partitions.waiters);
         let info = appended.map_err(|fault| {
             let error = fault.to_string();
-            tracing::warn!(topic, partition, producer_id, error, "cannot end a transaction");
+            tracing::warn!(topic, partition, producer_id, error, "failed to end a transaction");
             fault.code()
         })?;
         tracing::info!(topic, partition, producer_id, is_committed, "ended a transaction");
@@ -156,7 +155,7 @@ impl TransactionCoordinator {
         Ok(WaitingProduce { partition: replica.key, leader_epoch, required_offset: end_offset })
     }
 
-    /// Waits until replicas have the markers; returns the partitions for which that is not certain.
+    /// Waits for the markers to replicate. Returns the partitions for which that was not confirmed.
     async fn replicated(&self, unreplicated: Unreplicated) -> BTreeMap<PartitionKey, ErrorCode> {
         let (replicas, waiting): (Vec<_>, Vec<_>) = unreplicated.0.into_values().unzip();
         if waiting.is_empty() || is_seeded(Bug::MarkWithoutReplicas) {
@@ -177,8 +176,8 @@ impl TransactionCoordinator {
     }
 }
 
-fn marker(ending: Ending, now_ms: i64) -> EncodedBatch {
-    let Ending { producer_id, producer_epoch, coordinator_epoch, is_committed, .. } = ending;
+fn marker(spec: MarkerSpec, now_ms: i64) -> EncodedBatch {
+    let MarkerSpec { producer_id, producer_epoch, coordinator_epoch, is_committed, .. } = spec;
     let mut builder = BatchBuilder::new(BatchOptions {
         producer: ProducerFields { id: producer_id, epoch: producer_epoch, base_sequence: -1 },
         transactional: true,

@@ -7,13 +7,13 @@ use std::sync::Mutex;
 use barnabas_runtime::Unpoisoned;
 use barnabas_transactions::{Coordinator, Marker, TopicPartition};
 
-use super::decided::Outcome;
+use super::decided::MarkerResult;
 use super::in_flight::Destination;
 use super::{TransactionCoordinator, TransactionShard};
 
-/// Shorter delays are part of any fail-over and are not logged, ms.
+/// Shorter delays are normal during a failover and are not logged.
 const GRACE_MS: i64 = 15_000;
-/// The shortest time between two warnings about one destination, ms.
+/// Minimum interval between warnings about one destination.
 const INTERVAL_MS: i64 = 30_000;
 
 /// The monotonic time of the last warning about each destination.
@@ -26,7 +26,7 @@ impl TransactionCoordinator {
         &self,
         destination: Destination,
         unwritten: &[Marker],
-        outcome: &Outcome,
+        outcome: &MarkerResult,
     ) {
         let Some((marker, waited_ms)) = self.warning_due(destination, unwritten) else { return };
         let Some(first) = marker.partitions.first() else { return };
@@ -43,7 +43,7 @@ impl TransactionCoordinator {
             error,
             waited_ms,
             transactions = unwritten.len(),
-            "cannot write a transaction marker, and read_committed consumers wait for it; check \
+            "failed to write a transaction marker, which blocks read_committed consumers; check \
              the partition's leader and its in-sync replicas"
         );
     }
@@ -78,7 +78,7 @@ impl TransactionCoordinator {
 }
 
 impl Warnings {
-    /// Whether to warn of a marker that has waited so long. If so, the next interval begins.
+    /// Whether to warn about a marker delayed by `waited_ms`. If so, starts the next interval.
     fn is_due(&self, destination: Destination, waited_ms: i64, now_ms: i64) -> bool {
         if waited_ms < GRACE_MS {
             return false;
@@ -93,7 +93,7 @@ impl Warnings {
 }
 
 /// Why a partition did not get the marker of a producer.
-fn cause(outcome: &Outcome, producer_id: i64, partition: &TopicPartition) -> String {
+fn cause(outcome: &MarkerResult, producer_id: i64, partition: &TopicPartition) -> String {
     let response = match outcome {
         Ok(response) => response,
         Err(error) => return error.to_string(),
@@ -136,7 +136,7 @@ mod tests {
         ];
         let topics = vec![WritableTxnMarkerTopicResult { name: "t".into(), partitions }];
         let markers = vec![WritableTxnMarkerResult { producer_id: 7, topics }];
-        let outcome: Outcome = Ok(WriteTxnMarkersResponse { markers });
+        let outcome: MarkerResult = Ok(WriteTxnMarkersResponse { markers });
         let partition = TopicPartition { topic: "t".into(), partition: 1 };
         assert_eq!(cause(&outcome, 7, &partition), error_code.to_string());
         assert_eq!(cause(&outcome, 8, &partition), "the response omits the partition");

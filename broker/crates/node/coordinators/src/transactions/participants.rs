@@ -1,5 +1,5 @@
-//! Partitions join a transaction: because its client says so, or because they are about to get its
-//! first records (`AddPartitionsToTxnManager`).
+//! Adds partitions to transactions or verifies them, on a client's request or before their first
+//! transactional append (`AddPartitionsToTxnManager`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,26 +18,27 @@ use super::{
     TRANSACTIONS_TOPIC, TransactionCoordinator, TransactionShard, transaction_partition_for,
 };
 
-/// What a leader asks of the coordinator before it appends the first records of a transaction. The
-/// version of the client's request decides (`TransactionSupportedOperation`).
+/// The coordinator operation that a leader performs before a transaction's first append. Depends on
+/// the client's request version (`TransactionSupportedOperation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Joining {
-    /// The client has added the partition. It does not know TRANSACTION_ABORTABLE.
+    /// Verify that the client added the partition. The client does not support
+    /// TRANSACTION_ABORTABLE.
     Verify,
-    /// The client has added the partition.
+    /// Verify that the client added the partition, and return TRANSACTION_ABORTABLE if not.
     VerifyOrAbort,
-    /// The partition is to be added (KIP-890).
+    /// Add the partition on the client's behalf (KIP-890).
     Add,
 }
 
 impl Joining {
-    /// Of the client of a Produce request.
+    /// The operation for a Produce version.
     #[must_use]
     pub fn of_produce(version: i16) -> Self {
         Self::since(version, 11, 12)
     }
 
-    /// Of the client of a TxnOffsetCommit request.
+    /// The operation for a TxnOffsetCommit version.
     #[must_use]
     pub fn of_offset_commit(version: i16) -> Self {
         Self::since(version, 4, 5)
@@ -55,15 +56,15 @@ impl Joining {
 }
 
 impl TransactionCoordinator {
-    /// Whether the coordinator has to be asked.
+    /// Whether the operation needs a request to the coordinator.
     #[must_use]
-    pub fn verifies(&self, joining: Joining) -> bool {
+    pub fn verifies(&self, operation: Joining) -> bool {
         let verifies = self.verifies.load(Ordering::Relaxed) && !is_seeded(Bug::SkipVerification);
-        joining == Joining::Add || verifies
+        operation == Joining::Add || verifies
     }
 
-    /// Asks the coordinator of a transaction, for partitions that this broker leads and that may
-    /// get its first records. Returns the errors of those that must not.
+    /// Adds or verifies locally led partitions before a transaction's first append. Returns the
+    /// errors of the rejected partitions.
     ///
     /// `images` returns the current metadata. If it shows that the coordinator's broker was fenced
     /// or replaced, the wait ends with NETWORK_EXCEPTION.
@@ -73,27 +74,27 @@ impl TransactionCoordinator {
         images: &(dyn Fn() -> Arc<Image> + Sync),
         (transactional_id, producer): (&str, Producer),
         partitions: &[TopicPartition],
-        joining: Joining,
+        operation: Joining,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let request = AddPartitionsToTxnTransaction {
             transactional_id: transactional_id.to_owned(),
             producer_id: producer.id,
             producer_epoch: producer.epoch,
-            verify_only: joining != Joining::Add,
+            verify_only: operation != Joining::Add,
             topics: topics(partitions),
         };
         let clock = self.partitions.clock();
         let retry_max_ms = i64::try_from(self.settings.retry_max.as_millis()).unwrap_or(i64::MAX);
         let retry_until_ms = clock.monotonic_ms().saturating_add(retry_max_ms);
         loop {
-            let mut refused = self.ask_coordinator(image, images, request.clone()).await;
-            // The markers of the transaction before are on their way. For the client, to send the
-            // records again would take longer.
-            let is_retriable = joining == Joining::Add
-                && refused.values().any(|error| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
+            let mut rejected = self.send_to_coordinator(image, images, request.clone()).await;
+            // The previous transaction's markers are in flight. Retrying here is faster than having
+            // the client resend the records.
+            let is_retriable = operation == Joining::Add
+                && rejected.values().any(|error| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
             if !is_retriable || clock.monotonic_ms() >= retry_until_ms {
-                refused.values_mut().for_each(|error| *error = client_error(*error, joining));
-                return refused;
+                rejected.values_mut().for_each(|error| *error = client_error(*error, operation));
+                return rejected;
             }
             tokio::time::sleep(self.settings.retry_backoff).await;
         }
@@ -153,7 +154,7 @@ impl TransactionCoordinator {
             let mut completion = self.completions.next(transactional_id);
             added = add().await;
             if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
-                // Others wait behind this request, so that it does not wait for long.
+                // Wait only briefly, because other requests are queued behind this one.
                 completion.within(self.settings.retry_backoff).await;
                 added = add().await;
             }
@@ -161,7 +162,7 @@ impl TransactionCoordinator {
         added.map(|()| BTreeSet::new())
     }
 
-    async fn ask_coordinator(
+    async fn send_to_coordinator(
         &self,
         image: &Image,
         images: &(dyn Fn() -> Arc<Image> + Sync),
@@ -173,11 +174,11 @@ impl TransactionCoordinator {
             .map(|partition| partition.leader)
             .filter(|leader| *leader >= 0);
         let Some(leader) = leader else {
-            return refused(&transaction.topics, ErrorCode::COORDINATOR_NOT_AVAILABLE);
+            return rejected(&transaction.topics, ErrorCode::COORDINATOR_NOT_AVAILABLE);
         };
         if leader == self.coordinators.node_id {
-            let answer = self.add_partitions(image, transaction, TransactionVersion::V2).await;
-            return errors(answer);
+            let outcome = self.add_partitions(image, transaction, TransactionVersion::V2).await;
+            return errors(outcome);
         }
         let topics = transaction.topics.clone();
         let request =
@@ -188,16 +189,16 @@ impl TransactionCoordinator {
             response = self.coordinators.ask(image, leader, request) => response,
         };
         let Some(mut response) = response else {
-            return refused(&topics, ErrorCode::NETWORK_EXCEPTION);
+            return rejected(&topics, ErrorCode::NETWORK_EXCEPTION);
         };
         match (response.error_code, response.results_by_transaction.pop()) {
-            (ErrorCode::NONE, Some(answer)) => errors(answer),
-            // This broker may not ask: nothing that the client repeats can succeed.
+            (ErrorCode::NONE, Some(outcome)) => errors(outcome),
+            // This broker is not authorized, so a client retry cannot succeed.
             (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, _) => {
-                refused(&topics, ErrorCode::INVALID_TXN_STATE)
+                rejected(&topics, ErrorCode::INVALID_TXN_STATE)
             }
-            (ErrorCode::NONE, None) => refused(&topics, ErrorCode::UNKNOWN_SERVER_ERROR),
-            (error, _) => refused(&topics, error),
+            (ErrorCode::NONE, None) => rejected(&topics, ErrorCode::UNKNOWN_SERVER_ERROR),
+            (error, _) => rejected(&topics, error),
         }
     }
 }
@@ -214,11 +215,11 @@ async fn add(
     added.await?.map_err(TransactionError::code)
 }
 
-/// The code that the client of a leader gets for the coordinator's error.
-fn client_error(error: ErrorCode, joining: Joining) -> ErrorCode {
+/// Maps the coordinator's error to the code for the client.
+fn client_error(error: ErrorCode, operation: Joining) -> ErrorCode {
     match error {
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
-        ErrorCode::TRANSACTION_ABORTABLE if joining == Joining::Verify => {
+        ErrorCode::TRANSACTION_ABORTABLE if operation == Joining::Verify => {
             ErrorCode::INVALID_TXN_STATE
         }
         error => error,
@@ -237,7 +238,7 @@ fn topics(partitions: &[TopicPartition]) -> Vec<AddPartitionsToTxnTopic> {
     topics.into_iter().map(topic).collect()
 }
 
-fn refused(
+fn rejected(
     topics: &[AddPartitionsToTxnTopic],
     error: ErrorCode,
 ) -> BTreeMap<TopicPartition, ErrorCode> {
@@ -251,10 +252,10 @@ fn refused(
     partitions.map(|partition| (partition, error)).collect()
 }
 
-/// The partitions that were refused.
-fn errors(answer: AddPartitionsToTxnResult) -> BTreeMap<TopicPartition, ErrorCode> {
+/// The errors of the rejected partitions.
+fn errors(outcome: AddPartitionsToTxnResult) -> BTreeMap<TopicPartition, ErrorCode> {
     let mut errors = BTreeMap::new();
-    for topic in answer.topic_results {
+    for topic in outcome.topic_results {
         for result in topic.results_by_partition {
             if result.partition_error_code != ErrorCode::NONE {
                 let (topic, partition) = (topic.name.clone(), result.partition_index);
@@ -270,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_are_asked_for_what_their_version_knows() {
+    fn operation_and_errors_depend_on_client_version() {
         use Joining::{Add, Verify, VerifyOrAbort};
         let produce = [3, 10, 11, 12, 13].map(Joining::of_produce);
         assert_eq!(produce, [Verify, Verify, VerifyOrAbort, Add, Add]);

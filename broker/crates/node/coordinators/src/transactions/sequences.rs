@@ -13,7 +13,7 @@ use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ErrorCode;
 
-/// The leader remembers at least this many pairs of partition and producer, and at most twice that.
+/// The leader retains at least this many (partition, producer) entries, and at most twice as many.
 const GENERATION_MAX: usize = 50_000;
 
 /// A partition and a producer id.

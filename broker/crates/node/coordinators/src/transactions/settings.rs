@@ -1,4 +1,4 @@
-//! What an operator can set about transactions and their topic.
+//! Configs of the transaction coordinator and its topic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,18 +9,17 @@ use barnabas_transactions::Config;
 use crate::LogSettings;
 use crate::properties::Properties;
 
-/// Replicas of the topic. Who runs fewer brokers than the default has said so for the topic of
-/// groups already, which has the same default.
+/// Falls back to the factor of the offsets topic, which has the same default and which small
+/// clusters already lower.
 const REPLICATION_FACTOR: &str = "transaction.state.log.replication.factor";
 const GROUPS_REPLICATION_FACTOR: &str = "offsets.topic.replication.factor";
 
-/// Transaction configs of the broker, and those of the topic that keeps the transactional ids. None
-/// is dynamic.
+/// Static broker configs for transactions and `__transaction_state`.
 #[derive(Clone, Copy, Debug)]
 pub struct TransactionSettings {
-    /// What the core obeys.
+    /// The state machine's configs.
     pub core: Config,
-    /// `transaction.state.log.load.buffer.size`; the rest is that of groups.
+    /// `transaction.state.log.load.buffer.size`, and the group coordinator's commit timeout.
     pub log: LogSettings,
     /// `transaction.state.log.num.partitions`.
     pub topic_partitions: i32,
@@ -37,7 +36,7 @@ pub struct TransactionSettings {
 }
 
 impl TransactionSettings {
-    /// The settings that a properties file makes. Its values were checked when it was read.
+    /// Reads the settings from validated broker properties.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>, groups: LogSettings) -> Self {
         let file = Properties::new(properties);
@@ -71,7 +70,7 @@ mod tests {
     use crate::GroupSettings;
 
     #[test]
-    fn defaults_are_kafkas_and_the_file_decides() {
+    fn properties_override_kafka_defaults() {
         let settings = |file: &[(&str, &str)]| {
             let text = |text: &str| text.to_owned();
             let file: BTreeMap<String, String> =
@@ -90,7 +89,7 @@ mod tests {
             ("offsets.topic.replication.factor", "2"),
         ]);
         assert_eq!((set.core.max_timeout_ms, set.topic_replication_factor), (5_000, 1));
-        let alone = settings(&[("offsets.topic.replication.factor", "1")]);
-        assert_eq!(alone.topic_replication_factor, 1, "as many as groups have");
+        let run_internal = settings(&[("offsets.topic.replication.factor", "1")]);
+        assert_eq!(run_internal.topic_replication_factor, 1, "inherited from the offsets topic");
     }
 }

@@ -1,4 +1,4 @@
-//! Transactions as the state that a shard keeps.
+//! Runs the transaction coordinator as a shard's state machine.
 
 use std::convert::Infallible;
 
@@ -6,7 +6,7 @@ use barnabas_transactions::{Config, Coordinator, Record};
 
 use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
 
-/// Transactional ids in a warning.
+/// Maximum number of transactional ids listed in a warning.
 const SHOWN: usize = 10;
 
 impl Core for Coordinator {
@@ -16,8 +16,8 @@ impl Core for Coordinator {
     type Config = Config;
     type Step = Vec<Record>;
     type Reply = Infallible;
-    /// How many records cannot be read.
-    type Notes = u64;
+    /// The number of unreadable records.
+    type ReplayStats = u64;
 
     fn new(config: &Config) -> Self {
         Self::new(*config)
@@ -25,21 +25,21 @@ impl Core for Coordinator {
 
     fn replay(&mut self, record: LogRecord, unreadable: &mut u64) {
         if let Err(error) = self.replay(&record.key, record.value) {
-            tracing::debug!(%error, "a record of a transaction is left out");
+            tracing::debug!(%error, "skipping an unreadable transaction record");
             *unreadable += 1;
         }
     }
 
     fn loaded(&mut self, unreadable: u64, _: i64, _: &mut Vec<Record>) {
         if unreadable > 0 {
-            tracing::warn!(unreadable, "skipped records of transactions that cannot be read");
+            tracing::warn!(unreadable, "skipped unreadable transaction records");
         }
         let ids: Vec<&str> = self.endless().take(SHOWN).collect();
         if !ids.is_empty() {
             tracing::warn!(
                 ?ids,
-                "transactions with two phases (KIP-939) stay open, and read_committed consumers \
-                 wait for them: end them in Apache Kafka"
+                "two-phase commit transactions (KIP-939) remain open and block read_committed \
+                 consumers; commit or abort them in Apache Kafka"
             );
         }
     }

@@ -1,5 +1,4 @@
-//! The topic that keeps transactional ids, made when it is first needed, and which of its
-//! partitions has which id.
+//! The definition of `__transaction_state`, which is created on demand, and its partitioning.
 
 use barnabas_groups::Placement;
 use barnabas_metadata::Image;
@@ -7,10 +6,10 @@ use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::TransactionSettings;
 
-/// Keeps the transactional ids and their transactions.
+/// The internal topic for transaction state.
 pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// The topic, as it is to be made (`TransactionStateManager.transactionTopicConfigs`).
+/// The topic's creation request (`TransactionStateManager.transactionTopicConfigs`).
 pub(super) fn definition(settings: &TransactionSettings) -> CreatableTopic {
     let config = |name: &str, value: String| CreatableTopicConfig {
         name: name.to_owned(),
@@ -31,8 +30,8 @@ pub(super) fn definition(settings: &TransactionSettings) -> CreatableTopic {
     }
 }
 
-/// The partition of `__transaction_state` that a transactional id belongs to, if there is such a
-/// topic. Transactional ids were never placed in another way than by Apache Kafka.
+/// The `__transaction_state` partition of a transactional id, if the topic exists. Unlike groups,
+/// transactional ids have always used Apache Kafka's placement.
 #[must_use]
 pub fn transaction_partition_for(image: &Image, transactional_id: &str) -> Option<i32> {
     let topic = image.topics.by_name(TRANSACTIONS_TOPIC)?;

@@ -17,15 +17,15 @@ use barnabas_transactions::State;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 
-use super::markers::Ending;
+use super::markers::MarkerSpec;
 use super::{TRANSACTIONS_TOPIC, TransactionCoordinator};
 
 /// A partition, a producer id and the first offset of its transaction.
 type Key = (PartitionKey, i64, i64);
 
-/// What a leader remembers from one check to the next.
+/// State carried between hanging transaction checks.
 #[derive(Debug, Default)]
-pub struct Suspects {
+pub struct HangingCandidates {
     /// When this leader first saw each transaction open, on the monotonic clock.
     first_seen_ms: BTreeMap<Key, i64>,
     /// Unknown to all coordinators at the last check. Two consecutive checks have to agree.
@@ -36,15 +36,20 @@ pub struct Suspects {
 struct Overdue {
     replica: Arc<Replica>,
     open: OpenTransaction,
-    /// Read before the coordinators are asked.
+    /// Read before the coordinators are queried.
     producer: ProducerEntry,
 }
 
 impl TransactionCoordinator {
     /// Runs one check for hanging transactions. `now_ms` is monotonic.
-    pub async fn end_unknown(&self, image: &Image, suspects: &mut Suspects, now_ms: i64) {
-        let before = std::mem::take(&mut suspects.unknown);
-        let mut overdue = self.overdue(&mut suspects.first_seen_ms, now_ms);
+    pub async fn end_unknown(
+        &self,
+        image: &Image,
+        candidates: &mut HangingCandidates,
+        now_ms: i64,
+    ) {
+        let before = std::mem::take(&mut candidates.unknown);
+        let mut overdue = self.overdue(&mut candidates.first_seen_ms, now_ms);
         if overdue.is_empty() {
             return;
         }
@@ -68,7 +73,7 @@ impl TransactionCoordinator {
             if before.contains(&key) {
                 self.abort(&overdue);
             }
-            suspects.unknown.insert(key);
+            candidates.unknown.insert(key);
         }
     }
 
@@ -101,7 +106,7 @@ impl TransactionCoordinator {
 
     fn abort(&self, Overdue { replica, open, producer }: &Overdue) {
         let OpenTransaction { producer_id, first_offset, .. } = *open;
-        let ending = Ending {
+        let spec = MarkerSpec {
             producer_id,
             producer_epoch: producer.producer_epoch,
             coordinator_epoch: producer.coordinator_epoch.max(0),
@@ -114,30 +119,32 @@ impl TransactionCoordinator {
                 now == *producer || (ignores_appends && now.txn_first_offset == Some(first_offset))
             })
         };
-        // `end_if` logs a failure, and the next check tries again.
-        if self.end_if(replica, ending, &is_unchanged).is_ok() {
+        // `append_marker_if` logs a failure, and the next check tries again.
+        if self.append_marker_if(replica, spec, &is_unchanged).is_ok() {
             let (topic, partition) = (replica.topic(), replica.key.partition);
             tracing::warn!(
                 topic,
                 partition,
                 producer_id,
                 first_offset,
-                "aborted a hanging transaction that no coordinator knows"
+                "aborted a hanging transaction unknown to all coordinators"
             );
         }
     }
 
-    /// Returns those of the producers that have an open transaction at their coordinator.
+    /// Returns the `producers` that have an open transaction at their coordinator.
     ///
     /// # Errors
-    /// The id of a coordinator that did not respond for all of its partitions; -1 if a partition
-    /// has no leader.
+    ///
+    /// Fails with the id of a coordinator that did not respond for all its partitions, or -1 if a
+    /// partition has no leader.
     async fn producers_in_transaction(
         &self,
         image: &Image,
         producers: BTreeSet<i64>,
     ) -> Result<BTreeSet<i64>, i32> {
-        // A broker that verified a transaction, or took over from one that did, knows the topic.
+        // Any broker that verified a transaction, and any later leader, has the topic in its
+        // metadata.
         let Some(topic) = image.topics.by_name(TRANSACTIONS_TOPIC) else {
             return Ok(BTreeSet::new());
         };
