@@ -1,4 +1,4 @@
-//! Who gets in, and who is slowed down.
+//! Authentication and throttling metrics.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -9,7 +9,7 @@ use prometheus::{IntCounterVec, Opts, Registry};
 
 use crate::register::register;
 
-/// Users with series of their own; those above share one with an empty name.
+/// Maximum number of per-user series. Further users share a series with an empty name.
 const USERS_MAX: usize = 1_000;
 
 /// Counters of authentications and quotas.
@@ -30,30 +30,30 @@ impl AccessMetrics {
         Self {
             accepted: counter(
                 "socket_server_metrics_successful_authentication",
-                "Clients that have authenticated by SASL.",
+                "Successful SASL authentications.",
                 "listener",
             ),
             denied: counter(
                 "socket_server_metrics_failed_authentication",
-                "Clients whose authentication by SASL has failed.",
+                "Failed SASL authentications.",
                 "listener",
             ),
             throttled: counter(
                 "request_throttle_time_ms",
-                "Time for which quotas have kept the clients of a user waiting, ms.",
+                "Total quota throttle time per user, ms.",
                 "user",
             ),
             users: Mutex::default(),
         }
     }
 
-    /// A client has proved who it is, or has not.
+    /// Records a successful or failed authentication.
     pub fn authenticated(&self, listener: &str, is_accepted: bool) {
         let counter = if is_accepted { &self.accepted } else { &self.denied };
         counter.with_label_values(&[listener]).inc();
     }
 
-    /// A client of the user has to wait for so long.
+    /// Records throttle time for a user.
     pub fn throttled(&self, user: &str, time: Duration) {
         let mut users = self.users.lock().unpoisoned();
         if !users.contains(user) && users.len() < USERS_MAX {

@@ -1,4 +1,4 @@
-//! `kafka_brokers` and `kafka_broker_info`, as kafka_exporter has them.
+//! `kafka_brokers` and `kafka_broker_info`, compatible with kafka_exporter.
 
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +11,7 @@ use prometheus::proto::MetricFamily;
 use crate::register::register;
 use crate::series::{describe, gauges};
 
-/// Name and help of the number of brokers.
+/// Name and help of the broker count gauge.
 const COUNT: (&str, &str) = ("kafka_brokers", "Unfenced brokers of the cluster.");
 
 /// Name and help of the gauge for each broker.
@@ -35,7 +35,7 @@ impl BrokerGauges {
         register(registry, families.map(|families| Self { families, brokers: Arc::default() }))
     }
 
-    /// Reports the brokers from now on, or no longer.
+    /// Reports the brokers in `image`, or stops reporting for `None`.
     pub(super) fn set(&self, image: Option<&Image>) {
         let brokers = image.map(|image| {
             let brokers = image.cluster.brokers().filter(|broker| !broker.fenced);

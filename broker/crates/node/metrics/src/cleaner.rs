@@ -4,10 +4,10 @@ use prometheus::{IntGauge, Opts, Registry};
 
 use crate::register::register;
 
-/// How compaction goes.
+/// Log compaction metrics.
 #[derive(Debug)]
 pub struct CleanerMetrics {
-    /// `max-dirty-percent`: the largest dirty share of a log that waits to be cleaned.
+    /// `max-dirty-percent`: the highest dirty ratio among logs awaiting cleaning.
     pub max_dirty_percent: IntGauge,
     /// `time-since-last-run-ms`.
     pub since_last_run_ms: IntGauge,
@@ -25,25 +25,28 @@ impl CleanerMetrics {
         Self {
             max_dirty_percent: gauge(
                 "logcleanermanager_max_dirty_percent",
-                "Largest share of a compacted log that was not cleaned, percent.",
+                "Highest dirty ratio of any compacted log, percent.",
             ),
             since_last_run_ms: gauge(
                 "logcleanermanager_time_since_last_run_ms",
-                "Time since it was last looked for logs to compact, ms.",
+                "Time since the last check for logs to compact, ms.",
             ),
             uncleanable: gauge(
                 "logcleanermanager_uncleanable_partitions_count",
-                "Partitions that cannot be compacted: the broker's log says why.",
+                "Partitions that cannot be compacted; see the broker log for the cause.",
             ),
-            clean_secs: gauge("logcleaner_max_clean_time_secs", "Length of the last cleaning, s."),
+            clean_secs: gauge(
+                "logcleaner_max_clean_time_secs",
+                "Duration of the last cleaning, s.",
+            ),
             recopy_percent: gauge(
                 "logcleaner_cleaner_recopy_percent",
-                "What the last cleaning left of a log, percent.",
+                "Share of the log retained by the last cleaning, percent.",
             ),
         }
     }
 
-    /// A log was cleaned.
+    /// Records a completed cleaning.
     pub fn cleaned(&self, seconds: i64, bytes_before: u64, bytes_after: u64) {
         self.clean_secs.set(seconds);
         let percent = u128::from(bytes_after) * 100 / u128::from(bytes_before.max(1));

@@ -1,15 +1,15 @@
-//! What the broker keeps for clients between their requests, and while they wait.
+//! Metrics for fetch sessions, producer state and delayed requests.
 
 use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
 
 use crate::register::register;
 
-/// Counts of what clients can make grow.
+/// Gauges of the broker state that grows with client activity.
 #[derive(Debug)]
 pub struct ClientMetrics {
     /// `NumIncrementalFetchSessions`.
     pub fetch_sessions: IntGauge,
-    /// `ProducerIdCount`: producers that partitions remember.
+    /// `ProducerIdCount`: producer state entries across all partitions.
     pub producers: IntGauge,
     waiting: IntGaugeVec,
 }
@@ -30,13 +30,13 @@ impl ClientMetrics {
             ),
             producers: gauge(
                 "replicamanager_produceridcount",
-                "Idempotent producers that are remembered, by partition.",
+                "Idempotent producer state entries across all partitions.",
             ),
             waiting: register(registry, IntGaugeVec::new(waiting, &["delayedOperation"])),
         }
     }
 
-    /// `PurgatorySize`: requests that wait now.
+    /// Sets `PurgatorySize`, the number of delayed requests.
     pub fn set_waiting(&self, fetches: i64, produces: i64) {
         self.waiting.with_label_values(&["Fetch"]).set(fetches);
         self.waiting.with_label_values(&["Produce"]).set(produces);

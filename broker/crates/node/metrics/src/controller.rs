@@ -1,4 +1,4 @@
-//! `kafka.controller`: what the node knows that leads the quorum.
+//! `kafka.controller` metrics.
 
 use barnabas_metadata::image::LeaderRecoveryState;
 use barnabas_metadata::record::MetadataRecord;
@@ -7,7 +7,7 @@ use prometheus::{IntCounter, IntGauge, Opts, Registry};
 use crate::quorum::QuorumMetrics;
 use crate::register::register;
 
-/// Metrics of the active controller, which writes them itself.
+/// Metrics updated by the active controller.
 #[derive(Clone, Debug)]
 pub struct ControllerMetrics {
     /// `ActiveControllerCount`: 1 on the node that leads the quorum.
@@ -17,7 +17,7 @@ pub struct ControllerMetrics {
     /// `ElectionFromEligibleLeaderReplicasPerSec`: leaders elected that were not in sync, and have
     /// all acknowledged records nevertheless (KIP-966).
     pub eligible_elections: IntCounter,
-    /// The quorum, also where another node is the active controller.
+    /// Quorum metrics, which nodes other than the active controller also report.
     pub quorum: QuorumMetrics,
 }
 
@@ -30,11 +30,11 @@ impl ControllerMetrics {
         );
         let unclean = opts(
             "controllerstats_uncleanleaderelections_total",
-            "Leaders that this controller elected though they may lack acknowledged records.",
+            "Unclean leader elections by this controller, which may lose acknowledged records.",
         );
         let eligible = opts(
             "controllerstats_electionfromeligibleleaderreplicas_total",
-            "Leaders that this controller elected from eligible replicas: they have every record.",
+            "Leader elections by this controller from eligible leader replicas (no data loss).",
         );
         Self {
             active: register(registry, IntGauge::with_opts(active)),
@@ -45,7 +45,7 @@ impl ControllerMetrics {
     }
 }
 
-/// How many of these records elect a leader that may lack acknowledged records.
+/// Counts the unclean leader elections in `records`.
 #[must_use]
 pub fn unclean_elections(records: &[MetadataRecord]) -> u64 {
     let recovering = LeaderRecoveryState::Recovering.value();
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_elections_that_may_lose_records_count() {
+    fn counts_only_unclean_elections() {
         let elected = |leader_recovery_state| {
             let change = PartitionChangeRecord { leader: 2, ..PartitionChangeRecord::default() };
             MetadataRecord::from(PartitionChangeRecord { leader_recovery_state, ..change })

@@ -1,6 +1,6 @@
 //! `kafka.server:type=group-coordinator-metrics`, `kafka.server:type=AddPartitionsToTxnManager` and
-//! `kafka.coordinator.group:type=GroupMetadataManager`. Apache Kafka does not count transactions:
-//! their names follow those of groups.
+//! `kafka.coordinator.group:type=GroupMetadataManager`. Apache Kafka has no transaction counts, so
+//! their names follow the group metrics.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -12,7 +12,7 @@ use crate::register::register;
 use crate::requests::BUCKETS_MS;
 use crate::shards::ShardGauges;
 
-/// The states of classic groups. Dead ones are not kept, but dashboards ask for them.
+/// The states of classic groups. `Dead` is always zero, but dashboards query it.
 const CLASSIC_STATES: [&str; 5] =
     ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"];
 
@@ -28,15 +28,15 @@ const TYPES: [(&str, &[&str]); 4] = [
 const TRANSACTION_STATES: [&str; 6] =
     ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
 
-/// The partition of a shard, and the epoch since which this broker leads it.
+/// A shard's partition index and leader epoch.
 pub type ShardEpoch = (i32, i32);
 
-/// What the shards of groups have together.
+/// Totals across all group shards.
 #[derive(Clone, Debug, Default)]
 pub struct GroupTotals {
-    /// How many groups there are, by type and state.
+    /// Group counts by type and state.
     pub groups: BTreeMap<(&'static str, &'static str), usize>,
-    /// How many committed offsets there are.
+    /// The number of committed offsets.
     pub offsets: usize,
     /// Rebalances of classic groups since each shard was loaded.
     pub classic_rebalances: BTreeMap<ShardEpoch, u64>,
@@ -46,20 +46,20 @@ pub struct GroupTotals {
     pub share_rebalances: BTreeMap<ShardEpoch, u64>,
     /// Rebalances of streams groups.
     pub streams_rebalances: BTreeMap<ShardEpoch, u64>,
-    /// Committed offsets.
+    /// Offset commits.
     pub offset_commits: BTreeMap<ShardEpoch, u64>,
 }
 
-/// What the shards of transactions have together.
+/// Totals across all transaction shards.
 #[derive(Clone, Debug, Default)]
 pub struct TransactionTotals {
-    /// How many transactional ids are in each state.
+    /// Transactional id counts by state.
     pub states: BTreeMap<&'static str, usize>,
-    /// Transactions aborted for their age since each shard was loaded.
+    /// Transaction timeouts since each shard was loaded.
     pub timed_out: BTreeMap<ShardEpoch, u64>,
 }
 
-/// What this broker coordinates.
+/// Metrics of the group, transaction and share coordinators.
 #[derive(Debug)]
 pub struct CoordinatorMetrics {
     /// `__consumer_offsets`.
@@ -104,11 +104,11 @@ impl CoordinatorMetrics {
         let verification = "kafka_server_addpartitionstotxnmanager_verification";
         let times = HistogramOpts::new(
             format!("{verification}timems"),
-            "Time until a coordinator has confirmed a transaction to a leader, ms.",
+            "Time to verify a transaction with its coordinator, ms.",
         );
         let failures = Opts::new(
             format!("{verification}failurerate_count"),
-            "Partitions that a coordinator did not confirm as part of a transaction.",
+            "Partitions that failed transaction verification.",
         );
         let counts = "server_group_coordinator_metrics";
         let sum = |name: &str, help: &str| Sum::new(registry, &format!("{counts}_{name}"), help);
@@ -143,7 +143,7 @@ impl CoordinatorMetrics {
             timed_out: Sum::new(
                 registry,
                 "server_transaction_coordinator_metrics_transaction_timeout_count",
-                "Transactions that were aborted because they were open for too long.",
+                "Transactions aborted on timeout.",
             ),
             verification_failures: register(registry, IntCounter::with_opts(failures)),
             verification_times: register(
@@ -154,9 +154,8 @@ impl CoordinatorMetrics {
         }
     }
 
-    /// Shows what there is now; returns how many groups that are. Two who read at the same time do
-    /// it one after the other: older numbers behind newer ones would look like a new beginning, and
-    /// count twice.
+    /// Updates the metrics from `read` and returns the number of groups. Calls are serialized,
+    /// because an out-of-order update would look like a counter reset and be counted twice.
     pub fn update(&self, read: impl FnOnce() -> (GroupTotals, TransactionTotals)) -> usize {
         let _reading = self.reading.lock().unpoisoned();
         let (groups, transactions) = read();
@@ -197,10 +196,10 @@ impl CoordinatorMetrics {
         self.timed_out.update(totals.timed_out);
     }
 
-    /// A coordinator has answered whether partitions are part of a transaction, after so long.
-    pub fn verified(&self, ms: i64, refused: usize) {
+    /// Records the duration of a transaction verification and the number of rejected partitions.
+    pub fn verified(&self, ms: i64, rejected: usize) {
         self.verification_times.observe(ms as f64);
-        self.verification_failures.inc_by(refused as u64);
+        self.verification_failures.inc_by(rejected as u64);
     }
 }
 
@@ -222,8 +221,8 @@ fn number(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
-/// Adds up what shards count. Each begins at zero when it is loaded, and takes its number with it
-/// when another broker gets it. What happens between the last reading and that is not counted.
+/// Accumulates per-shard counters, which reset on load and disappear when the shard moves.
+/// Increments between the last update and a move are lost.
 #[derive(Debug)]
 struct Sum {
     counter: IntCounter,
@@ -240,7 +239,7 @@ impl Sum {
         let mut last = self.last.lock().unpoisoned();
         for (shard, count) in &now {
             let before = last.get(shard).copied().unwrap_or_default();
-            // One that was loaded again has begun anew.
+            // A lower count means that the shard was reloaded.
             self.counter.inc_by(count.checked_sub(before).unwrap_or(*count));
         }
         *last = now;
@@ -255,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shard_that_moves_or_begins_anew_takes_nothing_back() {
+    fn sum_is_monotonic_across_moves_and_reloads() {
         let sum = Sum::new(&Registry::new(), "name", "help");
         let counts = |counts: &[(ShardEpoch, u64)]| counts.iter().copied().collect();
         sum.update(counts(&[((0, 1), 5), ((1, 1), 7)]));
@@ -267,12 +266,12 @@ mod tests {
     }
 
     #[test]
-    fn two_who_read_at_the_same_time_count_once() {
+    fn concurrent_updates_count_once() {
         let metrics = CoordinatorMetrics::new(&Registry::new());
         let commits = AtomicU64::new(1_000);
         let read = || {
             let count = commits.fetch_add(1, Ordering::SeqCst) + 1;
-            // Others get their chance to be faster.
+            // Let other threads overtake this one.
             thread::yield_now();
             let offset_commits = BTreeMap::from([((0, 1), count)]);
             let groups = GroupTotals { offset_commits, ..GroupTotals::default() };

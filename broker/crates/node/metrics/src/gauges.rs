@@ -1,4 +1,4 @@
-//! What is so now: written by whoever knows, or worked out from the image when asked.
+//! Node-level gauges, either set by their components or computed from the metadata image on scrape.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -16,9 +16,9 @@ use crate::register::register;
 /// Counts of `kafka.server:type=ReplicaManager` with their help texts, in the order of
 /// [`Counts::of_replicas`].
 const REPLICA_COUNTS: [(&str, &str); 3] = [
-    ("offlinereplicacount", "Partitions held whose log cannot be used."),
-    ("atminisrpartitioncount", "Partitions led that have just min.insync.replicas in sync."),
-    ("reassigningpartitions", "Partitions led whose replicas move to other brokers."),
+    ("offlinereplicacount", "Local replicas that are offline."),
+    ("atminisrpartitioncount", "Partitions led whose ISR size equals min.insync.replicas."),
+    ("reassigningpartitions", "Partitions led that are being reassigned."),
 ];
 
 /// Gauges of the node.
@@ -30,11 +30,11 @@ pub struct Gauges {
     pub groups: IntGauge,
     /// Offset of the last metadata record applied.
     pub metadata_offset: IntGauge,
-    /// `OfflineLogDirectoryCount`: log directories that failed, now or before the start.
+    /// `OfflineLogDirectoryCount`: log directories that failed before or after startup.
     pub offline_log_dirs: IntGauge,
-    /// Log directories that refuse records for want of space.
+    /// Log directories that reject writes because they are full.
     pub full_log_dirs: IntGauge,
-    /// `MemoryPoolUsed`: what unfinished requests of clients hold, bytes.
+    /// `MemoryPoolUsed`: bytes held by unfinished client requests.
     pub request_memory: IntGauge,
     connections: IntGaugeVec,
     partitions: IntGauge,
@@ -75,14 +75,14 @@ impl Gauges {
             ),
             full_log_dirs: gauge(
                 "log_logmanager_fulllogdirectorycount",
-                "Log directories that refuse records because their volume is full.",
+                "Log directories that reject writes because their volume is full.",
             ),
             request_memory: gauge(
                 "network_socketserver_memorypoolused",
                 "Memory of unfinished requests, bytes.",
             ),
             connections: register(registry, IntGaugeVec::new(connections, &["listener"])),
-            partitions: gauge("server_replicamanager_partitioncount", "Partitions held."),
+            partitions: gauge("server_replicamanager_partitioncount", "Partitions on this broker."),
             leaders: gauge("server_replicamanager_leadercount", "Partitions led."),
             under_replicated: gauge(
                 "server_replicamanager_underreplicatedpartitions",
@@ -141,15 +141,15 @@ impl Gauges {
         let mut counts = Counts::default();
         let mut held = Vec::new();
         for topic in image.topics.iter() {
-            let least = usize::try_from(min_isr(&topic.name)).unwrap_or(0);
+            let required = usize::try_from(min_isr(&topic.name)).unwrap_or(0);
             for (number, partition) in &topic.partitions {
-                let standing = Standing::new(node_id, partition, least);
-                counts.add(partition, standing);
-                if standing.holds {
+                let status = LocalStatus::new(node_id, partition, required);
+                counts.add(partition, status);
+                if status.is_replica {
                     let log = log(topic.id, *number);
                     let log = log.unwrap_or(LogState { is_offline: true, ..LogState::default() });
                     counts.offline_replicas += usize::from(log.is_offline);
-                    held.push(standing.state(topic, *number, partition, log));
+                    held.push(status.state(topic, *number, partition, log));
                 }
             }
         }
@@ -186,16 +186,16 @@ struct Counts {
 }
 
 impl Counts {
-    fn add(&mut self, partition: &PartitionImage, standing: Standing) {
-        let leads = standing.isr.is_some();
+    fn add(&mut self, partition: &PartitionImage, status: LocalStatus) {
+        let leads = status.isr.is_some();
         let count = |counter: &mut usize, counts: bool| *counter += usize::from(counts);
         count(&mut self.all, true);
-        count(&mut self.held, standing.holds);
+        count(&mut self.held, status.is_replica);
         count(&mut self.led, leads);
         count(&mut self.offline, !partition.has_leader());
         count(&mut self.under_replicated, leads && partition.isr.len() < partition.settled());
-        count(&mut self.under_min_isr, standing.isr == Some(Ordering::Less));
-        count(&mut self.at_min_isr, standing.isr == Some(Ordering::Equal));
+        count(&mut self.under_min_isr, status.isr == Some(Ordering::Less));
+        count(&mut self.at_min_isr, status.isr == Some(Ordering::Equal));
         count(&mut self.reassigning, leads && partition.is_reassigning());
     }
 
@@ -205,20 +205,20 @@ impl Counts {
     }
 }
 
-/// How a partition stands on this node.
+/// This node's role in a partition.
 #[derive(Clone, Copy)]
-struct Standing {
-    holds: bool,
-    /// Replicas in sync compared to the minimum, where the node leads.
+struct LocalStatus {
+    is_replica: bool,
+    /// The ISR size compared to the minimum, if this node is the leader.
     isr: Option<Ordering>,
 }
 
-impl Standing {
+impl LocalStatus {
     fn new(node_id: i32, partition: &PartitionImage, min_isr: usize) -> Self {
         let min_isr = partition.min_isr(min_isr);
         let leads = partition.leader == node_id;
         Self {
-            holds: partition.replicas.contains(&node_id),
+            is_replica: partition.replicas.contains(&node_id),
             isr: leads.then(|| partition.isr.len().cmp(&min_isr)),
         }
     }

@@ -1,4 +1,4 @@
-//! `kafka_consumergroup_*`: how far groups are behind, under the names of kafka_exporter.
+//! `kafka_consumergroup_*`: consumer lag metrics, named as in kafka_exporter.
 
 mod history;
 mod meter;
@@ -11,38 +11,38 @@ use std::sync::{Arc, Mutex};
 
 use barnabas_bugs::Unpoisoned;
 
-/// Measurements in a row that nobody reads before the broker stops to measure: ten minutes of them.
+/// Consecutive unscraped measurements (ten minutes) after which measuring pauses.
 const UNREAD_MAX: u32 = 60;
 
-/// A group, and what it reads.
+/// The lag of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupLag {
-    /// The group's id. Clients choose it, so that it may have any characters.
+    /// The group id, which may contain any characters.
     pub group: String,
-    /// How many members it has.
+    /// The number of members.
     pub members: usize,
-    /// The topics in which it has offsets.
+    /// The topics in which the group has offsets.
     pub topics: Vec<TopicLag>,
-    /// Whether nobody has asked for its offsets, because there are too many groups.
+    /// Whether the group's offsets were not collected because there are too many groups.
     pub is_left_out: bool,
 }
 
-/// How far a group is behind in a topic.
+/// A group's lag in one topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicLag {
     /// The topic's name.
     pub topic: String,
-    /// The partitions in which the group has begun.
+    /// The partitions in which the group has offsets.
     pub partitions: Vec<PartitionLag>,
     /// Age of the oldest record that the group has not read, ms; 0 if there is none, absent if it
     /// is not known.
     pub age_ms: Option<i64>,
 }
 
-/// How far a group is behind in a partition.
+/// A group's lag in one partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PartitionLag {
-    /// The partition's number.
+    /// The partition index.
     pub partition: i32,
     /// The next offset to read.
     pub offset: i64,
@@ -53,35 +53,35 @@ pub struct PartitionLag {
 /// The groups of this broker, as last measured.
 #[derive(Debug, Default)]
 pub struct LagMetrics {
-    /// None while they are not measured.
+    /// `None` while measuring is paused.
     groups: Mutex<Option<Arc<Vec<GroupLag>>>>,
-    /// Measurements since somebody has read them.
+    /// Measurements since the last scrape.
     unread: AtomicU32,
 }
 
 impl LagMetrics {
-    /// Whether to measure once more. If nobody has read the last ones, no groups are shown until
-    /// somebody reads again and they are measured.
+    /// Whether to take another measurement. Without recent scrapes, clears the data and returns
+    /// false until the next scrape.
     pub fn are_wanted(&self) -> bool {
-        let are_wanted = self.unread.fetch_add(1, Ordering::Relaxed) < UNREAD_MAX;
-        if !are_wanted {
+        let is_scraped = self.unread.fetch_add(1, Ordering::Relaxed) < UNREAD_MAX;
+        if !is_scraped {
             *self.groups.lock().unpoisoned() = None;
         }
-        are_wanted
+        is_scraped
     }
 
-    /// Shows these groups from now on.
+    /// Publishes a new measurement.
     pub fn set(&self, groups: Vec<GroupLag>) {
         *self.groups.lock().unpoisoned() = Some(Arc::new(groups));
     }
 
-    /// Writes them in the Prometheus text format. There may be a hundred thousand series: the
-    /// library would need a second for them.
+    /// Writes the Prometheus text format directly, because the `prometheus` crate needs a second
+    /// for the 100,000 series that may exist.
     pub(super) fn write(&self, text: &mut String) {
         self.unread.store(0, Ordering::Relaxed);
         let groups = self.groups.lock().unpoisoned().clone();
         if groups.is_none() {
-            text.push_str("# Groups are measured from now on: look again in ten seconds.\n");
+            text.push_str("# Consumer lag collection is starting; scrape again in ten seconds.\n");
         }
         text::write(text, groups.as_deref().map(Vec::as_slice).unwrap_or_default());
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_are_measured_while_somebody_reads_about_them() {
+    fn measures_only_while_scraped() {
         let metrics = LagMetrics::default();
         let text = || {
             let mut text = String::new();
@@ -104,8 +104,8 @@ mod tests {
         assert!((0..UNREAD_MAX).all(|_| metrics.are_wanted()));
         assert!(!metrics.are_wanted());
         let paused = text();
-        assert!(paused.starts_with("# Groups are measured from now on"), "{paused}");
-        assert!(!paused.contains("consumergroup="), "nobody takes old numbers for new ones");
+        assert!(paused.starts_with("# Consumer lag collection is starting"), "{paused}");
+        assert!(!paused.contains("consumergroup="), "stale values must not be reported");
         assert!(metrics.are_wanted());
     }
 }

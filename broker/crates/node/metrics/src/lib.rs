@@ -1,10 +1,9 @@
-//! Metrics under the names that dashboards of Apache Kafka look for: the MBean's domain, type
-//! and name in lower case, joined by `_`, as the usual JMX exporter rules write them.
+//! Prometheus metrics, named to match Apache Kafka dashboards: the MBean's domain, type and name in
+//! lower case, joined by `_`, as in the usual JMX exporter rules.
 //!
-//! Label values that clients can make grow are capped: see [`MAX_TOPICS`] and
-//! [`MAX_PARTITIONS`].
+//! Client-controlled label cardinality is capped: see [`MAX_TOPICS`] and [`MAX_PARTITIONS`].
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "unit tests are not simulated"))]
 
 mod access;
 mod brokers;
@@ -64,29 +63,29 @@ pub struct Metrics {
     pub topics: TopicMetrics,
     /// Counters and times by API.
     pub requests: RequestMetrics,
-    /// What is so now.
+    /// Node-level gauges.
     pub gauges: Gauges,
-    /// What is counted of replication.
+    /// Replication metrics.
     pub replicas: ReplicaMetrics,
-    /// How compaction goes.
+    /// Log compaction metrics.
     pub cleaner: CleanerMetrics,
-    /// Who gets in, and who is slowed down.
+    /// Authentication and throttling metrics.
     pub access: AccessMetrics,
-    /// What clients use of their quotas.
+    /// Client quota usage.
     pub quotas: QuotaMetrics,
-    /// Which software is connected.
+    /// Connections by client software.
     pub software: SoftwareMetrics,
-    /// What is kept for clients.
+    /// Fetch sessions, producer state and delayed requests.
     pub clients: ClientMetrics,
-    /// What is counted of the metrics that clients send.
+    /// Client telemetry metrics (KIP-714).
     pub telemetry: TelemetryMetrics,
-    /// What is counted of the controller.
+    /// Controller metrics.
     pub controller: ControllerMetrics,
-    /// What this broker coordinates.
+    /// Coordinator metrics.
     pub coordinators: CoordinatorMetrics,
-    /// What becomes of the records of share groups.
+    /// Share group metrics.
     pub shares: ShareMetrics,
-    /// How far groups are behind.
+    /// Consumer lag.
     pub lags: LagMetrics,
     process: ProcessMetrics,
     workers: WorkerMetrics,
@@ -99,7 +98,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// All at zero.
+    /// Registers all metrics in a new registry.
     #[must_use]
     pub fn new() -> Self {
         let registry = Registry::new();
@@ -124,7 +123,7 @@ impl Metrics {
         }
     }
 
-    /// Everything in the Prometheus text format.
+    /// Renders all metrics in the Prometheus text format.
     #[must_use]
     pub fn render(&self) -> String {
         self.process.update();
@@ -133,7 +132,7 @@ impl Metrics {
         let mut text = String::new();
         let families = self.registry.gather();
         if let Err(error) = TextEncoder::new().encode_utf8(&families, &mut text) {
-            tracing::error!(%error, "cannot render metrics");
+            tracing::error!(%error, "failed to render metrics");
         }
         self.lags.write(&mut text);
         text

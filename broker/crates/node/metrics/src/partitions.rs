@@ -1,4 +1,4 @@
-//! `kafka.cluster:type=Partition` and `kafka.log:type=Log`: series of single partitions.
+//! Per-partition series: `kafka.cluster:type=Partition` and `kafka.log:type=Log`.
 
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +11,7 @@ use crate::register::register;
 use crate::series::{describe, gauges};
 use crate::topics::OTHER_TOPICS;
 
-/// Partitions with series of their own; those above share one, which has their sum.
+/// Maximum number of partitions with their own series. The rest are summed into one series.
 pub const MAX_PARTITIONS: usize = 2_000;
 
 /// The log of a partition on this broker.
@@ -21,38 +21,38 @@ pub struct LogState {
     pub bytes: i64,
     /// Number of segments.
     pub segments: i64,
-    /// The first offset.
+    /// The log start offset.
     pub start_offset: i64,
-    /// The next offset.
+    /// The log end offset.
     pub end_offset: i64,
-    /// Records below are committed.
+    /// The high watermark.
     pub high_watermark: i64,
     /// `retention.bytes`, if old records are deleted; -1 is no limit.
     pub bytes_max: Option<i64>,
-    /// Whether its directory has failed: then its offsets say nothing.
+    /// Whether the log directory has failed, which makes the offsets invalid.
     pub is_offline: bool,
 }
 
-/// What is reported about a partition that this broker holds.
+/// The metric values of a local partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PartitionState {
     /// Topic name.
     pub(super) topic: String,
-    /// Partition id; none for the sum of many.
+    /// The partition index, or `None` for the aggregate.
     pub(super) partition: Option<i32>,
     pub(super) log: LogState,
-    /// Its replicas where it is led, 0 elsewhere, as in Kafka.
+    /// The replica count on the leader and 0 on followers, as in Kafka.
     pub(super) replicas: i64,
-    /// 1 where it is led, with just `min.insync.replicas` in sync.
+    /// 1 on the leader if the ISR size equals `min.insync.replicas`.
     pub(super) at_min_isr: i64,
-    /// 1 where it is led, with fewer.
+    /// 1 on the leader if the ISR size is below `min.insync.replicas`.
     pub(super) under_min_isr: i64,
-    /// What only its leader reports, so that sums over all brokers are right.
+    /// Values that only the leader reports, so that sums across brokers are correct.
     pub(super) led: Option<LedPartition>,
 }
 
 impl PartitionState {
-    /// An offset of its log, if that can be used. Many partitions together have none.
+    /// Returns `offset` unless the log is offline or this is the aggregate.
     fn offset(&self, offset: i64) -> Option<i64> {
         (self.partition.is_some() && !self.log.is_offline).then_some(offset)
     }
@@ -65,14 +65,14 @@ impl PartitionState {
     }
 }
 
-/// What a leader reports about a partition, with the words of kafka_exporter.
+/// The leader-only values of the kafka_exporter metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct LedPartition {
     pub(super) leader: i64,
     pub(super) in_sync: i64,
     pub(super) is_preferred: bool,
     pub(super) is_under_replicated: bool,
-    /// Partitions of the topic: reported by the leader of the first.
+    /// The topic's partition count, reported by the leader of partition 0.
     pub(super) of_topic: Option<i64>,
 }
 
@@ -95,7 +95,7 @@ const FAMILIES: [Family; 15] = [
     },
     Family {
         name: "kafka_log_log_retentionsizeinpercent",
-        help: "Size of the log as a part of retention.bytes, percent.",
+        help: "Size of the log relative to retention.bytes, percent.",
         value: PartitionState::retention_percent,
     },
     Family {
@@ -105,12 +105,12 @@ const FAMILIES: [Family; 15] = [
     },
     Family {
         name: "kafka_log_log_logstartoffset",
-        help: "The first offset of the log.",
+        help: "Log start offset.",
         value: |it| it.offset(it.log.start_offset),
     },
     Family {
         name: "kafka_log_log_logendoffset",
-        help: "The next offset of the log.",
+        help: "Log end offset.",
         value: |it| it.offset(it.log.end_offset),
     },
     Family {
@@ -120,12 +120,12 @@ const FAMILIES: [Family; 15] = [
     },
     Family {
         name: "kafka_cluster_partition_atminisr",
-        help: "1 if as many replicas are in sync as min.insync.replicas asks for.",
+        help: "1 if the ISR size equals min.insync.replicas.",
         value: |it| Some(it.at_min_isr),
     },
     Family {
         name: "kafka_cluster_partition_underminisr",
-        help: "1 if fewer replicas are in sync than min.insync.replicas asks for.",
+        help: "1 if the ISR size is below min.insync.replicas.",
         value: |it| Some(it.under_min_isr),
     },
     Family {
@@ -155,17 +155,17 @@ const FAMILIES: [Family; 15] = [
     },
     Family {
         name: "kafka_topic_partition_leader_is_preferred",
-        help: "1 if the leader is the first replica.",
+        help: "1 if the leader is the preferred replica.",
         value: |it| it.led.map(|led| led.is_preferred.into()),
     },
     Family {
         name: "kafka_topic_partition_under_replicated_partition",
-        help: "1 if replicas of a partition led here are not in sync.",
+        help: "1 if a partition led here is under-replicated.",
         value: |it| it.led.map(|led| led.is_under_replicated.into()),
     },
 ];
 
-/// Made anew from what was last set whenever it is read: partitions come and go.
+/// Rebuilds its series on every scrape, because the set of partitions changes.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionGauges {
     families: Vec<Desc>,

@@ -1,10 +1,10 @@
-//! The process, under the names of the Prometheus client libraries.
+//! Process metrics, named as in the Prometheus client libraries.
 
 use prometheus::{Counter, IntGauge, Opts, Registry};
 
 use crate::register::register;
 
-/// Memory, descriptors and processor time, read from `/proc` when asked.
+/// Memory, file descriptors and CPU time, read from `/proc` on scrape.
 #[derive(Debug)]
 pub(super) struct ProcessMetrics {
     resident: IntGauge,
@@ -24,7 +24,7 @@ impl ProcessMetrics {
             let name = format!("kafka_server_kafkaserver_linux_disk_{name}_bytes");
             register(registry, IntGauge::with_opts(Opts::new(name, help)))
         };
-        let cpu = Opts::new("process_cpu_seconds_total", "Processor time used, s.");
+        let cpu = Opts::new("process_cpu_seconds_total", "CPU time used, s.");
         Self {
             resident: gauge("resident_memory_bytes", "Resident memory, bytes."),
             descriptors: gauge("open_fds", "Open file descriptors."),
@@ -35,12 +35,12 @@ impl ProcessMetrics {
         }
     }
 
-    /// Reads `/proc/self`; what cannot be read stays as it was.
+    /// Reads `/proc/self`. Unreadable values are left unchanged.
     pub(super) fn update(&self) {
         if let Ok(entries) = std::fs::read_dir("/proc/self/fd") {
             self.descriptors.set(i64::try_from(entries.count()).unwrap_or(i64::MAX));
         }
-        // As in Kafka (LinuxIoMetricsCollector): what the page cache served is not in it.
+        // Excludes page cache hits, as in Kafka's LinuxIoMetricsCollector.
         if let Ok(io) = std::fs::read_to_string("/proc/self/io") {
             let field =
                 |name: &str| io.lines().find_map(|line| line.strip_prefix(name)?.parse().ok());
@@ -67,7 +67,7 @@ struct Stat {
 
 impl Stat {
     fn parse(text: &str) -> Option<Self> {
-        // The command may hold anything, blanks and brackets too: fields count from its end.
+        // The command name may contain spaces and parentheses, so count fields from its end.
         let (_, rest) = text.rsplit_once(") ")?;
         let fields: Vec<&str> = rest.split_ascii_whitespace().collect();
         let number = |field: usize| fields.get(field - 3)?.parse::<i64>().ok();

@@ -1,4 +1,4 @@
-//! `kafka.server:type=raft-metrics`: the metadata quorum, as a node sees it.
+//! `kafka.server:type=raft-metrics`: this node's view of the metadata quorum.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -8,38 +8,38 @@ use prometheus::{Gauge, IntCounter, IntGauge, IntGaugeVec, Opts, Registry};
 
 use crate::register::register;
 
-/// Shortest time over which rates and averages are worked out.
+/// Minimum window for rates and averages.
 const WINDOW_MIN: Duration = Duration::from_secs(1);
 
-/// What a node knows of the quorum at a moment.
+/// A snapshot of the node's quorum state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QuorumState {
-    /// What the node does, by Kafka's name: `leader`, `observer`.
+    /// Kafka's name for the node's role, such as `leader` or `observer`.
     pub role: &'static str,
-    /// Whether it asks for votes, or whether it would get them.
+    /// Whether the node is running a vote or pre-vote.
     pub is_electing: bool,
     /// The leader's id, or -1.
     pub leader: i32,
-    /// For whom the node has voted, or -1.
+    /// The id of the candidate voted for, or -1.
     pub vote: i32,
-    /// The latest leader epoch that the node knows.
+    /// The latest known leader epoch.
     pub epoch: i32,
-    /// Records below are committed; -1 while that is not known.
+    /// The high watermark, or -1 if unknown.
     pub high_watermark: i64,
     /// The end of the node's metadata log.
     pub end_offset: i64,
 }
 
-/// `kafka.server:type=raft-channel-metrics`: what this node asks other members of the quorum.
+/// `kafka.server:type=raft-channel-metrics`: this node's requests to other quorum members.
 #[derive(Clone, Debug)]
 pub struct ChannelMetrics {
     /// Bytes read.
     pub incoming_bytes: IntCounter,
     /// Bytes written.
     pub outgoing_bytes: IntCounter,
-    /// Requests.
+    /// Requests sent.
     pub requests: IntCounter,
-    /// Answers to them.
+    /// Responses received.
     pub responses: IntCounter,
 }
 
@@ -53,7 +53,7 @@ impl ChannelMetrics {
             incoming_bytes: counter("incoming_byte", "Bytes read from members of the quorum."),
             outgoing_bytes: counter("outgoing_byte", "Bytes written to members of the quorum."),
             requests: counter("request", "Requests to members of the quorum."),
-            responses: counter("response", "Answers of members of the quorum."),
+            responses: counter("response", "Responses from members of the quorum."),
         }
     }
 }
@@ -73,7 +73,7 @@ pub struct QuorumMetrics {
     fetch_rate: Gauge,
     commit_latency: Gauge,
     election_latency: Gauge,
-    watch: Arc<Mutex<Watch>>,
+    tracker: Arc<Mutex<Tracker>>,
 }
 
 impl QuorumMetrics {
@@ -84,34 +84,34 @@ impl QuorumMetrics {
             |name: &str, help: &str| register(registry, IntGauge::with_opts(opts(name, help)));
         let measure =
             |name: &str, help: &str| register(registry, Gauge::with_opts(opts(name, help)));
-        let role = opts("current_state", "1 for what this node does in the metadata quorum.");
+        let role = opts("current_state", "1 for this node's role in the metadata quorum.");
         Self {
             channels: ChannelMetrics::new(registry),
             role: register(registry, IntGaugeVec::new(role, &["current_state"])),
             leader: number("current_leader", "Id of the quorum's leader, or -1."),
             vote: number("current_vote", "Id of the node that this one has voted for, or -1."),
             epoch: number("current_epoch", "Epoch of the quorum."),
-            high_watermark: number("high_watermark", "Metadata records below are committed."),
+            high_watermark: number("high_watermark", "High watermark of the metadata log."),
             end_offset: number("log_end_offset", "End of this node's metadata log."),
             append_rate: measure("append_records_rate", "Records appended as leader, 1/s."),
             fetch_rate: measure("fetch_records_rate", "Records fetched from the leader, 1/s."),
             commit_latency: measure(
                 "commit_latency_avg",
-                "Time until the quorum has what its leader appends, ms; 0 elsewhere.",
+                "Average commit latency on the leader, ms; 0 on other nodes.",
             ),
-            election_latency: measure("election_latency_avg", "Length of the last elections, ms."),
-            watch: Arc::default(),
+            election_latency: measure("election_latency_avg", "Average recent election time, ms."),
+            tracker: Arc::default(),
         }
     }
 
-    /// Something may have changed. `now_ms` never goes back.
+    /// Records the current quorum state. `now_ms` must be monotonic.
     pub fn observe(&self, now_ms: u64, state: QuorumState) {
-        let mut watch = self.watch.lock().unpoisoned();
-        let before = watch.state.replace(state);
+        let mut tracker = self.tracker.lock().unpoisoned();
+        let before = tracker.state.replace(state);
         if before == Some(state) {
             return;
         }
-        watch.count(now_ms, before.unwrap_or(state), state);
+        tracker.count(now_ms, before.unwrap_or(state), state);
         if before.map(|before| before.role) != Some(state.role) {
             self.role.reset();
             self.role.with_label_values(&[state.role]).set(1);
@@ -123,40 +123,40 @@ impl QuorumMetrics {
         self.end_offset.set(state.end_offset);
     }
 
-    /// Works out rates and averages since the last reading.
+    /// Computes rates and averages since the last scrape.
     pub(super) fn update(&self) {
-        let mut watch = self.watch.lock().unpoisoned();
+        let mut tracker = self.tracker.lock().unpoisoned();
         let now = Instant::now();
-        let time = watch.read_at.map(|last| now.duration_since(last));
+        let time = tracker.read_at.map(|last| now.duration_since(last));
         if time.is_some_and(|time| time < WINDOW_MIN) {
             return;
         }
-        watch.read_at = Some(now);
-        let counted = std::mem::take(&mut watch.counted);
+        tracker.read_at = Some(now);
+        let totals = std::mem::take(&mut tracker.totals);
         let seconds = time.map_or(f64::INFINITY, |time| time.as_secs_f64());
-        self.append_rate.set(counted.appended as f64 / seconds);
-        self.fetch_rate.set(counted.fetched as f64 / seconds);
-        self.commit_latency.set(counted.commits.average().unwrap_or(0.0));
-        if let Some(latency) = counted.elections.average() {
+        self.append_rate.set(totals.appended as f64 / seconds);
+        self.fetch_rate.set(totals.fetched as f64 / seconds);
+        self.commit_latency.set(totals.commits.average().unwrap_or(0.0));
+        if let Some(latency) = totals.elections.average() {
             self.election_latency.set(latency);
         }
     }
 }
 
-/// What has to be remembered between two changes.
+/// State carried between observations.
 #[derive(Debug, Default)]
-struct Watch {
+struct Tracker {
     state: Option<QuorumState>,
-    /// An offset up to which this leader has appended, and when.
+    /// The end offset and time of the append whose commit is being timed.
     uncommitted: Option<(i64, u64)>,
     electing_since_ms: Option<u64>,
-    counted: Counted,
+    totals: Totals,
     read_at: Option<Instant>,
 }
 
-/// What has happened since the last reading.
+/// Totals since the last scrape.
 #[derive(Debug, Default)]
-struct Counted {
+struct Totals {
     appended: u64,
     fetched: u64,
     commits: Times,
@@ -169,22 +169,22 @@ struct Times {
     sum_ms: u64,
 }
 
-impl Watch {
+impl Tracker {
     fn count(&mut self, now_ms: u64, before: QuorumState, now: QuorumState) {
-        // A follower may have to cut its log.
+        // The difference is negative after a follower truncates its log.
         let records = u64::try_from(now.end_offset - before.end_offset).unwrap_or(0);
         if now.role == "leader" {
-            self.counted.appended += records;
+            self.totals.appended += records;
             if records > 0 && self.uncommitted.is_none() {
                 self.uncommitted = Some((now.end_offset, now_ms));
             }
             if let Some((_, since_ms)) =
                 self.uncommitted.take_if(|(end_offset, _)| now.high_watermark >= *end_offset)
             {
-                self.counted.commits.add(now_ms - since_ms);
+                self.totals.commits.add(now_ms - since_ms);
             }
         } else {
-            self.counted.fetched += records;
+            self.totals.fetched += records;
             self.uncommitted = None;
         }
         if now.is_electing {
@@ -192,7 +192,7 @@ impl Watch {
         } else if now.leader >= 0
             && let Some(since_ms) = self.electing_since_ms.take()
         {
-            self.counted.elections.add(now_ms - since_ms);
+            self.totals.elections.add(now_ms - since_ms);
         }
     }
 }
@@ -240,16 +240,16 @@ mod tests {
 
     #[test]
     fn a_commit_takes_from_the_append_to_the_high_watermark() {
-        let mut watch = Watch::default();
+        let mut tracker = Tracker::default();
         let leader = QuorumState { role: "leader", leader: 1, ..FOLLOWER };
         let at = |end_offset, high_watermark| QuorumState { high_watermark, end_offset, ..leader };
-        watch.count(0, leader, at(12, 10));
-        watch.count(5, at(12, 10), at(13, 11));
-        watch.count(8, at(13, 11), at(13, 13));
-        assert_eq!((watch.counted.appended, watch.counted.fetched), (3, 0));
-        assert_eq!((watch.counted.commits.count, watch.counted.commits.sum_ms), (1, 8));
-        watch.count(9, FOLLOWER, QuorumState { end_offset: 14, ..FOLLOWER });
-        watch.count(9, QuorumState { end_offset: 14, ..FOLLOWER }, FOLLOWER);
-        assert_eq!(watch.counted.fetched, 4);
+        tracker.count(0, leader, at(12, 10));
+        tracker.count(5, at(12, 10), at(13, 11));
+        tracker.count(8, at(13, 11), at(13, 13));
+        assert_eq!((tracker.totals.appended, tracker.totals.fetched), (3, 0));
+        assert_eq!((tracker.totals.commits.count, tracker.totals.commits.sum_ms), (1, 8));
+        tracker.count(9, FOLLOWER, QuorumState { end_offset: 14, ..FOLLOWER });
+        tracker.count(9, QuorumState { end_offset: 14, ..FOLLOWER }, FOLLOWER);
+        assert_eq!(tracker.totals.fetched, 4);
     }
 }

@@ -12,27 +12,28 @@ use crate::series::{describe, gauges};
 
 const LABELS: [&str; 2] = ["client_id", "user"];
 
-/// What those who share a quota use of it.
+/// The usage of one quota entity.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct QuotaUse {
-    /// The user, if the quota is one of users.
+    /// The user, or empty if the quota is not per user.
     pub user: String,
-    /// The client id, if the quota is one of client ids. All others together have neither name.
+    /// The client id, or empty if the quota is not per client id. Both names are empty for the
+    /// aggregate of unlisted entities.
     pub client_id: String,
-    /// Average use, a second.
+    /// Average usage per second.
     pub rate: f64,
-    /// Average time for which the quota has kept requests waiting lately, ms.
+    /// Average recent throttle time.
     pub throttle_ms: f64,
 }
 
-/// What is used of each quota.
+/// Usage by quota type.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct QuotaUses {
     /// Bytes of Produce requests.
     pub produced: Vec<QuotaUse>,
-    /// Bytes of records for consumers.
+    /// Record bytes fetched by consumers.
     pub fetched: Vec<QuotaUse>,
-    /// Time of threads, in percent of one.
+    /// Request time, in percent of one thread.
     pub busy: Vec<QuotaUse>,
 }
 
@@ -46,37 +47,37 @@ struct Family {
 const FAMILIES: [Family; 6] = [
     Family {
         name: "kafka_server_produce_byte_rate",
-        help: "What clients with a quota produce, bytes/s.",
+        help: "Produce rate of clients with a quota, bytes/s.",
         uses: |it| &it.produced,
         value: |it| it.rate,
     },
     Family {
         name: "kafka_server_produce_throttle_time",
-        help: "How long requests wait because clients produce too much, ms.",
+        help: "Average throttle time due to the produce quota, ms.",
         uses: |it| &it.produced,
         value: |it| it.throttle_ms,
     },
     Family {
         name: "kafka_server_fetch_byte_rate",
-        help: "What clients with a quota fetch, bytes/s.",
+        help: "Fetch rate of clients with a quota, bytes/s.",
         uses: |it| &it.fetched,
         value: |it| it.rate,
     },
     Family {
         name: "kafka_server_fetch_throttle_time",
-        help: "How long requests wait because clients fetch too much, ms.",
+        help: "Average throttle time due to the fetch quota, ms.",
         uses: |it| &it.fetched,
         value: |it| it.throttle_ms,
     },
     Family {
         name: "kafka_server_request_request_time",
-        help: "Time that threads work for clients with a quota, percent of one thread.",
+        help: "Request time of clients with a quota, percent of one thread.",
         uses: |it| &it.busy,
         value: |it| it.rate,
     },
     Family {
         name: "kafka_server_request_throttle_time",
-        help: "How long requests wait because clients need too much time, ms.",
+        help: "Average throttle time due to the request quota, ms.",
         uses: |it| &it.busy,
         value: |it| it.throttle_ms,
     },
@@ -96,7 +97,7 @@ impl QuotaMetrics {
         register(registry, families.map(|families| Self { families, uses: Arc::default() }))
     }
 
-    /// Shows these from now on, and no others.
+    /// Replaces all reported values.
     pub fn set(&self, uses: QuotaUses) {
         *self.uses.lock().unpoisoned() = uses;
     }

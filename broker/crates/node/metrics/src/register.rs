@@ -1,4 +1,4 @@
-//! How metrics come into the registry.
+//! Metric registration.
 
 use prometheus::Registry;
 use prometheus::core::Collector;
@@ -8,9 +8,9 @@ pub(crate) fn register<C: Collector + Clone + 'static>(
     registry: &Registry,
     metric: prometheus::Result<C>,
 ) -> C {
-    #[expect(clippy::expect_used, reason = "names and labels are constants; a test makes them all")]
+    #[expect(clippy::expect_used, reason = "names and labels are constants, covered by a test")]
     let metric = metric.expect("a valid metric");
-    #[expect(clippy::expect_used, reason = "each name occurs once; a test makes them all")]
+    #[expect(clippy::expect_used, reason = "names are unique, covered by a test")]
     registry.register(Box::new(metric.clone())).expect("a new metric");
     metric
 }

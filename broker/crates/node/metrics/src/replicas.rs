@@ -4,26 +4,27 @@ use prometheus::{IntCounter, IntGauge, Opts, Registry};
 
 use crate::register::register;
 
-/// What is counted of replication.
+/// Replication metrics.
 #[derive(Debug)]
 pub struct ReplicaMetrics {
     /// `IsrExpandsPerSec`: replicas joined an ISR led here.
     pub isr_expands: IntCounter,
     /// `IsrShrinksPerSec`: replicas left an ISR led here.
     pub isr_shrinks: IntCounter,
-    /// `FailedIsrUpdatesPerSec`: changes of an ISR that were not made.
+    /// `FailedIsrUpdatesPerSec`.
     pub failed_isr_updates: IntCounter,
     /// `MaxLag`: records that the slowest in-sync follower of a partition led here is behind.
     pub max_lag: IntGauge,
-    /// `FailedPartitionsCount`: partitions that this follower gave up fetching.
+    /// `FailedPartitionsCount`: partitions that this follower stopped fetching after an error.
     pub failed_partitions: IntGauge,
     /// `ReplicationBytesInPerSec`.
     pub bytes_in: IntCounter,
     /// `ReplicationBytesOutPerSec`.
     pub bytes_out: IntCounter,
-    /// `ReassignmentBytesInPerSec`: the part for replicas that a reassignment adds here.
+    /// `ReassignmentBytesInPerSec`: replication traffic to local replicas added by a reassignment.
     pub reassigned_in: IntCounter,
-    /// `ReassignmentBytesOutPerSec`: the same for those that it adds elsewhere.
+    /// `ReassignmentBytesOutPerSec`: replication traffic to remote replicas added by a
+    /// reassignment.
     pub reassigned_out: IntCounter,
 }
 
@@ -40,17 +41,14 @@ impl ReplicaMetrics {
         Self {
             isr_expands: counter("replicamanager_isrexpands", "Replicas that joined an ISR."),
             isr_shrinks: counter("replicamanager_isrshrinks", "Replicas that left an ISR."),
-            failed_isr_updates: counter(
-                "replicamanager_failedisrupdates",
-                "Changes of an ISR that were not made.",
-            ),
+            failed_isr_updates: counter("replicamanager_failedisrupdates", "Failed ISR updates."),
             max_lag: gauge(
                 "replicafetchermanager_maxlag",
                 "Records that the slowest in-sync follower is behind.",
             ),
             failed_partitions: gauge(
                 "replicafetchermanager_failedpartitionscount",
-                "Partitions that this follower gave up fetching.",
+                "Partitions that this follower stopped fetching after an error.",
             ),
             bytes_in: counter(
                 "brokertopicmetrics_replicationbytesin",
@@ -62,11 +60,11 @@ impl ReplicaMetrics {
             ),
             reassigned_in: counter(
                 "brokertopicmetrics_reassignmentbytesin",
-                "Bytes appended to replicas that a reassignment adds here.",
+                "Bytes appended to local replicas added by a reassignment.",
             ),
             reassigned_out: counter(
                 "brokertopicmetrics_reassignmentbytesout",
-                "Bytes that replicas fetched which a reassignment adds elsewhere.",
+                "Bytes fetched by remote replicas added by a reassignment.",
             ),
         }
     }

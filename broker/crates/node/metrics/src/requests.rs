@@ -21,28 +21,28 @@ const APIS: usize = 128;
 #[derive(Debug)]
 pub struct RequestMetrics {
     requests: IntCounterVec,
-    /// Bounded: there are as many series as an API has errors.
+    /// Cardinality is bounded by the error codes of each API.
     errors: IntCounterVec,
     times: HistogramVec,
     local_times: HistogramVec,
-    /// For how long Produce requests have waited for replicas.
+    /// Time that Produce requests wait for replicas.
     pub produce_waits: WaitMetrics,
-    /// For how long Fetch requests have waited for records.
+    /// Time that Fetch requests wait for records.
     pub fetch_waits: WaitMetrics,
-    /// Found once for each API, so that counting looks nothing up.
+    /// Cached per API to avoid label lookups.
     apis: [OnceLock<ApiMetrics>; APIS],
 }
 
-/// `RemoteTimeMs` of an API: the part of its time for which this broker had nothing to do.
+/// `RemoteTimeMs` of an API: the time that its requests spend waiting.
 #[derive(Debug)]
 pub struct WaitMetrics(Histogram);
 
-/// How long a request took.
+/// The timings of a request.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RequestTimes {
-    /// From the request to the answer.
+    /// Time from request to response.
     pub total: Duration,
-    /// Until it was answered or began to wait for others, if that is known.
+    /// Time until the request completed or started waiting, if known.
     pub local: Option<Duration>,
 }
 
@@ -51,7 +51,7 @@ struct ApiMetrics {
     requests: IntCounter,
     successes: IntCounter,
     times: Histogram,
-    /// Only of APIs that have [`WaitMetrics`].
+    /// Present only for APIs that have [`WaitMetrics`].
     local_times: Option<Histogram>,
 }
 
@@ -60,23 +60,23 @@ impl RequestMetrics {
         let opts = |name: &str, help: &str| {
             Opts::new(format!("kafka_network_requestmetrics_{name}"), help)
         };
-        let times = HistogramOpts::from(opts("totaltimems", "Time from request to answer, ms."));
+        let times = HistogramOpts::from(opts("totaltimems", "Time from request to response, ms."));
         let waits = HistogramOpts::from(opts(
             "remotetimems",
-            "Part of that time for which a request waits for replicas or for records, ms.",
+            "Time that a request waits for replicas or for records, ms.",
         ));
         let local = HistogramOpts::from(opts(
             "localtimems",
-            "Part of that time until a request is answered or begins to wait for others, ms.",
+            "Time until a request completes or starts waiting, ms.",
         ));
         let waits = HistogramVec::new(waits.buckets(BUCKETS_MS.to_vec()), &["request"]);
         let waits = register(registry, waits);
-        let errors = opts("errors_total", "Error codes in answers; NONE is a success.");
+        let errors = opts("errors_total", "Error codes in responses; NONE is a success.");
         let wait = |api: ApiKey| WaitMetrics(waits.with_label_values(&[api.name()]));
         Self {
             requests: register(
                 registry,
-                IntCounterVec::new(opts("requests_total", "Requests answered."), &["request"]),
+                IntCounterVec::new(opts("requests_total", "Completed requests."), &["request"]),
             ),
             errors: register(registry, IntCounterVec::new(errors, &["request", "error"])),
             times: register(
@@ -93,7 +93,7 @@ impl RequestMetrics {
         }
     }
 
-    /// A request was answered, with these errors.
+    /// Records a completed request and its error codes.
     pub fn answered(&self, api: ApiKey, times: RequestTimes, errors: &ErrorCounts) {
         let index = usize::try_from(api as i16).ok();
         let Some(slot) = index.and_then(|index| self.apis.get(index)) else { return };
@@ -120,7 +120,7 @@ impl RequestMetrics {
 }
 
 impl WaitMetrics {
-    /// A request has waited since then.
+    /// Records a wait that started at `since`.
     pub fn ended(&self, since: Instant) {
         self.0.observe(ms(since.elapsed()));
     }
@@ -130,7 +130,7 @@ fn ms(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
-/// Another node may answer with a code that this one does not know.
+/// The label for an error code. Codes forwarded from other nodes may be unknown.
 fn name(error: ErrorCode) -> &'static str {
     error.name().unwrap_or("UNKNOWN_SERVER_ERROR")
 }

@@ -1,21 +1,21 @@
-//! Gauges whose series are made anew whenever they are read.
+//! Gauge families that are rebuilt on every scrape.
 //!
-//! The library's own families distinguish series by a hash of their label values, one after the
-//! other without a border: `t`, `11` and `t1`, `1` would be one series.
+//! The `prometheus` crate identifies a series by hashing its label values without a separator, so
+//! (`t`, `11`) and (`t1`, `1`) would collide.
 
 use std::collections::HashMap;
 
 use prometheus::core::Desc;
 use prometheus::proto::{Gauge, LabelPair, Metric, MetricFamily, MetricType};
 
-/// A family, for the registry.
+/// Builds a family's descriptor for the registry.
 pub(crate) fn describe(name: &str, help: &str, labels: &[&str]) -> prometheus::Result<Desc> {
     let labels = labels.iter().map(|label| (*label).to_owned()).collect();
     Desc::new(name.to_owned(), help.to_owned(), labels, HashMap::new())
 }
 
-/// A family with a series for each of these label values. No two may be the same. The labels are
-/// in the order of their names, as in the library's own families.
+/// Builds a gauge family. Each series must have distinct label values. `labels` must be sorted by
+/// name, as in the `prometheus` crate's own families.
 pub(crate) fn gauges<const N: usize, V: Into<String>>(
     name: &str,
     help: &str,

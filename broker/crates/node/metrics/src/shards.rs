@@ -1,10 +1,10 @@
-//! The partitions of the internal topics in which coordinators keep their state.
+//! Metrics for the partitions of the coordinators' internal topics.
 
 use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
 
 use crate::register::register;
 
-/// The partitions of one such topic that this broker leads.
+/// Gauges for the locally led partitions of one internal topic.
 #[derive(Debug)]
 pub struct ShardGauges {
     partitions: IntGaugeVec,
@@ -21,7 +21,7 @@ impl ShardGauges {
         );
         let load_time = Opts::new(
             format!("{metrics}_partition_load_time_max"),
-            "Time that the slowest of these partitions took to load, ms.",
+            "Maximum partition load time, ms.",
         );
         Self {
             partitions: register(registry, IntGaugeVec::new(partitions, &["state"])),
@@ -29,7 +29,7 @@ impl ShardGauges {
         }
     }
 
-    /// How many serve, how many are still read, and how long the slowest took to load, ms.
+    /// Sets the active and loading partition counts and the maximum load time.
     pub fn set(&self, active: usize, loading: usize, load_ms_max: i64) {
         for (state, count) in [("active", active), ("loading", loading)] {
             let count = i64::try_from(count).unwrap_or(i64::MAX);

@@ -1,14 +1,13 @@
-//! `kafka.server:type=ShareGroupMetrics`, `SharePartitionMetrics` and `share-coordinator-metrics`:
-//! what becomes of the records of share groups.
+//! `kafka.server:type=ShareGroupMetrics`, `SharePartitionMetrics` and `share-coordinator-metrics`.
 
 use prometheus::{IntCounter, IntCounterVec, Opts, Registry};
 
 use crate::register::register;
 
-/// Kafka's names of what a member may say.
+/// Kafka's names for the acknowledgement types.
 const TYPES: [&str; 4] = ["Accept", "Release", "Reject", "Renew"];
 
-/// Counts of records, and of what is kept about them.
+/// Counters of acknowledgements, lock timeouts and state writes.
 #[derive(Debug)]
 pub struct ShareMetrics {
     acknowledged: IntCounterVec,
@@ -28,11 +27,11 @@ impl ShareMetrics {
         }
         let timed_out = Opts::new(
             "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
-            "Records taken away from members of share groups that had them for too long.",
+            "Records whose acquisition lock timed out.",
         );
         let written = Opts::new(
             "kafka_server_share_coordinator_metrics_write_total",
-            "How often the state of a share partition was written.",
+            "Share partition state writes.",
         );
         Self {
             acknowledged,
@@ -41,17 +40,17 @@ impl ShareMetrics {
         }
     }
 
-    /// A member has said something of so many records, in Kafka's words.
+    /// Counts acknowledged records. `kind` is Kafka's name for the acknowledgement type.
     pub fn acknowledged(&self, kind: &str, records: u64) {
         self.acknowledged.with_label_values(&[kind]).inc_by(records);
     }
 
-    /// The locks of so many records have ended without an answer.
+    /// Counts records whose acquisition lock timed out.
     pub fn timed_out(&self, records: u64) {
         self.timed_out.inc_by(records);
     }
 
-    /// The coordinator has kept what the leader of a share partition sent.
+    /// Counts a successful share state write.
     pub fn written(&self) {
         self.written.inc();
     }

@@ -1,4 +1,4 @@
-//! Which client software is connected: before an upgrade, operators ask who still uses what.
+//! Connections by client software name and version, for planning upgrades.
 
 use std::any::Any;
 use std::cmp::Reverse;
@@ -14,14 +14,13 @@ use crate::register::register;
 use crate::series::{describe, gauges};
 
 const NAME: &str = "kafka_server_socket_server_metrics_connections_software";
-const HELP: &str = "Open connections by the software of their clients.";
+const HELP: &str = "Open connections by client software.";
 const LABELS: [&str; 3] = ["clientSoftwareName", "clientSoftwareVersion", "listener"];
 
-/// Kinds of software with series of their own, the most frequent ones. Others share one without
-/// names.
+/// Maximum number of named series. Less frequent software shares one series with empty labels.
 const KINDS_MAX: usize = 100;
 
-/// Connections that are kept at least before those that ended are looked for.
+/// Closed connections are pruned only once there are at least twice this many entries.
 const KEPT_MIN: usize = 1_000;
 
 /// Name and version of a client's software, and the listener.
@@ -36,9 +35,9 @@ pub struct SoftwareMetrics {
 
 #[derive(Debug, Default)]
 struct Connections {
-    /// By the address of what lives as long as the connection.
+    /// Keyed by the address of an allocation that the connection owns.
     open: BTreeMap<usize, (Weak<dyn Any + Send + Sync>, Software)>,
-    /// How many were left when those that ended were last removed.
+    /// The number of entries after the last pruning.
     left: usize,
 }
 
@@ -48,12 +47,12 @@ impl SoftwareMetrics {
         register(registry, family.map(|family| Self { family, connections: Arc::default() }))
     }
 
-    /// A client says what it is. `connection` has to live as long as its connection.
+    /// Records a client's software. `connection` must be dropped when the connection closes.
     pub fn connected<C: Any + Send + Sync>(&self, connection: &Arc<C>, software: [&str; 3]) {
         let alive: Weak<dyn Any + Send + Sync> = Arc::<C>::downgrade(connection);
         let mut connections = self.connections.lock().unpoisoned();
         if connections.open.len() >= 2 * connections.left.max(KEPT_MIN) {
-            connections.forget_ended();
+            connections.prune_closed();
         }
         let address = Arc::as_ptr(connection) as usize;
         connections.open.insert(address, (alive, software.map(str::to_owned)));
@@ -61,14 +60,14 @@ impl SoftwareMetrics {
 }
 
 impl Connections {
-    fn forget_ended(&mut self) {
+    fn prune_closed(&mut self) {
         self.open.retain(|_, (alive, _)| alive.strong_count() > 0);
         self.left = self.open.len();
     }
 
-    /// How many connections each software has, the most frequent first.
+    /// Connection counts per software, most frequent first.
     fn counts(&mut self) -> Vec<(Software, i64)> {
-        self.forget_ended();
+        self.prune_closed();
         let mut counts: BTreeMap<&Software, i64> = BTreeMap::new();
         for (_, software) in self.open.values() {
             *counts.entry(software).or_default() += 1;

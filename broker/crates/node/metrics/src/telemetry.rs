@@ -1,16 +1,16 @@
-//! `kafka.server:type=client-metrics`: what becomes of the metrics that clients send (KIP-714).
+//! `kafka.server:type=client-metrics`: client telemetry (KIP-714).
 
 use barnabas_wire::ErrorCode;
 use prometheus::{IntCounter, IntGauge, Opts, Registry};
 
 use crate::register::register;
 
-/// Counts of clients' metrics. Clones count together.
+/// Client telemetry counters, shared between clones.
 #[derive(Clone, Debug)]
 pub struct TelemetryMetrics {
     /// `instance-count`.
     pub instances: IntGauge,
-    passed_on: IntCounter,
+    exported: IntCounter,
     dropped: IntCounter,
     throttled: IntCounter,
     unknown_subscriptions: IntCounter,
@@ -22,33 +22,33 @@ impl TelemetryMetrics {
             |name: &str, help: &str| Opts::new(format!("kafka_server_client_metrics_{name}"), help);
         let counter =
             |name: &str, help: &str| register(registry, IntCounter::with_opts(options(name, help)));
-        let instances = options("instance_count", "Clients with metrics that were seen lately.");
+        let instances = options("instance_count", "Recently seen client telemetry instances.");
         Self {
             instances: register(registry, IntGauge::with_opts(instances)),
-            passed_on: counter("plugin_export_count", "Pushes that the collector has taken."),
+            exported: counter("plugin_export_count", "Pushes exported to the collector."),
             dropped: counter(
                 "plugin_error_count",
-                "Pushes that were dropped: the collector was too slow, or refused them.",
+                "Pushes dropped because the collector was too slow or rejected them.",
             ),
-            throttled: counter("throttle_count", "Requests about client metrics that came early."),
+            throttled: counter("throttle_count", "Throttled client telemetry requests."),
             unknown_subscriptions: counter(
                 "unknown_subscription_request_count",
-                "Client metrics for a subscription that has changed.",
+                "Pushes with an unknown subscription id.",
             ),
         }
     }
 
-    /// `plugin-export-count`: the collector has taken so many pushes.
+    /// `plugin-export-count`: counts pushes exported to the collector.
     pub fn passed_on(&self, pushes: usize) {
-        self.passed_on.inc_by(pushes as u64);
+        self.exported.inc_by(pushes as u64);
     }
 
-    /// `plugin-error-count`: so many pushes are lost.
+    /// `plugin-error-count`: counts dropped pushes.
     pub fn dropped(&self, pushes: usize) {
         self.dropped.inc_by(pushes as u64);
     }
 
-    /// A client was answered with this error.
+    /// Counts an error returned to a client.
     pub fn count_error(&self, error: ErrorCode) {
         match error {
             ErrorCode::THROTTLING_QUOTA_EXCEEDED => self.throttled.inc(),

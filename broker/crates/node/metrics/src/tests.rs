@@ -27,7 +27,7 @@ fn image_of(partitions: i32) -> Image {
 }
 
 #[test]
-fn counters_have_the_names_that_dashboards_look_for() {
+fn counter_names_match_kafka_dashboards() {
     let metrics = Metrics::new();
     let topic = metrics.topics.topic("orders");
     topic.produced(3, 100);
@@ -75,7 +75,7 @@ fn each_coordinator_reports_its_own_partitions() {
 }
 
 #[test]
-fn what_has_not_happened_costs_a_scrape_nothing() {
+fn unused_apis_have_no_series() {
     let text = Metrics::new().render();
     for name in ["requests_total", "errors_total", "totaltimems", "localtimems"] {
         let name = format!("kafka_network_requestmetrics_{name}");
@@ -258,7 +258,7 @@ fn gauges_report_what_the_image_contains() {
 }
 
 #[test]
-fn only_a_log_with_a_largest_size_is_compared_to_it() {
+fn retention_percent_requires_size_limit() {
     let image = image_of(2);
     let metrics = Metrics::new();
     let log =
@@ -271,7 +271,7 @@ fn only_a_log_with_a_largest_size_is_compared_to_it() {
 }
 
 #[test]
-fn a_failed_disk_has_sizes_but_no_offsets() {
+fn offline_log_reports_size_but_no_offsets() {
     let image = image_of(1);
     let metrics = Metrics::new();
     let log = LogState { is_offline: true, ..LOG };
@@ -310,5 +310,5 @@ fn clients_with_a_quota_have_the_series_of_apache_kafka() {
         assert_eq!(line(&metrics, expected).as_deref(), Some(expected));
     }
     metrics.quotas.set(QuotaUses::default());
-    assert_eq!(line(&metrics, "kafka_server_produce_"), None, "nobody has a quota any more");
+    assert_eq!(line(&metrics, "kafka_server_produce_"), None, "all quotas were removed");
 }

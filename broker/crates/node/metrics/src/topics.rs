@@ -8,7 +8,7 @@ use prometheus::{IntCounter, IntCounterVec, Opts, Registry};
 
 use crate::register::register;
 
-/// Topics with series of their own; those above share the series of [`OTHER_TOPICS`].
+/// Maximum number of topics with their own series. The rest share [`OTHER_TOPICS`].
 pub const MAX_TOPICS: usize = 1_000;
 
 /// Label of the series that topics above [`MAX_TOPICS`] share. No topic has that name.
@@ -26,7 +26,7 @@ pub struct TopicMetrics {
     topics: Mutex<BTreeMap<String, Arc<TopicCounters>>>,
 }
 
-/// The counters of one topic: kept by whoever counts, so that counting looks nothing up.
+/// The counters of one topic. Callers cache them to avoid label lookups.
 #[derive(Debug)]
 pub struct TopicCounters {
     messages_in: IntCounter,
@@ -67,14 +67,14 @@ impl TopicMetrics {
             fetch_requests: family("totalfetchrequests", "Fetch requests."),
             failed_produce_requests: family("failedproducerequests", "Failed produce requests."),
             failed_fetch_requests: family("failedfetchrequests", "Failed fetch requests."),
-            bytes_rejected: family("bytesrejected", "Bytes refused for their size."),
+            bytes_rejected: family("bytesrejected", "Bytes rejected as too large."),
         };
         let all = Arc::new(families.counters(ALL_TOPICS, None));
         let other = Arc::new(families.counters(OTHER_TOPICS, Some(Arc::clone(&all))));
         Self { families, all, other, topics: Mutex::default() }
     }
 
-    /// The counters of a topic, to be kept.
+    /// Returns the counters of a topic for the caller to cache.
     #[must_use]
     pub fn topic(&self, name: &str) -> Arc<TopicCounters> {
         let mut topics = self.topics.lock().unpoisoned();
@@ -89,7 +89,7 @@ impl TopicMetrics {
         counters
     }
 
-    /// Drops the series of a topic that is gone.
+    /// Removes the series of a deleted topic.
     pub fn forget(&self, name: &str) {
         let mut topics = self.topics.lock().unpoisoned();
         if topics.remove(name).is_some() {
@@ -99,7 +99,7 @@ impl TopicMetrics {
 }
 
 impl TopicCounters {
-    /// A produce request stored records: their number and bytes.
+    /// Records a successful produce request.
     pub fn produced(&self, records: u64, bytes: u64) {
         self.messages_in.inc_by(records);
         self.bytes_in.inc_by(bytes);
@@ -109,7 +109,7 @@ impl TopicCounters {
         }
     }
 
-    /// A produce request failed.
+    /// Records a failed produce request.
     pub fn produce_failed(&self) {
         self.produce_requests.inc();
         self.failed_produce_requests.inc();
@@ -118,7 +118,7 @@ impl TopicCounters {
         }
     }
 
-    /// A batch was refused for its size, in bytes.
+    /// Records a batch rejected as too large.
     pub fn rejected(&self, bytes: u64) {
         self.bytes_rejected.inc_by(bytes);
         if let Some(all) = &self.all {
@@ -126,7 +126,7 @@ impl TopicCounters {
         }
     }
 
-    /// A fetch was answered with so many bytes.
+    /// Records a successful fetch.
     pub fn fetched(&self, bytes: u64) {
         self.bytes_out.inc_by(bytes);
         self.fetch_requests.inc();
@@ -135,7 +135,7 @@ impl TopicCounters {
         }
     }
 
-    /// A fetch failed.
+    /// Records a failed fetch.
     pub fn fetch_failed(&self) {
         self.fetch_requests.inc();
         self.failed_fetch_requests.inc();
@@ -173,7 +173,7 @@ impl Families {
             &self.bytes_rejected,
         ];
         for family in families {
-            // Absent only if nothing counted yet: nothing to remove then.
+            // A missing series needs no removal.
             let _ = family.remove_label_values(&[topic]);
         }
     }

@@ -1,4 +1,4 @@
-//! How idle the threads are that serve clients.
+//! The idle ratio of the worker threads.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -9,11 +9,11 @@ use tokio::runtime::Handle;
 
 use crate::register::register;
 
-/// Shortest time over which the idle part is worked out.
+/// Minimum window for the idle ratio.
 const WINDOW_MIN: Duration = Duration::from_secs(1);
 
-/// `NetworkProcessorAvgIdlePercent` and `RequestHandlerAvgIdlePercent`. The same threads read
-/// requests, process them and write answers, so that both are the same here.
+/// `NetworkProcessorAvgIdlePercent` and `RequestHandlerAvgIdlePercent`. The values are equal,
+/// because the same threads do network I/O and handle requests.
 #[derive(Debug)]
 pub(super) struct WorkerMetrics {
     network: Gauge,
@@ -24,15 +24,14 @@ pub(super) struct WorkerMetrics {
 #[derive(Clone, Copy, Debug)]
 struct Reading {
     at: Instant,
-    /// Of all workers together.
+    /// The total across all workers.
     busy: Duration,
 }
 
 impl WorkerMetrics {
     pub(super) fn new(registry: &Registry) -> Self {
         let gauge = |name: &str| {
-            let help =
-                "Idle part of the threads that serve clients since the last reading, 0 to 1.";
+            let help = "Idle ratio of the worker threads since the last scrape, 0 to 1.";
             register(registry, Gauge::with_opts(Opts::new(format!("kafka_{name}_percent"), help)))
         };
         let all = Self {
@@ -44,7 +43,7 @@ impl WorkerMetrics {
         all
     }
 
-    /// Asks the runtime that this is called in, if there is one.
+    /// Samples the current Tokio runtime, if any.
     pub(super) fn update(&self) {
         let Ok(runtime) = Handle::try_current() else { return };
         let runtime = runtime.metrics();
@@ -75,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn idle_is_what_is_not_busy_of_all_workers() {
+    fn idle_ratio_is_averaged_over_workers() {
         let at = Instant::now();
         let after = |seconds| at + Duration::from_secs(seconds);
         let last = Reading { at, busy: Duration::from_secs(100) };

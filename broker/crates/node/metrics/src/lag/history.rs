@@ -1,48 +1,48 @@
-//! When a partition had which end: from this follows how old a record is, without reading it.
+//! A history of a partition's end offset, used to estimate record ages without reading records.
 
-/// Moments that are kept for each partition. The older they are, the further apart they lie: an age
-/// is exact to about a fifth, whether it is minutes or days.
-const MOMENTS_MAX: usize = 24;
+/// Samples kept per partition. Older samples are sparser, so ages are accurate to about 20%, from
+/// minutes to days.
+const SAMPLES_MAX: usize = 24;
 
-/// A time during which a partition had the same end.
+/// A period in which the end offset was constant.
 #[derive(Clone, Copy, Debug)]
-struct Moment {
+struct Sample {
     from_ms: i64,
     until_ms: i64,
     end: i64,
 }
 
-/// The ends of a partition, the oldest first. There is at least one.
+/// End offset samples, oldest first. Never empty.
 #[derive(Debug)]
-pub(super) struct History(Vec<Moment>);
+pub(super) struct History(Vec<Sample>);
 
 impl History {
     pub(super) fn new(now_ms: i64, end: i64) -> Self {
-        Self(vec![Moment { from_ms: now_ms, until_ms: now_ms, end }])
+        Self(vec![Sample { from_ms: now_ms, until_ms: now_ms, end }])
     }
 
-    /// The partition ends here now.
+    /// Records the current end offset.
     pub(super) fn note(&mut self, now_ms: i64, end: i64) {
-        // Records were lost, or another topic has the name.
-        self.0.retain(|moment| moment.end <= end);
+        // Drop higher samples after a truncation or topic recreation.
+        self.0.retain(|sample| sample.end <= end);
         match self.0.last_mut() {
             Some(last) if last.end == end => last.until_ms = now_ms,
-            _ => self.0.push(Moment { from_ms: now_ms, until_ms: now_ms, end }),
+            _ => self.0.push(Sample { from_ms: now_ms, until_ms: now_ms, end }),
         }
-        if self.0.len() > MOMENTS_MAX {
+        if self.0.len() > SAMPLES_MAX {
             self.thin(now_ms);
         }
     }
 
-    /// When the end was last noted.
-    pub(super) fn noted_ms(&self) -> i64 {
+    /// The time of the latest sample.
+    pub(super) fn sampled_ms(&self) -> i64 {
         self.0.last().map_or(i64::MIN, |last| last.until_ms)
     }
 
-    /// The age of the record at an offset, ms. One that was there before the first moment is at
-    /// least as old as that. One that is not there yet has no age: 0.
+    /// Estimates the age of the record at `offset`. The result is a lower bound for records older
+    /// than the first sample, and 0 for offsets not yet written.
     pub(super) fn age_ms(&self, offset: i64, now_ms: i64) -> i64 {
-        let later = self.0.partition_point(|moment| moment.end <= offset);
+        let later = self.0.partition_point(|sample| sample.end <= offset);
         let Some(after) = self.0.get(later) else { return 0 };
         let before = later.checked_sub(1).and_then(|before| self.0.get(before));
         let appended_ms = before.map_or(after.from_ms, |before| {
@@ -52,8 +52,7 @@ impl History {
         (now_ms - appended_ms).max(0)
     }
 
-    /// Leaves out the moment that is missed least: the one with the closest neighbours, compared to
-    /// its age. The first and the last stay.
+    /// Drops the sample whose neighbours are closest relative to its age. Keeps the first and last.
     fn thin(&mut self, now_ms: i64) {
         let gap = |index: &usize| {
             let (before, after) = (self.0[index - 1], self.0[index + 1]);
@@ -73,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_is_as_old_as_the_end_that_passed_it() {
+    fn interpolates_record_age() {
         let mut history = History::new(0, 100);
         for (now_ms, end) in [(10, 200), (20, 200), (30, 200), (40, 300)] {
             history.note(now_ms, end);
@@ -82,20 +81,20 @@ mod tests {
         assert_eq!(history.age_ms(250, 50), 15);
         assert_eq!(history.age_ms(200, 50), 20, "appended after the pause");
         assert_eq!(history.age_ms(150, 50), 45);
-        assert_eq!(history.age_ms(7, 50), 50, "at least as old as the first moment");
+        assert_eq!(history.age_ms(7, 50), 50, "at least as old as the first sample");
     }
 
     #[test]
-    fn ages_stay_exact_to_a_fifth_for_days() {
+    fn error_stays_within_20_percent_for_days() {
         let (mut history, step_ms, steps) = (History::new(0, 0), 8_000, 30_000);
         let mut ends = vec![0];
         for step in 1..=steps {
-            // Three times as fast in every other half an hour.
+            // The rate triples every other half hour.
             let records = if step / 225 % 2 == 0 { 1 } else { 3 };
             ends.push(ends.last().unwrap() + records);
             history.note(step * step_ms, *ends.last().unwrap());
         }
-        assert!(history.0.len() <= MOMENTS_MAX);
+        assert!(history.0.len() <= SAMPLES_MAX);
         for ago in [10, 100, 1_000, 10_000] {
             let offset = ends[usize::try_from(steps - ago).unwrap()];
             let age_ms = history.age_ms(offset, steps * step_ms);
@@ -105,12 +104,12 @@ mod tests {
     }
 
     #[test]
-    fn a_shorter_log_makes_later_ends_forgotten() {
+    fn truncation_drops_higher_samples() {
         let mut history = History::new(0, 100);
         history.note(10, 200);
         history.note(20, 50);
         history.note(30, 60);
         assert_eq!((history.0.len(), history.age_ms(50, 40)), (2, 20));
-        assert_eq!(history.noted_ms(), 30);
+        assert_eq!(history.sampled_ms(), 30);
     }
 }

@@ -1,4 +1,4 @@
-//! From committed offsets and the ends of partitions to lag.
+//! Computes lag from committed offsets and high watermarks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,46 +6,45 @@ use std::sync::Arc;
 use super::GroupLag;
 use super::history::History;
 
-/// Partitions whose ends are remembered. Records in others have no age.
+/// Maximum number of partitions with a history. Record ages are unknown for the rest.
 const HISTORIES_MAX: usize = 20_000;
 
-/// How long the past of a partition is kept that no group reads any more, or whose leader does not
-/// answer, ms.
-const SILENCE_MAX_MS: i64 = 10 * 60 * 1_000;
+/// Retention of a partition's history once no group reads it or its leader stops responding.
+const HISTORY_TTL_MS: i64 = 10 * 60 * 1_000;
 
 /// High watermarks by topic and partition.
 pub type Ends = BTreeMap<Arc<str>, BTreeMap<i32, i64>>;
 
-/// Measures lag, and remembers where partitions ended.
+/// Measures lag and keeps a history of high watermarks.
 #[derive(Debug, Default)]
 pub struct LagMeter {
     histories: BTreeMap<Arc<str>, BTreeMap<i32, History>>,
 }
 
 impl LagMeter {
-    /// Takes note of where partitions end now.
+    /// Records the current high watermarks.
     pub fn note(&mut self, ends: &Ends, now_ms: i64) {
         self.histories.retain(|_, partitions| {
-            partitions.retain(|_, history| now_ms - history.noted_ms() <= SILENCE_MAX_MS);
+            partitions.retain(|_, history| now_ms - history.sampled_ms() <= HISTORY_TTL_MS);
             !partitions.is_empty()
         });
-        let mut room =
+        let mut remaining =
             HISTORIES_MAX.saturating_sub(self.histories.values().map(BTreeMap::len).sum());
         for (topic, partitions) in ends {
             let histories = self.histories.entry(Arc::clone(topic)).or_default();
             for (partition, end) in partitions {
                 if let Some(history) = histories.get_mut(partition) {
                     history.note(now_ms, *end);
-                } else if room > 0 {
-                    room -= 1;
+                } else if remaining > 0 {
+                    remaining -= 1;
                     histories.insert(*partition, History::new(now_ms, *end));
                 }
             }
         }
     }
 
-    /// Fills in how far groups are behind, after the ends were [noted](Self::note). They have to be
-    /// newer than the offsets: a group that has read everything is not ahead.
+    /// Fills in the lag of `groups`. Call [`Self::note`] first, with high watermarks read after the
+    /// offsets so that a caught-up group does not appear ahead.
     pub fn measure(&self, groups: &mut [GroupLag], ends: &Ends, now_ms: i64) {
         for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
             let Some(ends) = ends.get(topic.topic.as_str()) else { continue };
@@ -60,7 +59,7 @@ impl LagMeter {
                 Some(history.age_ms(partition.offset, now_ms))
             });
             let ages: Vec<Option<i64>> = ages.collect();
-            // As long as one is not known, nobody can say that everything has been read.
+            // Report an age of zero only if it is known for every partition.
             let oldest = ages.iter().copied().max().flatten();
             topic.age_ms = oldest.filter(|age_ms| *age_ms > 0 || !ages.contains(&None));
         }
@@ -97,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_unread_record_of_all_partitions_counts() {
+    fn topic_age_is_maximum_over_partitions() {
         let mut meter = LagMeter::default();
         measured(&mut meter, &[0, 0], &[10, 10], 1_000);
         measured(&mut meter, &[10, 10], &[20, 20], 2_000);
@@ -107,19 +106,19 @@ mod tests {
     }
 
     #[test]
-    fn a_group_is_never_ahead_and_unknown_ends_are_no_lag() {
+    fn lag_is_never_negative_and_absent_if_unknown() {
         let topic = measured(&mut LagMeter::default(), &[12, 5], &[10], 0);
         let lags: Vec<_> = topic.partitions.iter().map(|it| it.lag).collect();
         assert_eq!((lags, topic.age_ms), (vec![Some(0), None], None));
     }
 
     #[test]
-    fn what_nobody_reads_is_forgotten() {
+    fn evicts_idle_histories() {
         let mut meter = LagMeter::default();
         meter.note(&ends(&[1, 2]), 0);
-        meter.note(&Ends::default(), SILENCE_MAX_MS);
+        meter.note(&Ends::default(), HISTORY_TTL_MS);
         assert_eq!(meter.histories.len(), 1);
-        meter.note(&Ends::default(), SILENCE_MAX_MS + 1);
+        meter.note(&Ends::default(), HISTORY_TTL_MS + 1);
         assert!(meter.histories.is_empty());
     }
 }

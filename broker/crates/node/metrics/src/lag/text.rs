@@ -1,17 +1,17 @@
-//! The groups in the Prometheus text format.
+//! Renders consumer lag in the Prometheus text format.
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
 use super::{GroupLag, PartitionLag, TopicLag};
 
-/// Bytes that the series of single partitions may take. Groups that do not fit have only sums.
+/// Size budget for per-partition series. Groups that do not fit get only sums.
 const PARTITIONS_BYTES_MAX: usize = 24 << 20;
 
-/// Bytes that all other series may take. Groups that do not fit are left out.
+/// Size budget for all other series. Groups that do not fit are omitted.
 const SUMS_BYTES_MAX: usize = 8 << 20;
 
-/// A series without the names in its labels, bytes.
+/// The size of a series, excluding its label values.
 const SERIES_BYTES: usize = 80;
 
 pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
@@ -23,13 +23,13 @@ pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
         Some(it.offset)
     });
     by_topic(text, &summed, "lag_sum", "Records of a topic that a group has not read.", |it| {
-        // Absent as long as one of them is not known, or it would seem to shrink.
+        // Omit the sum if any partition's lag is unknown, or it would appear to shrink.
         it.partitions.iter().map(|partition| partition.lag).sum()
     });
     by_topic(text, &summed, "current_offset_sum", "Sum over the partitions of a topic.", |it| {
         Some(it.partitions.iter().map(|partition| partition.offset).sum())
     });
-    by_topic(text, &summed, "lag_seconds", "Age of the oldest record not read, s.", |it| {
+    by_topic(text, &summed, "lag_seconds", "Age of the oldest unread record, s.", |it| {
         it.age_ms.map(|ms| ms / 1_000)
     });
     head(text, "members", "Members of a group.");
@@ -37,22 +37,22 @@ pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
         let name = escaped(&group.group);
         line(text, "members", format_args!("consumergroup=\"{name}\""), group.members);
     }
-    head(text, "groups_without_partitions", "Groups that are too many to show their partitions.");
+    head(text, "groups_without_partitions", "Groups whose per-partition series were omitted.");
     let left_out = groups.len() - detailed.len();
     // Writing to a String does not fail, here and below.
     let _ = writeln!(text, "kafka_consumergroup_groups_without_partitions {left_out}");
 }
 
-/// As many of the groups as fit.
+/// Selects the groups that fit in `bytes_max`.
 fn fitting<'a>(
     groups: impl Iterator<Item = &'a GroupLag>,
     bytes_max: usize,
     bytes: impl Fn(&GroupLag) -> usize,
 ) -> Vec<&'a GroupLag> {
-    let mut room = bytes_max;
-    let fits = |group: &&GroupLag| match room.checked_sub(bytes(group)) {
+    let mut remaining = bytes_max;
+    let fits = |group: &&GroupLag| match remaining.checked_sub(bytes(group)) {
         Some(rest) => {
-            room = rest;
+            remaining = rest;
             true
         }
         None => false,
@@ -128,7 +128,7 @@ fn line(
     let _ = writeln!(text, "kafka_consumergroup_{name}{{{labels}}} {value}");
 }
 
-/// A label's value: a group may have any name.
+/// Escapes a label value. Group ids may contain any characters.
 fn escaped(value: &str) -> Cow<'_, str> {
     if !value.contains(['\\', '"', '\n']) {
         return Cow::Borrowed(value);
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_leave_its_label() {
+    fn escapes_label_values() {
         let text = text(&[group("a\"} 1\nb\\", 0)]);
         let expected = r#"kafka_consumergroup_members{consumergroup="a\"} 1\nb\\"} 2"#;
         assert!(text.lines().any(|line| line == expected));
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_needs_the_room_of_its_text() {
+    fn budget_uses_escaped_length() {
         let needs_too_much = |name: &str| {
             let text = text(&[group(&name.repeat(8_000), 1_000)]);
             text.ends_with("kafka_consumergroup_groups_without_partitions 1\n")
