@@ -8,8 +8,8 @@ use barnabas_metadata::feature::{
     FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, feature,
 };
 use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord};
+use barnabas_metadata_log::{METADATA_DIR, check_metadata_version, read_bootstrap};
 use barnabas_server::config::BrokerConfig;
-use barnabas_server::metadata_log::{METADATA_DIR, check_metadata_version, read_bootstrap};
 use barnabas_storage::RealDisk;
 use barnabas_storage::directory::MetaProperties;
 

@@ -4,14 +4,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use barnabas_metadata_log::MetadataError;
+use barnabas_oauth::own_token::OwnTokenError;
+use barnabas_oauth::token_keys::TokenKeysError;
 use barnabas_partitions::{DirectoryFailure, OpenDirError};
 use barnabas_server::config::SettingsError;
 use barnabas_server::lifecycle::LifecycleError;
-use barnabas_server::metadata_log::MetadataError;
-use barnabas_server::own_token::OwnTokenError;
 use barnabas_server::telemetry::CollectorError;
 use barnabas_server::tls::ListenerError;
-use barnabas_server::token_keys::TokenKeysError;
 use barnabas_storage::directory::MetaPropertiesError;
 use barnabas_storage::{DiskError, LogError};
 use thiserror::Error;

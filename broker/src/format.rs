@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use barnabas_metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
 use barnabas_runtime::machine;
 use barnabas_server::config::{BrokerConfig, Settings, Unknown};
-use barnabas_server::metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
 use barnabas_storage::directory::{MetaProperties, MetaPropertiesError};
 use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;

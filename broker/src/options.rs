@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_controller::{ControllerConfig, TokenConfig};
+use barnabas_metadata_log::{MetadataOptions, read_bootstrap};
 use barnabas_partitions::Intervals;
 use barnabas_quorum::{
     Config as QuorumConfig, Endpoint, Limits, NodeId, ReplicaKey, Timeouts, Voter, VoterSet,
@@ -14,7 +15,6 @@ use barnabas_security::sasl::DelegationKey;
 use barnabas_server::config::{AdvertisedListener, BrokerConfig, Settings, SettingsError};
 use barnabas_server::http::Health;
 use barnabas_server::lifecycle::{LifecycleOptions, Registration};
-use barnabas_server::metadata_log::{MetadataOptions, read_bootstrap};
 use barnabas_storage::{Disk, ReserveDisk};
 use barnabas_wire::Uuid;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, SaslDialer};
 use barnabas_net::{Bound, Encryption, ListenerConfig, ListenerRole, Listening, bind};
+use barnabas_oauth::own_token::OwnTokens;
+use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, expire_waiters, maintain};
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::{self, inherit};
@@ -20,11 +22,9 @@ use barnabas_server::http::{BrokerState, HttpServer};
 use barnabas_server::lag::measure_lag;
 use barnabas_server::lifecycle::{self, Lifecycle, Registration};
 use barnabas_server::node::{Identity, NodeParts};
-use barnabas_server::own_token::OwnTokens;
 use barnabas_server::telemetry::{Collector, CollectorError};
 use barnabas_server::tls::NodeTls;
-use barnabas_server::token_keys::TokenKeysReader;
-use barnabas_server::{Node, api, http, metadata_log, page};
+use barnabas_server::{Node, api, http};
 use barnabas_storage::directory::LockError;
 use barnabas_wire::api::broker_registration::Listener as RegisteredListener;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
@@ -116,7 +116,7 @@ impl Service {
         let mut options = options::metadata(config, dirs, machine, &controllers)?;
         options.metrics = Some(node.metrics.controller.clone());
         options.dialer = Some(Arc::clone(&node.controller_dialer));
-        let metadata = metadata_log::start(options)?;
+        let metadata = barnabas_metadata_log::start(options)?;
         let (bound, controller_listeners): (Vec<_>, Vec<_>) =
             bound.into_iter().partition(|(_, role)| *role == ListenerRole::Broker);
         let registration = config.roles.broker.then(|| registration(config, node, &bound));
@@ -181,7 +181,8 @@ impl Service {
     /// Serves the page for developers until the node stops; returns its address.
     pub(crate) async fn show_page(&mut self, port: Option<u16>) -> io::Result<SocketAddr> {
         let stopped = self.stop.subscribe();
-        let (address, served) = page::serve(port, Arc::clone(&self.node), stopped).await?;
+        let (address, served) =
+            barnabas_dev_page::serve(port, Arc::clone(&self.node) as _, stopped).await?;
         self.chores.spawn(served);
         Ok(address)
     }

@@ -4,8 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
+use barnabas_metadata_log::METADATA_DIR;
 use barnabas_server::config::{Origin, Settings, SettingsError};
-use barnabas_server::metadata_log::METADATA_DIR;
 
 use super::DEFAULT_LOG_DIR;
 

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use barnabas_metadata::record::FeatureLevelRecord;
-use barnabas_server::metadata_log::write_bootstrap;
+use barnabas_metadata_log::write_bootstrap;
 use barnabas_storage::RealDisk;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::api_versions::ApiVersionsRequest;

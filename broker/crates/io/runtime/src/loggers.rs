@@ -16,8 +16,10 @@ const PARTS: &[&str] = &[
     "barnabas_client",
     "barnabas_coordinators",
     "barnabas_http",
+    "barnabas_metadata_log",
     "barnabas_metrics",
     "barnabas_net",
+    "barnabas_oauth",
     "barnabas_partitions",
     "barnabas_server",
     "barnabas_server::api",
@@ -26,16 +28,12 @@ const PARTS: &[&str] = &[
     "barnabas_server::controller_link",
     "barnabas_server::creation",
     "barnabas_server::follower",
-    "barnabas_server::issuer",
     "barnabas_server::lag",
     "barnabas_server::lifecycle",
-    "barnabas_server::metadata_log",
-    "barnabas_server::own_token",
     "barnabas_server::producer_ids",
     "barnabas_server::share_states",
     "barnabas_server::telemetry",
     "barnabas_server::tls",
-    "barnabas_server::token_keys",
     "barnabas_storage",
     "barnabas_tls",
 ];
@@ -50,6 +48,11 @@ const FORMER: &[(&str, &str)] = &[
     ("barnabas_partitions", "barnabas_server::partition"),
     ("barnabas_server::follower", "barnabas_server::replica"),
     ("barnabas_server::metadata_log", "barnabas_server::raft"),
+    // Entries apply in order, so this one also inherits the level of the previous one.
+    ("barnabas_metadata_log", "barnabas_server::metadata_log"),
+    ("barnabas_oauth::issuer", "barnabas_server::issuer"),
+    ("barnabas_oauth::own_token", "barnabas_server::own_token"),
+    ("barnabas_oauth::token_keys", "barnabas_server::token_keys"),
 ];
 
 /// Kafka's log levels, the quietest first.
@@ -147,13 +150,18 @@ impl Loggers {
         levels.extend(changed.clone());
         for (name, former) in FORMER {
             // The more specific one counts, and the part's own name before its former one.
-            let depth = |found: Option<(usize, LogLevel)>| found.map(|(depth, _)| depth);
             let (own, before) = (closest(&levels, name), closest(&levels, former));
-            if let Some((_, level)) = before
+            if let Some((length, level)) = before
                 && !levels.contains_key(*name)
-                && depth(before) > depth(own)
+                && own.is_none_or(|(own, _)| specificity(former, length) > specificity(name, own))
             {
                 levels.insert((*name).to_owned(), level);
+            }
+            // A filter may also name a submodule by its former path.
+            for (target, level) in levels.clone() {
+                if let Some(rest) = target.strip_prefix(former).filter(|it| it.starts_with("::")) {
+                    levels.entry(format!("{name}{rest}")).or_insert(level);
+                }
             }
         }
         levels
@@ -175,6 +183,13 @@ impl Debug for Loggers {
 
 fn names<'a>() -> impl Iterator<Item = &'a str> {
     PARTS.iter().copied().chain(FORMER.iter().map(|(_, former)| *former))
+}
+
+/// Ranks a filter that matches the first `length` bytes of `name`. Whole crate names rank equally,
+/// regardless of their length.
+fn specificity(name: &str, length: usize) -> (bool, usize) {
+    let crate_length = name.find("::").unwrap_or(name.len());
+    length.checked_sub(crate_length).map_or((false, length), |rest| (true, rest))
 }
 
 fn effective(levels: &Levels, name: &str) -> LogLevel {
@@ -228,6 +243,22 @@ mod tests {
             assert_eq!((level(name), loggers.all()[*former]), (LogLevel::Debug, LogLevel::Debug));
             loggers.change([(*name, Some(LogLevel::Info))]);
             assert_eq!(level(name), LogLevel::Info, "{name}");
+            loggers.change([(*name, None), (*former, None)]);
+        }
+    }
+
+    #[test]
+    fn filters_with_former_module_paths_apply_to_moved_modules() {
+        for (filter, target) in [
+            ("barnabas_server::raft", "barnabas_metadata_log::thread"),
+            ("barnabas_server::metadata_log::thread", "barnabas_metadata_log::thread"),
+            ("barnabas_server::token_keys::file", "barnabas_oauth::token_keys::file"),
+            ("barnabas_oauth", "barnabas_oauth::issuer"),
+        ] {
+            let started = [("barnabas_server", LogLevel::Warn), (filter, LogLevel::Debug)];
+            let started = started.map(|(name, level)| (name.to_owned(), level)).into();
+            let levels = Loggers::new(started, |_| {}).levels(&Levels::new());
+            assert_eq!(effective(&levels, target), LogLevel::Debug, "{filter}");
         }
     }
 
@@ -235,7 +266,9 @@ mod tests {
     fn whatever_logs_has_a_logger() {
         let mut found =
             BTreeSet::from(["barnabas_broker".to_owned(), "barnabas_server".to_owned()]);
-        for entry in Path::new("..").read_dir().expect("the crates of the broker") {
+        let layers = Path::new("../..").read_dir().expect("readable");
+        let layers = layers.map(|layer| layer.expect("readable").path()).filter(|it| it.is_dir());
+        for entry in layers.flat_map(|layer| layer.read_dir().expect("readable")) {
             let path = entry.expect("readable").path();
             match path.file_name().and_then(|name| name.to_str()).expect("a name") {
                 // They are part of no node.
@@ -249,7 +282,9 @@ mod tests {
                         }
                     }
                 }
-                name if logs(&path.join("src")) => drop(found.insert(format!("barnabas_{name}"))),
+                name if logs(&path.join("src")) => {
+                    found.insert(format!("barnabas_{}", name.replace('-', "_")));
+                }
                 _ => {}
             }
         }

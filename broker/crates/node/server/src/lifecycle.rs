@@ -16,13 +16,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use barnabas_metadata_log::{MetadataError, MetadataLink, MetadataThread};
 use barnabas_runtime::machine;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
 use tokio::sync::{oneshot, watch};
 
 use crate::controller_link::ClusterController;
 use crate::http::{BrokerState, Health};
-use crate::metadata_log::{MetadataError, MetadataLink, MetadataThread};
 use crate::node::Node;
 
 /// How a broker behaves in the cluster.

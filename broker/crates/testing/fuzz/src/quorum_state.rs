@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use barnabas_metadata_log::state;
 use barnabas_quorum::{Election, Epoch, NodeId, ReplicaKey};
-use barnabas_server::metadata_log::state;
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{Source, Uuid};
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use barnabas_client::Credentials;
 use barnabas_net::ListenerRole;
+use barnabas_oauth::own_token::TokenEndpoint;
+use barnabas_oauth::token_keys::KnownKeys;
 use barnabas_runtime::machine;
 use barnabas_security::sasl::{Login, LoginModule, Mechanism, Secret, random_text};
 
 use super::error::SettingsError;
 use super::listener::Listener;
 use super::settings::Settings;
-use crate::own_token::TokenEndpoint;
-use crate::token_keys::KnownKeys;
 
 use tokens::TokenSource;
 

@@ -8,6 +8,7 @@ use arc_swap::ArcSwap;
 use barnabas_client::PeerAddress;
 use barnabas_controller::{Request, Response, resend};
 use barnabas_metadata::Image;
+use barnabas_metadata_log::{MetadataLink, MetadataThread};
 use barnabas_quorum::{Leadership, NodeId, QuorumView};
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::ApiKey;
@@ -21,7 +22,6 @@ use super::voters::{add_voter_wait, change_here, change_there};
 use super::{
     ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach, VoterChange, VoterChanged,
 };
-use crate::metadata_log::{MetadataLink, MetadataThread};
 
 /// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
 /// is set.

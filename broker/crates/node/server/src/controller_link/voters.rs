@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use barnabas_client::{PeerAddress, Peers, Probe};
+use barnabas_metadata_log::MetadataLink;
 use barnabas_quorum::{
     AddVoterRequest, Endpoint, NodeId, RemoveVoterRequest, ReplicaKey, Request, Response, Voter,
 };
@@ -11,8 +12,6 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::add_raft_voter::AddRaftVoterRequest;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use tokio::time::Instant;
-
-use crate::metadata_log::MetadataLink;
 
 /// The feature whose range a voter must support.
 const KRAFT_VERSION: &str = "kraft.version";

@@ -9,13 +9,13 @@ use barnabas_client::{PeerAddress, PeerError, Probe};
 use barnabas_controller::{
     BrokerProbe, FailureDetector, ProbeAction, ProbeEvent, Request, Response,
 };
+use barnabas_metadata_log::{MetadataLink, NotController};
 use barnabas_quorum::{Leadership, NodeId};
 use barnabas_runtime::{Unpoisoned, machine};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::sleep;
 
-use crate::metadata_log::{MetadataLink, NotController};
 use crate::node::Node;
 
 /// Pause before a report is repeated to a controller that has been elected and is not active yet.
@@ -161,14 +161,14 @@ async fn report(link: &MetadataLink, subject: &Subject, refused: bool) {
 
 #[cfg(test)]
 mod tests {
+    use barnabas_metadata_log::{Command, ControllerAnswer};
     use tokio::time::timeout;
 
     use super::*;
-    use crate::metadata_log::{Command, ControllerAnswer};
 
     #[tokio::test(start_paused = true)]
     async fn a_report_is_repeated_until_the_controller_is_active() {
-        let (link, mut asked) = MetadataLink::played();
+        let (link, mut asked) = MetadataLink::mock();
         let thread = async {
             for _ in 0..3 {
                 drop(asked.recv().await);

@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata_log::{MetadataLink, MetadataThread};
 use barnabas_quorum::{FetchProgress, Observation, Stall, StallDetector};
 use barnabas_runtime::machine;
 use tokio::sync::watch;
@@ -13,7 +14,6 @@ use tokio::time::{sleep, timeout};
 
 use super::LifecycleOptions;
 use crate::http::Health;
-use crate::metadata_log::{MetadataLink, MetadataThread};
 use crate::node::Node;
 
 /// A condition that lasts is logged again after so many ticks: a minute by default.

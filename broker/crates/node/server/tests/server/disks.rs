@@ -9,13 +9,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::{
     DirectoryFailure, Fault, MoveError, Produced, Read, ReadKind, Replica, Wanted, Watch,
 };
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::LinePlace;
 use barnabas_runtime::SystemClock;
-use barnabas_server::metadata_log::MetadataOptions;
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault as DiskFault, FaultKind, OpenMode};
 use barnabas_storage::{Disk, SimDisk};

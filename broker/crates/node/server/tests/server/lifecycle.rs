@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_controller::Request;
+use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::Replica;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::Partition;
 use barnabas_runtime::SystemClock;
 use barnabas_server::http::BrokerState;
 use barnabas_server::lifecycle::{LifecycleError, Registration};
-use barnabas_server::metadata_log::MetadataOptions;
 use barnabas_storage::RealDisk;
 use barnabas_wire::{ErrorCode, Uuid};
 

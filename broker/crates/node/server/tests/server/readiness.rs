@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use barnabas_metadata_log::MetadataOptions;
 use barnabas_runtime::SystemClock;
-use barnabas_server::metadata_log::MetadataOptions;
 use barnabas_storage::SimDisk;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;

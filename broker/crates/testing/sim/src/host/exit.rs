@@ -1,8 +1,8 @@
 //! How a process ended by itself, and which injected faults can explain that.
 
 use barnabas_broker::StartError;
+use barnabas_metadata_log::MetadataError;
 use barnabas_server::lifecycle::LifecycleError;
-use barnabas_server::metadata_log::MetadataError;
 
 /// The end of a process that the nemesis did not kill.
 #[derive(Clone, Debug)]

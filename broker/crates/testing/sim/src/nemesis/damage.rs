@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use barnabas_metadata_log::METADATA_DIR;
 use barnabas_records::Batches;
-use barnabas_server::metadata_log::METADATA_DIR;
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{Disk, OpenMode, read_file};
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use barnabas_metadata_log::METADATA_DIR;
 use barnabas_partitions::PartitionKey;
-use barnabas_server::metadata_log::METADATA_DIR;
 use barnabas_storage::disk::Disk;
 use barnabas_wire::Uuid;
 

@@ -1,12 +1,12 @@
 //! What the requests between members of the metadata quorum have in common.
 
 pub(in crate::api) use barnabas_metadata::METADATA_TOPIC as TOPIC;
+pub(in crate::api) use barnabas_metadata_log::only;
 use barnabas_quorum::{Endpoint, Leadership, NodeId, Question, ReplicaKey};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-pub(in crate::api) use crate::metadata_log::only;
 use crate::node::Node;
 
 /// From this version on, responses of every API but Fetch contain the leader's endpoints.

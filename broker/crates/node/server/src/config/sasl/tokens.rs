@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use barnabas_client::IssuedToken;
 use barnabas_http::client::Url;
+use barnabas_oauth::own_token::TokenEndpoint;
+use barnabas_oauth::token_keys::{KeyEndpoint, KeySource, KnownKeys};
+use barnabas_oauth::{ALLOWED_URLS, IssuerPolicy};
 use barnabas_security::sasl::{
     ClientCredentials, Mechanism, RefreshIntervals, Secret, TokenRenewal, TokenRules,
 };
@@ -14,9 +17,6 @@ use barnabas_tls::{TlsError, TlsSettings, TrustStore};
 
 use super::{JAAS, SettingsError, login_module, of_listener, setting};
 use crate::config::settings::Settings;
-use crate::issuer::{ALLOWED_URLS, IssuerPolicy};
-use crate::own_token::TokenEndpoint;
-use crate::token_keys::{KeyEndpoint, KeySource, KnownKeys};
 
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";

@@ -11,11 +11,11 @@ use barnabas_client::Credentials;
 use barnabas_metadata::image::AclsImage;
 use barnabas_metadata::record::{MetadataRecord, UserScramCredentialRecord};
 use barnabas_net::{BadRequest, ListenerRole, Session};
+use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_runtime::{Clock, Machine};
 use barnabas_security::sasl::{Login, Mechanism, ScramCredential, ScramMechanism, Secret};
 use barnabas_server::access::{Authorizer, Operation, Requester, Resource, ResourceType};
 use barnabas_server::config::{BrokerConfig, Settings};
-use barnabas_server::token_keys::TokenKeysReader;
 use barnabas_wire::api::{
     ApiVersionsRequest, BrokerHeartbeatRequest, ListGroupsRequest, SaslAuthenticateRequest,
     SaslAuthenticateResponse, SaslHandshakeRequest,

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::Image;
+use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::LogDir;
 use barnabas_server::Node;
 use barnabas_server::lifecycle::{self, Lifecycle, LifecycleOptions, Registration};
-use barnabas_server::metadata_log::{self, MetadataOptions};
 use barnabas_server::node::NodeParts;
 use barnabas_wire::api::broker_registration::Listener;
 use barnabas_wire::api::create_topics::{
@@ -56,7 +56,7 @@ impl Alone {
             controlled_shutdown: true,
             health: Arc::clone(&node.health),
         };
-        let thread = metadata_log::start(metadata).unwrap();
+        let thread = barnabas_metadata_log::start(metadata).unwrap();
         let joining = lifecycle::start(Arc::clone(&node), thread, options).await.unwrap();
         let lifecycle = joining.enter().await.unwrap();
         Self { node, lifecycle, chores }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use barnabas_server::{Node, page};
+use barnabas_server::Node;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -17,7 +17,8 @@ pub(crate) struct Page {
 impl Page {
     pub(crate) async fn of(node: &Arc<Node>) -> Self {
         let stop = watch::Sender::new(false);
-        let served = page::serve(Some(0), Arc::clone(node), stop.subscribe()).await;
+        let served =
+            barnabas_dev_page::serve(Some(0), Arc::clone(node) as _, stop.subscribe()).await;
         let (address, served) = served.unwrap();
         tokio::spawn(served);
         Self { address, _stop: stop }

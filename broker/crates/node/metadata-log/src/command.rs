@@ -15,21 +15,31 @@ pub struct ControllerAnswer {
 
 /// What the thread can be asked to do. A reply that is dropped means: not the controller.
 #[derive(Debug)]
-pub(crate) enum Command {
+pub enum Command {
+    /// Submits a request to the controller.
     Ask {
+        /// The decoded request.
         request: Box<Request>,
+        /// Receives the result.
         reply: oneshot::Sender<ControllerAnswer>,
     },
+    /// Describes the quorum.
     Describe {
+        /// Receives the result.
         reply: oneshot::Sender<QuorumView>,
     },
+    /// Handles a request from another quorum member.
     Peer {
+        /// The decoded request.
         request: barnabas_quorum::Request,
+        /// Receives the result.
         reply: oneshot::Sender<barnabas_quorum::Response>,
     },
     /// A peer answered a request of this node, or did not.
     Answered(Event),
+    /// Stops the thread.
     Shutdown {
+        /// Receives the result.
         reply: oneshot::Sender<()>,
     },
 }

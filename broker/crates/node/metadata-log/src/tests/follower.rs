@@ -10,8 +10,8 @@ use tokio::sync::mpsc;
 
 use super::recovery::{at, files, one_batch, snapshot_bytes};
 use super::*;
-use crate::metadata_log::driver::Driver;
-use crate::metadata_log::transport::Outgoing;
+use crate::driver::Driver;
+use crate::transport::Outgoing;
 
 struct Follower {
     disk: SimDisk,

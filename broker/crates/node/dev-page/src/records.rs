@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::excerpt::Excerpt;
-use crate::node::Node;
+use crate::source::PageSource;
 
 /// Records that are shown.
 const RECORDS_MAX: usize = 50;
@@ -49,11 +49,11 @@ struct Shown {
     headers_left_out: usize,
 }
 
-pub(super) fn newest(node: &Node, topic: &TopicImage) -> Newest {
+pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> Newest {
     let mut newest = Newest::default();
     let mut left = BYTES_MAX;
     for partition in topic.partitions.keys() {
-        let replica = node.partitions.get(&PartitionKey { topic: topic.id, partition: *partition });
+        let replica = node.replica(&PartitionKey { topic: topic.id, partition: *partition });
         let added = replica.and_then(|replica| add(&replica, &mut left, &mut newest.records));
         newest.is_partial |= added.is_none();
         newest.records.sort_by_key(|it| Reverse((it.timestamp_ms, it.partition, it.offset)));

@@ -43,13 +43,13 @@ pub struct MetadataThread {
     /// Says why the thread stopped, if it did not have to.
     pub failure: watch::Receiver<Option<Arc<MetadataError>>>,
     /// How far the thread has come.
-    pub(crate) progress: watch::Receiver<FetchProgress>,
+    pub progress: watch::Receiver<FetchProgress>,
     /// Why the last request to another member of the quorum failed.
-    pub(crate) last_failure: watch::Receiver<Option<String>>,
+    pub last_failure: watch::Receiver<Option<String>>,
     /// How long metadata may stand still before the node counts as stalled.
-    pub(crate) stall_timeout_ms: u64,
+    pub stall_timeout_ms: u64,
     /// The quorum's timeouts.
-    pub(crate) timeouts: Timeouts,
+    pub timeouts: Timeouts,
 }
 
 /// Opens the metadata log and starts its thread. A quorum of one has elected itself on return, and

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use barnabas_metrics::{GroupLag, PartitionLag};
 use serde::Serialize;
 
-use crate::lag::measure_some;
-use crate::node::Node;
+use crate::source::PageSource;
 
 /// Groups that are looked at.
 const GROUPS_MAX: usize = 200;
@@ -32,8 +31,8 @@ struct Line {
     lag: Option<i64>,
 }
 
-pub(super) async fn list(node: &Arc<Node>) -> Groups {
-    let mut measured = measure_some(node, GROUPS_MAX + 1).await;
+pub(super) async fn list(node: &Arc<dyn PageSource>) -> Groups {
+    let mut measured = Arc::clone(node).group_lags(GROUPS_MAX + 1).await;
     let is_cut = measured.len() > GROUPS_MAX;
     measured.truncate(GROUPS_MAX);
     let mut lines = measured.iter().flat_map(lines);

@@ -7,6 +7,7 @@
 mod excerpt;
 mod groups;
 mod records;
+mod source;
 mod topics;
 
 use std::io::{self, ErrorKind};
@@ -23,12 +24,12 @@ use warp::http::{HeaderValue, StatusCode};
 use warp::path::FullPath;
 use warp::reply::{Reply, Response, with_status};
 
-use crate::node::Node;
+pub use crate::source::PageSource;
 
 /// Where the page is unless the port is taken.
 const PORT: u16 = 9080;
 /// The whole page.
-const DOCUMENT: &str = include_str!("page/page.html");
+const DOCUMENT: &str = include_str!("page.html");
 /// Stands in the document where the nonce of a response belongs.
 const NONCE: &str = "{nonce}";
 
@@ -42,7 +43,7 @@ const HEADERS: [(&str, &str); 4] = [
 
 #[derive(Debug)]
 struct Page {
-    node: Arc<Node>,
+    node: Arc<dyn PageSource>,
     /// Answers are made one at a time, however many browsers ask.
     turn: Mutex<()>,
 }
@@ -54,7 +55,7 @@ struct Page {
 /// Those of the operating system, mostly that the port is taken.
 pub async fn serve(
     port: Option<u16>,
-    node: Arc<Node>,
+    node: Arc<dyn PageSource>,
     mut stop: watch::Receiver<bool>,
 ) -> io::Result<(SocketAddr, impl Future<Output = ()> + Send)> {
     let listener = bind(port).await?;
@@ -119,16 +120,16 @@ impl Page {
         let node = &self.node;
         let _turn = self.turn.lock().await;
         match segments[..] {
-            ["api", "topics"] => json(&machine::wait_for_disk(|| topics::list(node))),
-            ["api", "topics", name, "records"] => newest_records(node, name),
+            ["api", "topics"] => json(&machine::wait_for_disk(|| topics::list(node.as_ref()))),
+            ["api", "topics", name, "records"] => newest_records(node.as_ref(), name),
             ["api", "groups"] => json(&groups::list(node).await),
             _ => StatusCode::NOT_FOUND.into_response(),
         }
     }
 }
 
-fn newest_records(node: &Node, topic: &str) -> Response {
-    let image = node.image.load_full();
+fn newest_records(node: &dyn PageSource, topic: &str) -> Response {
+    let image = node.image();
     let Some(topic) = image.topics.by_name(topic) else {
         return with_status("There is no such topic.\n", StatusCode::NOT_FOUND).into_response();
     };

@@ -152,6 +152,6 @@ fn either(whole: ErrorCode, partition: ErrorCode) -> ErrorCode {
 }
 
 /// The only element, of a list that has to have one.
-pub(crate) fn only<T>(mut items: Vec<T>) -> Option<T> {
+pub fn only<T>(mut items: Vec<T>) -> Option<T> {
     if items.len() == 1 { items.pop() } else { None }
 }

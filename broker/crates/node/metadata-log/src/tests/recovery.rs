@@ -8,9 +8,9 @@ use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, read_file};
 use bytes::Bytes;
 
 use super::*;
-use crate::metadata_log::driver::Driver;
-use crate::metadata_log::log::{MetadataLog, verify_served};
-use crate::metadata_log::snapshot::Contents;
+use crate::driver::Driver;
+use crate::log::{MetadataLog, verify_served};
+use crate::snapshot::Contents;
 
 const ROOT: &str = "/metadata";
 

@@ -5,7 +5,7 @@ use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{CrashKind, OpenMode};
 
 use super::*;
-use crate::metadata_log::log::MetadataLog;
+use crate::log::MetadataLog;
 
 /// Creates topics until the disk dies; returns those that were acknowledged.
 async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {

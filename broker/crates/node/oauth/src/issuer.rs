@@ -20,7 +20,7 @@ const PROXY_LIMIT: Duration = Duration::from_secs(6);
 /// How long the direct connection after a failed one may take. Both fit into [`LIMIT`].
 const FALLBACK_LIMIT: Duration = Duration::from_secs(3);
 /// The config that lists the URLs which a node may request.
-pub(crate) const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+pub const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 /// Redirects that one request follows.
 const REDIRECTS_MAX: usize = 5;
 

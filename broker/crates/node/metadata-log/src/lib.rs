@@ -4,6 +4,8 @@
 //! One thread owns it all. It blocks on the disk and never on anything else, so that a vote or an
 //! acknowledged record is durable before anybody hears of it.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are not simulated"))]
+
 mod batch;
 mod bootstrap;
 mod command;
@@ -27,14 +29,12 @@ mod watermark;
 mod tests;
 
 pub use bootstrap::{read_bootstrap, write_bootstrap, write_voters};
-#[cfg(test)]
-pub(crate) use command::Command;
-pub use command::ControllerAnswer;
+pub use command::{Command, ControllerAnswer};
 pub use error::{Loss, MetadataError};
 pub use link::{MetadataLink, NotController};
 pub use log::METADATA_DIR;
 pub use options::MetadataOptions;
-pub(crate) use rpc::only;
+pub use rpc::only;
 pub use thread::{MetadataThread, start};
 pub use version::check_metadata_version;
 pub use watermark::WATERMARK_FILE;

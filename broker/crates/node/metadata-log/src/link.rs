@@ -26,9 +26,9 @@ impl MetadataLink {
         Self { commands: thread.commands.clone() }
     }
 
-    /// A link to a test that plays the thread.
-    #[cfg(test)]
-    pub(crate) fn played() -> (Self, mpsc::Receiver<Command>) {
+    /// Creates a link without a thread, for tests that handle the commands themselves.
+    #[must_use]
+    pub fn mock() -> (Self, mpsc::Receiver<Command>) {
         let (commands, asked) = mpsc::channel(8);
         (Self { commands }, asked)
     }
