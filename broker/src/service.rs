@@ -99,9 +99,9 @@ impl Service {
             (watch::channel(false), watch::channel(false));
         let intervals = options::intervals(config)?;
         let dir_failure_timeout = options::dir_failure_timeout(config)?;
-        node.health.set(BrokerState::Starting);
+        node.monitoring.health.set(BrokerState::Starting);
         let mut chores = JoinSet::new();
-        chores.spawn(inherit(Arc::clone(&node.tls).watch()));
+        chores.spawn(inherit(Arc::clone(&node.security.tls).watch()));
         let mut http_address = None;
         if let Some(address) = config.http {
             let shown: Arc<dyn HttpServer> = Arc::clone(node) as _;
@@ -114,13 +114,13 @@ impl Service {
         begin_tokens(&mut chores, tokens).await;
         let controllers = controller_endpoints(config, &bound);
         let mut options = options::metadata(config, dirs, machine, &controllers)?;
-        options.metrics = Some(node.metrics.controller.clone());
-        options.dialer = Some(Arc::clone(&node.controller_dialer));
+        options.metrics = Some(node.monitoring.metrics.controller.clone());
+        options.dialer = Some(Arc::clone(&node.cluster.controller_dialer));
         let metadata = barnabas_metadata_log::start(options)?;
         let (bound, controller_listeners): (Vec<_>, Vec<_>) =
             bound.into_iter().partition(|(_, role)| *role == ListenerRole::Broker);
         let registration = config.roles.broker.then(|| registration(config, node, &bound));
-        let health = Arc::clone(&node.health);
+        let health = Arc::clone(&node.monitoring.health);
         let registered = controllers.iter().map(|it| controller_listener(config, it)).collect();
         let options = options::lifecycle(config, registration, registered, health)?;
         // The quorum has to be able to talk before this node can be part of the cluster.
@@ -143,7 +143,7 @@ impl Service {
         }
         tracing::info!(
             node_id = config.node_id,
-            cluster_id = %node.identity.cluster_id,
+            cluster_id = %node.cluster.identity.cluster_id,
             epoch = lifecycle.broker_epoch(),
             ?clients,
             "serving"
@@ -189,7 +189,7 @@ impl Service {
 
     /// Waits for what makes it impossible to go on.
     pub async fn failed(&self) -> StartError {
-        let partitions = &self.node.partitions;
+        let partitions = &self.node.replicas.partitions;
         tokio::select! {
             biased;
             error = self.lifecycle.failed() => error.into(),
@@ -208,17 +208,17 @@ impl Service {
         let epoch = self.lifecycle.broker_epoch();
         // A leader of the quorum resigns while its voters can still reach it.
         self.lifecycle.stop().await;
-        self.node.groups.stop();
-        self.node.transactions.stop();
-        self.node.share_states.stop();
+        self.node.coordinators.groups.stop();
+        self.node.coordinators.transactions.stop();
+        self.node.coordinators.share_states.stop();
         // Nobody listens once all listeners have ended.
         let _ = self.stop.send(true);
         self.drain().await;
         self.replication.abort();
         // Nothing is appended once it has ended.
         let _ = (&mut self.replication).await;
-        let closed = self.node.partitions.close(epoch).await;
-        self.node.health.set(BrokerState::NotRunning);
+        let closed = self.node.replicas.partitions.close(epoch).await;
+        self.node.monitoring.health.set(BrokerState::NotRunning);
         let _ = self.stop_http.send(true);
         self.chores.abort_all();
         closed.map_err(StartError::Close)?;
@@ -249,9 +249,9 @@ async fn begin_tokens(chores: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTok
 
 /// Closes the logs of a node that does not get to serve: the next start need not recover them.
 async fn abandon(node: &Arc<Node>) {
-    node.groups.stop();
-    let epoch = node.registered_epoch.load(Ordering::Acquire);
-    if let Err(error) = node.partitions.close(epoch).await {
+    node.coordinators.groups.stop();
+    let epoch = node.cluster.registered_epoch.load(Ordering::Acquire);
+    if let Err(error) = node.replicas.partitions.close(epoch).await {
         tracing::error!(%error, "cannot close the logs: the next start recovers them");
     }
 }
@@ -267,21 +267,21 @@ fn serve(
 
 /// Starts what a broker does by itself, beside replication.
 fn start_chores(chores: &mut JoinSet<()>, node: &Arc<Node>, intervals: Intervals) {
-    for dir in node.partitions.dirs() {
-        let partitions = Arc::clone(&node.partitions);
+    for dir in node.replicas.partitions.dirs() {
+        let partitions = Arc::clone(&node.replicas.partitions);
         chores.spawn(inherit(maintain(partitions, Arc::clone(dir), intervals)));
     }
-    chores.spawn(inherit(clean_logs(Arc::clone(&node.partitions))));
-    let waiters = Arc::clone(&node.partitions.waiters);
+    chores.spawn(inherit(clean_logs(Arc::clone(&node.replicas.partitions))));
+    let waiters = Arc::clone(&node.replicas.partitions.waiters);
     chores.spawn(inherit(expire_waiters(waiters, Arc::clone(&node.clock))));
-    chores.spawn(inherit(Arc::clone(&node.groups).run_timers()));
-    if let Some(collector) = &node.telemetry.collector {
+    chores.spawn(inherit(Arc::clone(&node.coordinators.groups).run_timers()));
+    if let Some(collector) = &node.monitoring.telemetry.collector {
         chores.spawn(inherit(Arc::clone(collector).run()));
     }
-    let (transactions, of) = (Arc::clone(&node.transactions), Arc::clone(node));
-    chores.spawn(inherit(transactions.run(move || of.image.load_full())));
-    chores.spawn(inherit(Arc::clone(&node.share_states).run()));
-    chores.spawn(inherit(Arc::clone(&node.share_partitions).run()));
+    let (transactions, of) = (Arc::clone(&node.coordinators.transactions), Arc::clone(node));
+    chores.spawn(inherit(transactions.run(move || of.cluster.image.load_full())));
+    chores.spawn(inherit(Arc::clone(&node.coordinators.share_states).run()));
+    chores.spawn(inherit(Arc::clone(&node.coordinators.share_partitions).run()));
 }
 
 fn node(
@@ -316,7 +316,7 @@ fn node(
         let dialer = SaslDialer::over(tls.dialer(listener, &machine.dialer), login);
         ConfiguredDialer::over(dialer, &config.file())
     };
-    let node = Node::new(NodeParts {
+    let mut node = Node::new(NodeParts {
         identity: Identity { node_id: config.node_id, cluster_id: Arc::from(cluster_id) },
         clock: Arc::clone(&machine.clock),
         limits: config.limits,
@@ -333,15 +333,13 @@ fn node(
     };
     let controllers = config.controller_listener_names.first().map_or("", String::as_str);
     let collector = collector(config, machine, &node)?;
-    Ok(Node {
-        loggers: Arc::clone(&machine.loggers),
-        authorizer,
-        controller_dialer: dialer(controllers, config.sasl.to_controllers.as_ref()),
-        sasl: Arc::clone(&config.sasl),
-        tls,
-        telemetry: node.telemetry.with_collector(collector),
-        ..node
-    })
+    node.cluster.controller_dialer = dialer(controllers, config.sasl.to_controllers.as_ref());
+    node.security.authorizer = authorizer;
+    node.security.sasl = Arc::clone(&config.sasl);
+    node.security.tls = tls;
+    node.monitoring.loggers = Arc::clone(&machine.loggers);
+    node.monitoring.telemetry = node.monitoring.telemetry.with_collector(collector);
+    Ok(node)
 }
 
 /// The way to the collector of clients' metrics, if there is one.
@@ -351,9 +349,10 @@ fn collector(
     node: &Node,
 ) -> Result<Option<Arc<Collector>>, CollectorError> {
     let Some(settings) = config.collector.clone() else { return Ok(None) };
-    let Identity { node_id, cluster_id } = &node.identity;
+    let Identity { node_id, cluster_id } = &node.cluster.identity;
     let labels = vec![("broker_id", node_id.to_string()), ("cluster_id", cluster_id.to_string())];
-    let (dialer, metrics) = (Arc::clone(&machine.dialer), node.metrics.telemetry.clone());
+    let (dialer, metrics) =
+        (Arc::clone(&machine.dialer), node.monitoring.metrics.telemetry.clone());
     Ok(Some(Arc::new(Collector::new(settings, dialer, labels, metrics)?)))
 }
 
@@ -414,15 +413,15 @@ fn registration(
     node: &Node,
     bound: &[(Bound, ListenerRole)],
 ) -> Registration {
-    let dirs = node.partitions.dirs();
+    let dirs = node.replicas.partitions.dirs();
     // The epoch counts only if every directory was closed by the same process (KIP-966).
-    let complete = node.partitions.absent_dirs().is_empty();
+    let complete = node.replicas.partitions.absent_dirs().is_empty();
     let mut epochs = dirs.iter().map(|dir| dir.clean_shutdown()?.broker_epoch);
     let first = epochs.next().flatten();
     let agreed = first.filter(|first| complete && epochs.all(|epoch| epoch == Some(*first)));
     Registration {
         broker_id: config.node_id,
-        cluster_id: node.identity.cluster_id.to_string(),
+        cluster_id: node.cluster.identity.cluster_id.to_string(),
         listeners: config.advertised.iter().map(|it| registered(config, it, bound)).collect(),
         rack: config.rack.clone(),
         log_dirs: dirs.iter().map(|dir| dir.id).collect(),

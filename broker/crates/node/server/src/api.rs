@@ -1,7 +1,7 @@
 //! The APIs that this broker serves: one file each, and the [table](ROUTES) that finds them.
 //!
 //! To add one: write `api/<folder>/<api>.rs` with
-//! `pub async fn handle(node: &Arc<Node>, ctx: &RequestContext, request: XRequest) -> XResponse`
+//! `async fn handle(<node components>, ctx: &RequestContext, request: XRequest) -> XResponse`
 //! and add a line to [`ROUTES`]. ApiVersions, decoding, quotas and encoding follow from it.
 
 mod authentication;

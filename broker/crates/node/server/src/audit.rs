@@ -30,7 +30,7 @@ const CHANGES_MAX: u32 = 1_000;
 /// Logs what clients are refused and what they change, without secrets. What a client causes
 /// beyond a limit is counted, and the next line about it says how much that was.
 #[derive(Debug)]
-pub struct Audit {
+pub(crate) struct Audit {
     strangers: Mutex<Pace>,
     refusals: Mutex<Pace>,
     changes: Mutex<Pace>,
@@ -38,7 +38,7 @@ pub struct Audit {
 
 /// A request, as far as the lines about it have it in common.
 #[derive(Clone, Copy, Debug)]
-pub struct Occasion<'a> {
+pub(crate) struct Occasion<'a> {
     /// Who asks.
     pub requester: Requester<'a>,
     /// For what.
@@ -77,7 +77,12 @@ impl Audit {
     }
 
     /// Logs that a client may not do what it asks for.
-    pub fn refused(&self, occasion: Occasion<'_>, operation: Operation, resource: Resource<'_>) {
+    pub(crate) fn refused(
+        &self,
+        occasion: Occasion<'_>,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) {
         let Occasion { requester, api, now_ms } = occasion;
         let client = (requester.principal, requester.address);
         let admitted = self.refusals.lock().unpoisoned().admit(&client, now_ms);
@@ -96,7 +101,7 @@ impl Audit {
     }
 
     /// Logs what a client has deleted at this broker.
-    pub fn deleted(&self, occasion: Occasion<'_>, thing: &str) {
+    pub(crate) fn deleted(&self, occasion: Occasion<'_>, thing: &str) {
         self.changed(occasion, &name(thing), "");
     }
 

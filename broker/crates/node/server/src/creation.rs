@@ -27,7 +27,7 @@ const MAX: usize = 1_000;
 
 /// A topic that the controller refused, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotCreated {
+pub(crate) struct NotCreated {
     /// The name of the refused topic.
     pub topic: String,
     /// What the controller said.
@@ -36,7 +36,7 @@ pub struct NotCreated {
 
 /// Names of the topics that are being made, and of those that were refused. Clones share them.
 #[derive(Clone, Debug)]
-pub struct Creations {
+pub(crate) struct Creations {
     clock: Arc<dyn Clock>,
     names: Arc<Mutex<BTreeSet<String>>>,
     refusals: Arc<Mutex<Refusals>>,
@@ -45,13 +45,13 @@ pub struct Creations {
 impl Creations {
     /// No topics yet.
     #[must_use]
-    pub fn new(clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, names: Arc::default(), refusals: Arc::default() }
     }
 
     /// Takes out the topics whose pause after a refusal is not over, and says why they were
     /// refused.
-    pub fn take_paused(&self, topics: &mut Vec<CreatableTopic>) -> Vec<NotCreated> {
+    pub(crate) fn take_paused(&self, topics: &mut Vec<CreatableTopic>) -> Vec<NotCreated> {
         self.refusals.lock().unpoisoned().take_paused(topics, self.clock.monotonic_ms())
     }
 
@@ -60,7 +60,7 @@ impl Creations {
     /// [`Self::take_paused`] finds them for `pause`. The request arrived at `received_ms`.
     ///
     /// `not_made` gets each topic that this call does not make, maybe after it has returned.
-    pub async fn create(
+    pub(crate) async fn create(
         &self,
         controller: &ControllerHandle,
         mut topics: Vec<CreatableTopic>,

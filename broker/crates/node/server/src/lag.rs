@@ -43,7 +43,7 @@ pub async fn measure_lag(node: Arc<Node>) {
     let mut meter = LagMeter::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if node.metrics.lags.are_wanted() {
+        if node.monitoring.metrics.lags.are_wanted() {
             measure(&node, &mut meter).await;
         } else {
             meter = LagMeter::default();
@@ -61,7 +61,7 @@ pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
         meter.measure(some, &ends, now_ms);
         yield_now().await;
     }
-    node.metrics.lags.set(groups);
+    node.monitoring.metrics.lags.set(groups);
 }
 
 /// Measures up to so many groups of this broker, for somebody who looks now and then. Nothing is
@@ -79,7 +79,7 @@ async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
     // here are read afterwards, so that they are as new as the ends.
     let mut shares = shares::topics(node, groups_max).await;
     let mut groups: Vec<GroupLag> = Vec::new();
-    for shard in node.groups.all() {
+    for shard in node.coordinators.groups.all() {
         let mut last: Option<String> = None;
         loop {
             let room = groups_max - groups.len();
@@ -112,18 +112,19 @@ fn group(progress: Progress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> Gr
 
 /// The high watermarks of all partitions that groups read, as far as their leaders answer.
 async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> Ends {
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let mut ends = Ends::default();
     let mut elsewhere: BTreeMap<i32, Vec<Partition>> = BTreeMap::new();
     for (topic, partitions) in read_by(groups).await {
         let Some(topic) = image.topics.by_name(topic) else { continue };
         for number in partitions {
             let leader = topic.partition(number).map_or(-1, |partition| partition.leader);
-            if leader != node.identity.node_id {
+            if leader != node.cluster.identity.node_id {
                 elsewhere.entry(leader).or_default().push((Arc::clone(&topic.name), number));
                 continue;
             }
-            let replica = node.partitions.get(&PartitionKey { topic: topic.id, partition: number });
+            let replica =
+                node.replicas.partitions.get(&PartitionKey { topic: topic.id, partition: number });
             if let Some(end) = replica.and_then(|replica| replica.latest(ReadKind::Uncommitted)) {
                 ends.entry(Arc::clone(&topic.name)).or_default().insert(number, end.offset);
             }
@@ -161,13 +162,14 @@ async fn ask(
     partitions: &[Partition],
 ) -> Vec<(Partition, i64)> {
     let broker = image.cluster.broker(leader);
-    let Some(endpoint) = broker.and_then(|broker| node.replication.endpoint(broker)) else {
+    let Some(endpoint) = broker.and_then(|broker| node.replicas.replication.endpoint(broker))
+    else {
         return Vec::new();
     };
     let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
     let mut ends = Vec::with_capacity(partitions.len());
     for asked in partitions.chunks(ASKED_AT_ONCE) {
-        match node.peers.call(&to, request(asked), ANSWER_MAX).await {
+        match node.cluster.peers.call(&to, request(asked), ANSWER_MAX).await {
             Ok(response) => ends.extend(found(response)),
             Err(error) => {
                 tracing::debug!(leader, %error, "cannot ask a leader for the ends of partitions");

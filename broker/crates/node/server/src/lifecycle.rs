@@ -110,11 +110,11 @@ pub async fn start(
     let LifecycleOptions { registration, controller_listeners, health, .. } = options;
     health.set(BrokerState::Starting);
     let link = MetadataLink::new(&thread);
-    let id = node.identity.node_id;
-    let (image, dialer) = (&node.image, &node.controller_dialer);
+    let id = node.cluster.identity.node_id;
+    let (image, dialer) = (&node.cluster.image, &node.cluster.controller_dialer);
     let controller = ClusterController::new(id, image, &thread, watcher.clone(), dialer);
     // A node is brought into the cluster once.
-    let _ = node.controller.set(Arc::new(controller));
+    let _ = node.cluster.controller.set(Arc::new(controller));
     let MetadataThread { published, leadership, failure, .. } = thread;
     let (replace, replaced) = watch::channel(false);
     publish::start(Arc::clone(&node), published, applied, replace);
@@ -135,7 +135,7 @@ pub async fn start(
         );
         machine::spawn(failure_detector);
     }
-    let epoch = Arc::clone(&node.registered_epoch);
+    let epoch = Arc::clone(&node.cluster.registered_epoch);
     let lifecycle = Lifecycle {
         node: Arc::clone(&node),
         link,
@@ -158,7 +158,9 @@ pub async fn start(
         joined = beats.join(&registration, options.registration_timeout) => joined?,
         error = lifecycle.failed() => return Err(error),
     }
-    for restriction in unenforced::restrictions(&beats.node.image.load(), &*beats.node.authorizer) {
+    for restriction in
+        unenforced::restrictions(&beats.node.cluster.image.load(), &*beats.node.security.authorizer)
+    {
         tracing::warn!("{restriction}");
     }
     Ok(Joining { lifecycle, beats: Some(beats) })
@@ -208,7 +210,7 @@ impl Lifecycle {
     /// must stop then.
     pub async fn failed(&self) -> LifecycleError {
         let mut replaced = self.replaced.clone();
-        let (mut failure, id) = (self.failure.clone(), self.node.identity.node_id);
+        let (mut failure, id) = (self.failure.clone(), self.node.cluster.identity.node_id);
         tokio::select! {
             biased;
             error = metadata_failure(&mut failure) => LifecycleError::Metadata(error),
@@ -237,10 +239,10 @@ impl Lifecycle {
     /// Without its metadata log, a broker never learns that its leaders have moved. So it stops
     /// leading now, and its last heartbeat asks to be fenced at once.
     fn abdicate(&mut self) {
-        self.node.partitions.step_down();
+        self.node.replicas.partitions.step_down();
         self.health.set_stall(Some("the metadata log failed"));
-        let leader = self.node.controller.get().and_then(|link| link.quorum_state().leader);
-        if leader == Some(self.node.identity.node_id) {
+        let leader = self.node.cluster.controller.get().and_then(|link| link.quorum_state().leader);
+        if leader == Some(self.node.cluster.identity.node_id) {
             // It does not learn of the next controller either.
             self.leave = None;
         }
@@ -258,9 +260,9 @@ impl Lifecycle {
     }
 
     async fn others_left(&self) {
-        let (me, mut applied) = (self.node.identity.node_id, self.applied.clone());
+        let (me, mut applied) = (self.node.cluster.identity.node_id, self.applied.clone());
         let are_leaving = || {
-            let image = self.node.image.load();
+            let image = self.node.cluster.image.load();
             image.cluster.brokers().any(|broker| broker.id != me && beat::is_leaving(broker))
         };
         while are_leaving() && applied.changed().await.is_ok() {}

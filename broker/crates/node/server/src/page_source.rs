@@ -13,11 +13,11 @@ use crate::node::Node;
 
 impl PageSource for Node {
     fn image(&self) -> Arc<Image> {
-        self.image.load_full()
+        self.cluster.image.load_full()
     }
 
     fn replica(&self, key: &PartitionKey) -> Option<Arc<Replica>> {
-        self.partitions.get(key)
+        self.replicas.partitions.get(key)
     }
 
     fn group_lags(self: Arc<Self>, groups_max: usize) -> BoxFuture<'static, Vec<GroupLag>> {

@@ -10,7 +10,7 @@ use crate::controller_link::ControllerHandle;
 
 /// The block that this broker takes ids from.
 #[derive(Debug, Default)]
-pub struct ProducerIds {
+pub(crate) struct ProducerIds {
     block: Mutex<Block>,
 }
 
@@ -25,7 +25,7 @@ impl ProducerIds {
     ///
     /// # Errors
     /// `COORDINATOR_LOAD_IN_PROGRESS`, which clients retry, while no block can be had.
-    pub async fn next(
+    pub(crate) async fn next(
         &self,
         broker_id: i32,
         image: &ArcSwap<Image>,

@@ -76,10 +76,15 @@ where
         A: Fn(R::Response) -> Answers<T>,
     {
         let node = self.node;
-        if node.image.load().topics.by_name(SHARE_STATE_TOPIC).is_none() {
-            node.create_topics(vec![node.share_states.topic()], node.clock.monotonic_ms()).await;
+        if node.cluster.image.load().topics.by_name(SHARE_STATE_TOPIC).is_none() {
+            node.cluster
+                .create_topics(
+                    vec![node.coordinators.share_states.topic()],
+                    node.clock.monotonic_ms(),
+                )
+                .await;
         }
-        let image = node.image.load_full();
+        let image = node.cluster.image.load_full();
         let mut by_coordinator = BTreeMap::<i32, BTreeMap<Uuid, Vec<(i32, P)>>>::new();
         for ((topic, number), payload) in &self.pending {
             let (group_id, topic_id, partition) = (self.group.to_owned(), *topic, *number);
@@ -90,7 +95,7 @@ where
             }
         }
         let asked = by_coordinator.into_iter().map(|(coordinator, topics)| {
-            node.persister.ask_broker(&image, coordinator, (self.build)(topics))
+            node.coordinators.persister.ask_broker(&image, coordinator, (self.build)(topics))
         });
         let mut results = Results::new();
         for response in join_all(asked).await.into_iter().flatten() {

@@ -17,7 +17,7 @@ pub(crate) type Line = (PartitionKey, i64);
 
 /// The lines of requests that wait. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct Turns(Arc<Mutex<Lines>>);
+pub(crate) struct Turns(Arc<Mutex<Lines>>);
 
 #[derive(Debug, Default)]
 struct Lines {
@@ -28,7 +28,7 @@ struct Lines {
 
 /// The place of a request in some lines. When it is dropped, the next request has its turn.
 #[derive(Debug)]
-pub struct Turn {
+pub(crate) struct Turn {
     turns: Turns,
     request: u64,
     lines: BTreeSet<Line>,
@@ -39,14 +39,14 @@ pub struct Turn {
 impl Turns {
     /// Whether somebody is in a line.
     #[must_use]
-    pub fn is_taken(&self, line: &Line) -> bool {
+    pub(crate) fn is_taken(&self, line: &Line) -> bool {
         self.lines().last.contains_key(line)
     }
 
     /// Takes a place at the end of each line. All of them at once: two requests never wait for each
     /// other.
     #[must_use]
-    pub fn line_up(&self, wanted: BTreeSet<Line>) -> Turn {
+    pub(crate) fn line_up(&self, wanted: BTreeSet<Line>) -> Turn {
         let mut lines = self.lines();
         lines.requests += 1;
         let request = lines.requests;
@@ -68,7 +68,7 @@ impl Turns {
 
 impl Turn {
     /// Waits until all earlier requests have finished.
-    pub async fn comes(&mut self) {
+    pub(crate) async fn comes(&mut self) {
         while let Some(finished) = self.earlier.last_mut() {
             // Nothing is ever sent: the other end is dropped.
             let _ = finished.await;

@@ -196,7 +196,7 @@ impl Nemesis {
     fn notice_offline_dirs(&mut self, cluster: &Cluster) {
         for (index, host) in cluster.hosts.iter().enumerate() {
             let has_offline_dir =
-                host.node().is_some_and(|it| it.partitions.offline_dir_count() > 0);
+                host.node().is_some_and(|it| it.replicas.partitions.offline_dir_count() > 0);
             if has_offline_dir && !host.is_stopping() && !self.is_due(Relief::Restart(index)) {
                 self.upkeep.judge_offline_dir(host);
                 self.later(1_000..10_000, Relief::Restart(index));
@@ -457,7 +457,8 @@ impl Nemesis {
             Relief::Start(index) => self.upkeep.start(&mut hosts[index]),
             Relief::Restart(index) => {
                 let host = &mut hosts[index];
-                if host.node().is_some_and(|node| node.partitions.offline_dir_count() > 0) {
+                if host.node().is_some_and(|node| node.replicas.partitions.offline_dir_count() > 0)
+                {
                     host.terminate();
                 }
             }
@@ -494,7 +495,8 @@ impl Nemesis {
 
 /// The broker that leads the most partitions.
 fn busiest_leader(cluster: &Cluster) -> Option<i32> {
-    let images = cluster.hosts.iter().filter_map(Host::node).map(|node| node.image.load_full());
+    let images =
+        cluster.hosts.iter().filter_map(Host::node).map(|node| node.cluster.image.load_full());
     let image = images.max_by_key(|image| image.provenance.end_offset())?;
     let led = |id: &i32| {
         let partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());

@@ -83,7 +83,8 @@ impl Observer {
             self.image(*id, node, &mut findings);
         }
         // A controller that was replaced still responds from its own, older image.
-        let is_placeable = |node: &Node| placement::accepts_topics(&before, &node.image.load());
+        let is_placeable =
+            |node: &Node| placement::accepts_topics(&before, &node.cluster.image.load());
         let are_placeable = nodes.iter().all(|(_, node)| is_placeable(node));
         history.brokers_placeable(are_placeable && !nodes.is_empty());
         let durable = history.promise().durable;
@@ -118,10 +119,10 @@ impl Observer {
     #[must_use]
     pub fn obstacle(&self, cluster: &Cluster, goal: Goal<'_>) -> Option<(Kind, String)> {
         let state = |(id, node): (i32, &Arc<Node>)| {
-            let replicas = node.partitions.all().into_iter();
+            let replicas = node.replicas.partitions.all().into_iter();
             let led = replicas.filter(|it| it.leading_epoch().is_some() && !it.is_offline());
             let led = led.map(|it| (it.key, (it.last_stable_offset(), it.log.end_offset())));
-            let metadata_end = node.image.load().provenance.end_offset();
+            let metadata_end = node.cluster.image.load().provenance.end_offset();
             (id, NodeState { metadata_end, led: led.collect() })
         };
         progress::obstacle(goal, &self.newest, &running(cluster).into_iter().map(state).collect())
@@ -134,7 +135,8 @@ impl Observer {
         let topic = self.newest.topics.by_name(compaction::TOPIC);
         let Some(state) = topic.and_then(|topic| topic.partition(partition.number)) else { return };
         for (id, node) in running(cluster).into_iter().filter(|(id, _)| state.isr.contains(id)) {
-            let replica = node.partitions.named(&self.newest, compaction::TOPIC, partition.number);
+            let replica =
+                node.replicas.partitions.named(&self.newest, compaction::TOPIC, partition.number);
             if let Some(replica) = replica {
                 history.judge_keys(&partition, id, &contents::view(&replica));
             }
@@ -174,10 +176,10 @@ impl Observer {
     }
 
     fn image(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
-        let image = node.image.load_full();
+        let image = node.cluster.image.load_full();
         findings.extend(self.images.look(id, &image));
         findings.extend(self.durability.look(id, &image));
-        findings.extend(self.decisions.look(id, &image, node.authorizer.as_ref()));
+        findings.extend(self.decisions.look(id, &image, node.security.authorizer.as_ref()));
         if image.provenance.end_offset() <= self.newest.provenance.end_offset() {
             return;
         }
@@ -198,7 +200,7 @@ impl Observer {
     }
 
     fn replicas(&mut self, id: i32, node: &Node, history: &History, findings: &mut Vec<Finding>) {
-        for replica in node.partitions.all() {
+        for replica in node.replicas.partitions.all() {
             if let Some(epoch) = replica.leading_epoch() {
                 let now = Marks {
                     high_watermark: replica.high_watermark(),
@@ -233,10 +235,10 @@ impl Observer {
     /// Members of ISRs and ELRs, if they are the processes that the newest metadata means.
     fn members(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let registered = self.newest.cluster.broker(id).filter(|broker| !broker.fenced);
-        if registered.is_none_or(|broker| broker.epoch != *node.broker_epoch.borrow()) {
+        if registered.is_none_or(|broker| broker.epoch != *node.cluster.broker_epoch.borrow()) {
             return;
         }
-        for replica in node.partitions.all() {
+        for replica in node.replicas.partitions.all() {
             let topic = self.newest.topics.by_id(replica.key.topic);
             let partition = topic.and_then(|topic| topic.partition(replica.key.partition));
             let in_sync = partition.is_some_and(|partition| {

@@ -56,7 +56,7 @@ pub(super) enum Turn {
 impl Authentication {
     /// That of a new connection; none for one without SASL.
     pub(super) fn new(node: &Node, connection: &ConnectionContext) -> Option<Self> {
-        let listener = Arc::clone(node.sasl.listeners.get(&*connection.listener)?);
+        let listener = Arc::clone(node.security.sasl.listeners.get(&*connection.listener)?);
         if listener.is_encrypted.is_some_and(|needed| needed != connection.is_encrypted) {
             return None;
         }
@@ -68,7 +68,7 @@ impl Authentication {
     /// The largest request that may come next.
     pub(super) fn max_frame_bytes(&self, node: &Node) -> usize {
         let is_somebody = self.progress().authenticator.principal().is_some();
-        if is_somebody { usize::MAX } else { node.sasl.max_message_bytes }
+        if is_somebody { usize::MAX } else { node.security.sasl.max_message_bytes }
     }
 
     /// Takes the next request.
@@ -224,7 +224,7 @@ impl Exchange<'_> {
 
     fn token(&self, progress: &mut Progress, token: &[u8]) -> Result<Verdict, Unexpected> {
         let nonce = random_text(&machine::random::<[u8; 26]>());
-        let image = self.node.image.load();
+        let image = self.node.cluster.image.load();
         let users =
             Known { listener: &self.authentication.listener, image: &image, node: self.node };
         let verdict = progress.authenticator.token(self.now_ms, token, &nonce, &users)?;
@@ -238,18 +238,18 @@ impl Exchange<'_> {
 
     /// The login is over: that is logged and counted.
     fn failed(&self, error: impl std::fmt::Display) {
-        let audit = &self.node.audit;
+        let audit = &self.node.security.audit;
         audit.turned_away(self.connection, "authentication failed", &error, self.now_ms);
         self.count(false);
     }
 
     fn count(&self, is_accepted: bool) {
-        self.node.metrics.access.authenticated(&self.connection.listener, is_accepted);
+        self.node.monitoring.metrics.access.authenticated(&self.connection.listener, is_accepted);
     }
 
     /// The answer to somebody who was not let in: late, so that guessing takes its time.
     fn last(&self, answered: Answered) -> Pending {
-        let delay = self.node.sasl.failure_delay;
+        let delay = self.node.security.sasl.failure_delay;
         Box::pin(async move {
             tokio::time::sleep(delay).await;
             Ok(answered)
@@ -299,10 +299,10 @@ impl ScramUsers for Known<'_> {
 
     fn delegation_token(&self, mechanism: ScramMechanism, id: &str) -> Option<DelegationToken> {
         let now_ms = self.node.clock.wall_ms();
-        self.node.tokens.find(&self.image.tokens, (mechanism, id), self.seed(), now_ms)
+        self.node.security.tokens.find(&self.image.tokens, (mechanism, id), self.seed(), now_ms)
     }
 
     fn seed(&self) -> &[u8] {
-        self.node.sasl.seed.reveal().as_bytes()
+        self.node.security.sasl.seed.reveal().as_bytes()
     }
 }

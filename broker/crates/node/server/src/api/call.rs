@@ -1,6 +1,5 @@
 //! One request: decoded for its handler, charged, and its response encoded.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use barnabas_metrics::RequestTimes;
@@ -15,7 +14,6 @@ use super::context::RequestContext;
 use super::questions;
 use super::reply::{IntoReply, Reply};
 use crate::access::Usage;
-use crate::node::Node;
 
 /// A request that cannot be answered.
 #[derive(Debug, thiserror::Error)]
@@ -45,7 +43,6 @@ pub(super) enum BadRequest {
 
 /// What a route's function gets.
 pub(super) struct Call {
-    pub(super) node: Arc<Node>,
     pub(super) context: RequestContext,
     pub(super) body: Decoder,
     pub(super) frame_bytes: usize,
@@ -99,10 +96,15 @@ impl Call {
         };
         let total = self.started.elapsed();
         let times = RequestTimes { total, local: self.context.local_time(self.started, total) };
-        self.node.metrics.requests.answered(key, times, &errors);
+        self.context.node().monitoring.metrics.requests.answered(key, times, &errors);
         // A controller only returns the time: the broker that forwarded the request counts it.
         if !throttle.is_zero() && self.context.connection.role == ListenerRole::Broker {
-            self.node.metrics.access.throttled(self.context.principal.name(), throttle);
+            self.context
+                .node()
+                .monitoring
+                .metrics
+                .access
+                .throttled(self.context.principal.name(), throttle);
         }
         Ok(Answered { outgoing, throttle, hang_up })
     }
@@ -114,6 +116,6 @@ impl Call {
         }
         let is_produce = self.context.key == ApiKey::Produce;
         let produced_bytes = if is_produce { self.frame_bytes } else { 0 };
-        self.context.charge(&self.node, Usage { produced_bytes, ..self.context.take_usage() })
+        self.context.charge(Usage { produced_bytes, ..self.context.take_usage() })
     }
 }

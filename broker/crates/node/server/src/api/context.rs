@@ -11,7 +11,7 @@ use super::user_controller::{Missed, UserController};
 use crate::access::{Operation, Principal, Requester, Resource, Usage};
 use crate::audit::Occasion;
 use crate::controller_link::{ControllerHandle, Reach};
-use crate::node::Node;
+use crate::node::{Node, Security};
 
 /// From this version on, AddPartitionsToTxn comes from brokers.
 const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
@@ -19,6 +19,7 @@ const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 /// A request's header and connection.
 #[derive(Clone, Debug)]
 pub struct RequestContext {
+    node: Arc<Node>,
     /// The connection it came over.
     pub connection: Arc<ConnectionContext>,
     /// Who it acts for.
@@ -49,13 +50,14 @@ pub struct RequestContext {
 
 impl RequestContext {
     pub(super) fn new(
-        node: &Node,
+        node: &Arc<Node>,
         apis: &'static [ApiKey],
         connection: &Arc<ConnectionContext>,
         principal: &Principal,
         header: RequestHeader,
     ) -> Self {
         Self {
+            node: Arc::clone(node),
             connection: Arc::clone(connection),
             principal: principal.clone(),
             key: header.api_key,
@@ -76,7 +78,6 @@ impl RequestContext {
     /// from where.
     pub(super) fn forwarded(
         &self,
-        node: &Node,
         (principal, address): (&Principal, IpAddr),
         header: RequestHeader,
     ) -> Self {
@@ -88,13 +89,23 @@ impl RequestContext {
             busy: BusyTime::default(),
             ..(*self.connection).clone()
         });
-        let context = Self::new(node, self.apis, &connection, principal, header);
+        let context = Self::new(&self.node, self.apis, &connection, principal, header);
         Self { is_forwarded: true, ..context }
     }
 
     /// The same request, once it is too late to look for a controller.
     pub(super) fn given_up(&self) -> Self {
         Self { is_given_up: true, ..self.clone() }
+    }
+
+    /// Returns the node, for dispatch and forwarding. Handlers get their components as arguments.
+    pub(super) fn node(&self) -> &Arc<Node> {
+        &self.node
+    }
+
+    /// Returns the access control that applies to the request.
+    pub(super) fn security(&self) -> &Security {
+        &self.node.security
     }
 
     /// Who sent the request.
@@ -128,11 +139,11 @@ impl RequestContext {
     }
 
     /// Charges the client; returns for how long it is throttled.
-    pub(super) fn charge(&self, node: &Node, usage: Usage) -> Duration {
-        if self.is_own_of_node() || self.is_from_broker(node) {
+    pub(super) fn charge(&self, usage: Usage) -> Duration {
+        if self.is_own_of_node() || self.is_from_broker() {
             return Duration::ZERO;
         }
-        node.quotas.charge(self.requester(), usage)
+        self.node.security.quotas.charge(self.requester(), usage)
     }
 
     /// Applies the per-address limits of the inter-broker listener, unless the request may come
@@ -140,24 +151,25 @@ impl RequestContext {
     ///
     /// # Errors
     /// [`Refusal`]: the connection must be closed.
-    pub(super) fn admit(&self, node: &Node) -> Result<(), Refusal> {
+    pub(super) fn admit(&self) -> Result<(), Refusal> {
         let is_exempt = !self.connection.is_internal
-            || self.is_from_broker(node)
-            || (self.key == ApiKey::Fetch && self.has_cluster_action(node));
+            || self.is_from_broker()
+            || (self.key == ApiKey::Fetch && self.has_cluster_action());
         if is_exempt { Ok(()) } else { self.connection.address_limits.admit_client() }
     }
 
     /// Whether this is a request that brokers send to each other, on their listener and with their
     /// permission. Nothing else on that listener is exempt from quotas, except replica fetches.
-    fn is_from_broker(&self, node: &Node) -> bool {
+    fn is_from_broker(&self) -> bool {
         self.connection.is_internal
             && is_sent_by_brokers(self.key, self.version)
-            && self.has_cluster_action(node)
+            && self.has_cluster_action()
     }
 
     /// Until the ACLs are loaded, a broker cannot be told from a client.
-    fn has_cluster_action(&self, node: &Node) -> bool {
-        !node.authorizer.is_ready() || self.shows(node, Operation::ClusterAction, Resource::Cluster)
+    fn has_cluster_action(&self) -> bool {
+        !self.node.security.authorizer.is_ready()
+            || self.shows(Operation::ClusterAction, Resource::Cluster)
     }
 
     /// Whether it came over a listener that is dedicated to nodes.
@@ -173,23 +185,23 @@ impl RequestContext {
 
     /// The controller that the request is for.
     #[must_use]
-    pub fn controller<'a>(&'a self, node: &'a Node) -> UserController<'a> {
+    pub fn controller(&self) -> UserController<'_> {
         let handle = match self.connection.role {
             _ if self.is_given_up => ControllerHandle::default(),
-            ListenerRole::Broker => node.controller.within(Reach::Cluster),
-            ListenerRole::Controller => node.controller.within(Reach::Process),
+            ListenerRole::Broker => self.node.cluster.controller.within(Reach::Cluster),
+            ListenerRole::Controller => self.node.cluster.controller.within(Reach::Process),
         };
         let (occasion, missed) = (self.occasion(), &self.missed);
-        UserController { occasion, audit: &node.audit, handle, missed }
+        UserController { occasion, audit: &self.node.security.audit, handle, missed }
     }
 
     /// Whether the principal may do `operation` to `resource`, which it asks for: a refusal is
     /// audited.
     #[must_use]
-    pub fn allows(&self, node: &Node, operation: Operation, resource: Resource<'_>) -> bool {
-        let is_allowed = self.shows(node, operation, resource);
+    pub fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        let is_allowed = self.shows(operation, resource);
         if !is_allowed {
-            node.audit.refused(self.occasion(), operation, resource);
+            self.node.security.audit.refused(self.occasion(), operation, resource);
         }
         is_allowed
     }
@@ -197,8 +209,8 @@ impl RequestContext {
     /// Whether the principal may do `operation` to `resource`, where the answer depends on it and
     /// nothing is refused.
     #[must_use]
-    pub fn shows(&self, node: &Node, operation: Operation, resource: Resource<'_>) -> bool {
-        node.authorizer.allows(self.requester(), operation, resource)
+    pub fn shows(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.node.security.authorizer.allows(self.requester(), operation, resource)
     }
 
     /// What lines of the audit say of this request.
@@ -209,14 +221,14 @@ impl RequestContext {
     /// The bit field of the operations that are allowed on `resource` (KIP-430); none for whoever
     /// may not see it.
     #[must_use]
-    pub fn authorized_operations(&self, node: &Node, resource: Resource<'_>) -> i32 {
-        if !self.shows(node, Operation::Describe, resource) {
+    pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
+        if !self.shows(Operation::Describe, resource) {
             return 0;
         }
         resource
             .operations()
             .iter()
-            .filter(|operation| self.shows(node, **operation, resource))
+            .filter(|operation| self.shows(**operation, resource))
             .fold(0, |bits, operation| bits | 1 << operation.code())
     }
 }

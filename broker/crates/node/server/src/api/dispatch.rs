@@ -29,7 +29,7 @@ pub(super) fn start(
     frame: Bytes,
 ) -> Result<Pending, BadRequest> {
     let call = open(node, connection, principal, frame)?;
-    call.context.admit(node)?;
+    call.context.admit()?;
     run(call)
 }
 
@@ -47,8 +47,7 @@ pub(super) fn open(
     let mut body = Decoder::new(frame);
     let header = RequestHeader::decode(&mut body)?;
     let context = RequestContext::new(node, KEYS, connection, principal, header);
-    let (node, started) = (Arc::clone(node), Instant::now());
-    Ok(Call { node, context, body, frame_bytes, started, serve: run })
+    Ok(Call { context, body, frame_bytes, started: Instant::now(), serve: run })
 }
 
 /// Calls the API's handler.
@@ -61,7 +60,8 @@ pub(super) fn run(call: Call) -> Result<Pending, BadRequest> {
     match route {
         Some(route) if route.versions().contains(version) => Ok((route.call)(call)),
         Some(_) if key == ApiKey::ApiVersions => Ok(Box::pin(async move {
-            let response = api_versions::unsupported(&call.node, &call.context);
+            let response =
+                api_versions::unsupported(&call.context.node().monitoring, &call.context);
             Ok(call.finish(0, Reply::new(response, Vec::new()))?)
         })),
         _ => Err(BadRequest::Unsupported { key, version }),

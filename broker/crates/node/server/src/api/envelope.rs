@@ -3,7 +3,6 @@
 
 use std::future::poll_fn;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Instant;
 
 use barnabas_net::Pending;
@@ -35,11 +34,11 @@ pub(super) fn serve(mut call: Call) -> Pending {
 
 /// The response to the request inside, with its header.
 async fn answer(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes, ErrorCode> {
-    if !call.node.authorizer.is_ready() {
+    if !call.context.security().authorizer.is_ready() {
         // It would refuse what ACLs allow. The broker asks again.
         return Err(ErrorCode::NOT_CONTROLLER);
     }
-    if !call.context.allows(&call.node, Operation::ClusterAction, Resource::Cluster) {
+    if !call.context.allows(Operation::ClusterAction, Resource::Cluster) {
         return Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     let inner = open(call, envelope)?;
@@ -71,8 +70,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
         return Err(ErrorCode::INVALID_REQUEST);
     }
     Ok(Call {
-        node: Arc::clone(&call.node),
-        context: call.context.forwarded(&call.node, (&principal, address), header),
+        context: call.context.forwarded((&principal, address), header),
         body,
         frame_bytes,
         started: Instant::now(),

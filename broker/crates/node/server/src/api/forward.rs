@@ -4,7 +4,6 @@
 mod repeat;
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_net::ListenerRole;
@@ -20,7 +19,6 @@ use tokio::time::Instant;
 use super::context::RequestContext;
 use super::envelope::{SIZE, USER};
 use crate::controller_link::Delivery;
-use crate::node::Node;
 use repeat::Repeat;
 
 /// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
@@ -28,37 +26,36 @@ use repeat::Repeat;
 const TRY: Duration = Duration::from_secs(30);
 
 /// Serves an API, rights included.
-type Handler<R> =
-    for<'a> fn(&'a Arc<Node>, &'a RequestContext, R) -> BoxFuture<'a, <R as Request>::Response>;
+type Handler<R> = for<'a> fn(&'a RequestContext, R) -> BoxFuture<'a, <R as Request>::Response>;
 
 /// Has the active controller serve a request. Where that is this process, or takes no envelopes,
 /// `handle` serves it.
 pub(super) async fn forward<R: Repeat>(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: R,
     handle: Handler<R>,
 ) -> R::Response {
-    let link = match node.controller.get() {
+    let cluster = &ctx.node().cluster;
+    let link = match cluster.controller.get() {
         Some(link) if ctx.connection.role == ListenerRole::Broker => link,
-        _ => return handle(node, ctx, request).await,
+        _ => return handle(ctx, request).await,
     };
-    let limit = node.controller_dialer.timeouts().request.unwrap_or(TRY);
+    let limit = cluster.controller_dialer.timeouts().request.unwrap_or(TRY);
     let deadline = Instant::now() + limit.max(request.least_wait());
-    let before = node.image.load_full();
+    let before = cluster.image.load_full();
     let mut sent = request.clone();
     // Whether an earlier attempt may have done what is asked.
     let mut maybe_done = false;
     let response = loop {
-        let Ok(letter) = Letter::new(ctx, &sent) else { break handle(node, ctx, sent).await };
+        let Ok(letter) = Letter::new(ctx, &sent) else { break handle(ctx, sent).await };
         let version = letter.version;
         match link.deliver(R::KEY, letter.envelope, deadline).await {
             Delivery::Answered(SecretBytes(response)) => match read::<R>(response, version) {
                 Some(response) => break response,
-                None => break handle(node, &ctx.given_up(), sent).await,
+                None => break handle(&ctx.given_up(), sent).await,
             },
-            Delivery::Declined => break handle(node, ctx, sent).await,
-            Delivery::Failed => break handle(node, &ctx.given_up(), sent).await,
+            Delivery::Declined => break handle(ctx, sent).await,
+            Delivery::Failed => break handle(&ctx.given_up(), sent).await,
             Delivery::Unanswered => {}
             Delivery::Unknown => {
                 maybe_done = true;
@@ -66,10 +63,14 @@ pub(super) async fn forward<R: Repeat>(
             }
         }
         if Instant::now() >= deadline {
-            break handle(node, &ctx.given_up(), sent).await;
+            break handle(&ctx.given_up(), sent).await;
         }
     };
-    if maybe_done { request.settle(response, &before, &node.image.load_full()) } else { response }
+    if maybe_done {
+        request.settle(response, &before, &cluster.image.load_full())
+    } else {
+        response
+    }
 }
 
 /// A request in its envelope.

@@ -1,18 +1,15 @@
 //! The quota for creating and deleting partitions (KIP-599, `ControllerMutationQuotaManager`).
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_wire::ErrorCode;
 
 use super::context::RequestContext;
 use super::refused::Refused;
-use crate::node::Node;
 
 /// What one request changes, against the quota of its client.
 pub(super) struct Mutations<'a> {
-    node: &'a Node,
     ctx: &'a RequestContext,
     /// Clients that do not know the error are served, and wait afterwards.
     is_strict: bool,
@@ -23,9 +20,9 @@ pub(super) struct Mutations<'a> {
 
 impl<'a> Mutations<'a> {
     /// `strict_since` is the version whose clients know THROTTLING_QUOTA_EXCEEDED.
-    pub(super) fn new(node: &'a Node, ctx: &'a RequestContext, strict_since: i16) -> Self {
+    pub(super) fn new(ctx: &'a RequestContext, strict_since: i16) -> Self {
         let is_strict = ctx.version >= strict_since;
-        Self { node, ctx, is_strict, wait: Duration::ZERO, charged: HashMap::new() }
+        Self { ctx, is_strict, wait: Duration::ZERO, charged: HashMap::new() }
     }
 
     /// Charges the partitions of a topic, which are refused if the quota is exceeded already.
@@ -34,7 +31,7 @@ impl<'a> Mutations<'a> {
         if self.ctx.is_own_of_node() {
             return Ok(());
         }
-        let (quotas, requester) = (&self.node.quotas, self.ctx.requester());
+        let (quotas, requester) = (&self.ctx.security().quotas, self.ctx.requester());
         if self.is_strict {
             self.wait = quotas.mutation_wait(requester);
             if !self.wait.is_zero() {
@@ -57,16 +54,16 @@ impl<'a> Mutations<'a> {
     pub(super) fn give_back<'t>(&self, topics: impl Iterator<Item = &'t str>) {
         let partitions: usize = topics.filter_map(|topic| self.charged.get(topic)).sum();
         if partitions > 0 {
-            self.node.quotas.mutate(self.ctx.requester(), -(partitions as f64));
+            self.ctx.security().quotas.mutate(self.ctx.requester(), -(partitions as f64));
         }
     }
 
     /// Gives back what was charged for a topic, also after the request was answered.
-    pub(super) fn refund(self, node: Arc<Node>) -> impl Fn(&str) + Send + use<> {
+    pub(super) fn refund(self) -> impl Fn(&str) + Send + use<> {
         let (ctx, charged) = (self.ctx.clone(), self.charged);
         move |topic| {
             if let Some(partitions) = charged.get(topic) {
-                node.quotas.mutate(ctx.requester(), -(*partitions as f64));
+                ctx.security().quotas.mutate(ctx.requester(), -(*partitions as f64));
             }
         }
     }

@@ -37,14 +37,26 @@ impl Route {
     }
 }
 
-/// `route!(XRequest, module::handle)`: a [`Route`] that decodes `XRequest`, calls the handler and
-/// encodes what it returns.
+/// Borrows a field of [`Node`](crate::Node), or the whole node for `node`.
+macro_rules! component {
+    ($ctx:ident, node) => {
+        $ctx.node()
+    };
+    ($ctx:ident, $field:ident) => {
+        &$ctx.node().$field
+    };
+}
+pub(super) use component;
+
+/// `route!(XRequest, module::handle, cluster, replicas)`: a [`Route`] that decodes `XRequest`,
+/// calls `handle(&node.cluster, &node.replicas, ctx, request)` and encodes the response.
 macro_rules! route {
-    ($request:ident, $handler:path) => {
+    ($request:ident, $handler:path $(, $component:ident)*) => {
         $crate::api::route::Route::new::<barnabas_wire::api::$request>(|mut call| {
             Box::pin(async move {
                 let request = call.decode::<barnabas_wire::api::$request>()?;
-                let response = $handler(&call.node, &call.context, request).await;
+                let ctx = &call.context;
+                let response = $handler($(component!(ctx, $component),)* ctx, request).await;
                 Ok(call.encode::<barnabas_wire::api::$request, _>(response)?)
             })
         })
@@ -54,15 +66,13 @@ pub(super) use route;
 
 /// As `route!`, for what the active controller decides: a broker forwards it.
 macro_rules! forwarded {
-    ($request:ident, $handler:path) => {
+    ($request:ident, $handler:path $(, $component:ident)*) => {
         $crate::api::route::Route::new::<barnabas_wire::api::$request>(|mut call| {
             Box::pin(async move {
                 let request = call.decode::<barnabas_wire::api::$request>()?;
-                let (node, context) = (&call.node, &call.context);
-                let forwarded =
-                    $crate::api::forward::forward(node, context, request, |node, ctx, request| {
-                        Box::pin($handler(node, ctx, request))
-                    });
+                let forwarded = $crate::api::forward::forward(&call.context, request, |ctx, it| {
+                    Box::pin($handler($(component!(ctx, $component),)* ctx, it))
+                });
                 let response = forwarded.await;
                 Ok(call.encode::<barnabas_wire::api::$request, _>(response)?)
             })

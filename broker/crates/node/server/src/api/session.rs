@@ -36,7 +36,7 @@ impl Service for Apis {
 
     fn turned_away(&self, connection: &ConnectionContext, reason: &dyn Display) {
         let now_ms = self.node.clock.monotonic_ms();
-        self.node.audit.turned_away(connection, "no TLS with a client", reason, now_ms);
+        self.node.security.audit.turned_away(connection, "no TLS with a client", reason, now_ms);
     }
 }
 
@@ -55,7 +55,7 @@ struct Client {
 impl Drop for Client {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
-        self.node.share_partitions.hang_up((Arc::clone(listener), *peer));
+        self.node.coordinators.share_partitions.hang_up((Arc::clone(listener), *peer));
     }
 }
 

@@ -27,10 +27,10 @@ type Batch = BTreeMap<PartitionKey, AlterPartition>;
 pub(super) async fn send(node: &Node) {
     let mut pause = RETRY_MIN;
     loop {
-        let batch = node.partitions.isr_changes.next().await;
-        let broker_epoch = *node.broker_epoch.borrow();
-        let request = request(node.identity.node_id, broker_epoch, &batch);
-        let answers = match node.controller.ask(request).await {
+        let batch = node.replicas.partitions.isr_changes.next().await;
+        let broker_epoch = *node.cluster.broker_epoch.borrow();
+        let request = request(node.cluster.identity.node_id, broker_epoch, &batch);
+        let answers = match node.cluster.controller.ask(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 let topics = response.topics.into_iter();
                 let answers = topics.flat_map(|topic| {
@@ -64,19 +64,19 @@ fn report(
     batch: &Batch,
     mut answers: BTreeMap<PartitionKey, AlterPartitionAnswer>,
 ) -> bool {
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let brokers = ImageBrokers(&image);
     let mut again = false;
     for (key, sent) in batch {
-        let Some(replica) = node.partitions.get(key) else { continue };
+        let Some(replica) = node.replicas.partitions.get(key) else { continue };
         let answer = answers.remove(key).unwrap_or(AlterPartitionAnswer::Retry);
         again |= answer == AlterPartitionAnswer::Retry;
         let failed = !matches!(answer, AlterPartitionAnswer::Committed(_));
         if failed {
             tracing::debug!(partition = %key, ?answer, "a change of the ISR was not made");
-            node.metrics.replicas.failed_isr_updates.inc();
+            node.monitoring.metrics.replicas.failed_isr_updates.inc();
         }
-        node.partitions.alter_answered(&replica, sent, answer, &brokers);
+        node.replicas.partitions.alter_answered(&replica, sent, answer, &brokers);
     }
     again
 }

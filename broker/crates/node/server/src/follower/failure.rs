@@ -27,7 +27,8 @@ pub(super) fn failed(
         // The log directory logs this once. The pause is so long that the leader considers the
         // follower stopped, and goes on without it.
         fault if fault.is_for_space() => {
-            let until_ms = node.clock.monotonic_ms() + 2 * node.replication.silence_max_ms();
+            let until_ms =
+                node.clock.monotonic_ms() + 2 * node.replicas.replication.silence_max_ms();
             source.core().suspend(replica.key, leader_epoch, until_ms);
         }
         _ => {

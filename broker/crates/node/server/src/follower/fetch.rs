@@ -60,7 +60,7 @@ enum Failure {
 /// Fetches for as long as it is polled.
 pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
     let mut line = None;
-    let mut timeout = FetchTimeout::new(node.replication.socket_timeout_ms);
+    let mut timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
     let (mut holds, mut stall) = (Holds::default(), Stall::default());
     loop {
         report_cleaned(&node, &source);
@@ -119,8 +119,8 @@ impl Failure {
 
 /// Adds the cleaner's progress to the next request, also for partitions without new records.
 fn report_cleaned(node: &Node, source: &Source) {
-    for key in node.partitions.cleaner.take_unreported(|key| source.core().follows(key)) {
-        if let Some(replica) = node.partitions.get(&key) {
+    for key in node.replicas.partitions.cleaner.take_unreported(|key| source.core().follows(key)) {
+        if let Some(replica) = node.replicas.partitions.get(&key) {
             let cleaned_offset = replica.inspect(Partition::cleaned_offset);
             source.core().cleaned(key, cleaned_offset);
         }
@@ -161,7 +161,7 @@ async fn send(
                 Err(error) => Sent::Failed(Failure::Peer(error)),
             },
             () = source.changed.notified() => {
-                let image = node.image.load();
+                let image = node.cluster.image.load();
                 let registered = image.cluster.broker(source.broker);
                 let is_same = registered.is_some_and(|broker| broker.epoch == *epoch);
                 let mut core = source.core();
@@ -177,15 +177,15 @@ async fn send(
 
 /// Makes sure that the line leads to the broker as it is registered now.
 fn connect<'a>(node: &Node, source: &Source, line: &'a mut Option<Line>) -> Option<&'a Line> {
-    let image = node.image.load();
+    let image = node.cluster.image.load();
     let broker = image.cluster.broker(source.broker)?;
-    let endpoint = node.replication.endpoint(broker)?;
+    let endpoint = node.replicas.replication.endpoint(broker)?;
     let (id, host, port) = (source.broker, endpoint.host.clone(), endpoint.port);
     let address = PeerAddress { id, host, port };
     if line.as_ref().is_none_or(|line| line.epoch != broker.epoch || line.address != address) {
-        let client_id = format!("broker-{}-fetcher", node.identity.node_id);
-        let most = node.replication.response_max_bytes.unsigned_abs() as usize;
-        let dialer = Arc::clone(&node.dialer);
+        let client_id = format!("broker-{}-fetcher", node.cluster.identity.node_id);
+        let most = node.replicas.replication.response_max_bytes.unsigned_abs() as usize;
+        let dialer = Arc::clone(&node.cluster.dialer);
         let to = address.clone();
         let connection = PeerConnection::new(dialer, to, client_id, most + FRAME_MARGIN);
         *line = Some(Line { address, epoch: broker.epoch, connection });
@@ -194,7 +194,7 @@ fn connect<'a>(node: &Node, source: &Source, line: &'a mut Option<Line>) -> Opti
 }
 
 fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest {
-    let settings = &node.replication;
+    let settings = &node.replicas.replication;
     let mut topics: Vec<FetchTopic> = Vec::new();
     for (key, position) in &planned.partitions {
         if topics.last().is_none_or(|topic| topic.topic_id != key.topic) {
@@ -225,8 +225,8 @@ fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest 
     }
     FetchRequest {
         replica_state: ReplicaState {
-            replica_id: node.identity.node_id,
-            replica_epoch: *node.broker_epoch.borrow(),
+            replica_id: node.cluster.identity.node_id,
+            replica_epoch: *node.cluster.broker_epoch.borrow(),
         },
         max_wait_ms: settings.fetch_wait_max_ms,
         min_bytes: settings.fetch_min_bytes,
@@ -254,7 +254,7 @@ fn answered(node: &Arc<Node>, source: &Arc<Source>, response: FetchResponse, sta
                 tracing::warn!(broker, partition = %key, %error, "a leader rejects fetches");
             }
             if let Some((asked, task)) = decided
-                && let Some(replica) = node.partitions.get(&key)
+                && let Some(replica) = node.replicas.partitions.get(&key)
             {
                 carry_out(node, source, &replica, asked, (task, data));
             }
@@ -300,17 +300,18 @@ fn store(
         log_start_offset: data.log_start_offset,
         removal_bound: data.removal_bound,
     };
-    match replica.append_replicated(&sent, node.clock.as_ref(), &node.partitions.waiters) {
+    match replica.append_replicated(&sent, node.clock.as_ref(), &node.replicas.partitions.waiters) {
         Ok((position, bytes)) => {
-            node.metrics.replicas.bytes_in.inc_by(bytes);
-            if bytes > 0 && node.is_being_added(&replica.key, node.identity.node_id) {
-                node.metrics.replicas.reassigned_in.inc_by(bytes);
+            node.monitoring.metrics.replicas.bytes_in.inc_by(bytes);
+            if bytes > 0 && node.cluster.is_being_added(&replica.key, node.cluster.identity.node_id)
+            {
+                node.monitoring.metrics.replicas.reassigned_in.inc_by(bytes);
             }
             let mut core = source.core();
             core.moved(replica.key, position);
             // At the high watermark it is about to join the ISR, and appends would wait for it.
             if is_throttled(node, replica)
-                && node.throttles.taken(bytes)
+                && node.replicas.throttles.taken(bytes)
                 && position.offset < sent.high_watermark
             {
                 core.hold(replica.key, leader_epoch);

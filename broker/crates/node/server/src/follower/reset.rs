@@ -90,13 +90,13 @@ async fn ask(
     leader_epoch: LeaderEpoch,
     timestamp: i64,
 ) -> Option<i64> {
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let broker = image.cluster.broker(source.broker)?;
-    let endpoint = node.replication.endpoint(broker)?;
+    let endpoint = node.replicas.replication.endpoint(broker)?;
     let (host, port) = (endpoint.host.clone(), endpoint.port);
     let to = PeerAddress { id: source.broker, host, port };
     let request = ListOffsetsRequest {
-        replica_id: node.identity.node_id,
+        replica_id: node.cluster.identity.node_id,
         topics: vec![ListOffsetsTopic {
             name: replica.topic().to_owned(),
             partitions: vec![ListOffsetsPartition {
@@ -107,9 +107,9 @@ async fn ask(
         }],
         ..ListOffsetsRequest::default()
     };
-    let timeout_ms = FetchTimeout::new(node.replication.socket_timeout_ms).ms();
+    let timeout_ms = FetchTimeout::new(node.replicas.replication.socket_timeout_ms).ms();
     let limit = Duration::from_millis(timeout_ms.unsigned_abs());
-    let response = node.peers.call(&to, request, limit).await;
+    let response = node.cluster.peers.call(&to, request, limit).await;
     let response = response.inspect_err(|error| {
         tracing::debug!(broker = source.broker, %error, "cannot ask a leader for its offsets");
     });

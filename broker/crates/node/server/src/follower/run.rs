@@ -11,26 +11,26 @@ use crate::node::Node;
 /// Runs all fetchers for as long as it is polled.
 pub(super) async fn run(node: &Arc<Node>) {
     // Before this process is registered, leaders would take its fetches for the earlier one's.
-    let mut registered = node.broker_epoch.subscribe();
+    let mut registered = node.cluster.broker_epoch.subscribe();
     if registered.wait_for(|epoch| *epoch >= 0).await.is_err() {
         return;
     }
     let mut tasks = JoinSet::new();
     tasks.spawn(inherit(unfollow_offline(Arc::clone(node))));
-    let mut sources = node.fetchers.sources();
+    let mut sources = node.replicas.fetchers.sources();
     loop {
         for source in sources {
             tasks.spawn(inherit(fetch::run(Arc::clone(node), source)));
         }
-        sources = node.fetchers.new_sources().await;
+        sources = node.replicas.fetchers.new_sources().await;
     }
 }
 
 async fn unfollow_offline(node: Arc<Node>) {
     let mut known = 0;
     loop {
-        node.partitions.more_offline(known).await;
-        known = node.partitions.offline_dirs().count();
-        node.fetchers.unfollow_offline(&node.partitions);
+        node.replicas.partitions.more_offline(known).await;
+        known = node.replicas.partitions.offline_dirs().count();
+        node.replicas.fetchers.unfollow_offline(&node.replicas.partitions);
     }
 }

@@ -19,18 +19,21 @@ impl Holds {
     /// covers. Returns when to call again, if any are still held.
     pub(super) fn release(&mut self, node: &Node, source: &Source, now_ms: i64) -> Option<i64> {
         source.core().held().next()?;
-        let each = node.replication.fetch_max_bytes.max(1).unsigned_abs();
-        let room = node.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
+        let each = node.replicas.replication.fetch_max_bytes.max(1).unsigned_abs();
+        let room = node.replicas.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
         let room = usize::try_from(room).unwrap_or(usize::MAX);
         let mut released: Vec<PartitionKey> = source.core().held().take(room).collect();
         if now_ms >= self.recheck_at_ms {
             self.recheck_at_ms = now_ms + RECHECK_MS;
             let held: Vec<PartitionKey> = source.core().held().collect();
             released.extend(held.into_iter().filter(|key| {
-                node.partitions.get(key).is_none_or(|replica| !is_throttled(node, &replica))
+                node.replicas
+                    .partitions
+                    .get(key)
+                    .is_none_or(|replica| !is_throttled(node, &replica))
             }));
         }
-        let wait_ms = node.throttles.follower_wait_ms();
+        let wait_ms = node.replicas.throttles.follower_wait_ms();
         let mut core = source.core();
         released.into_iter().for_each(|key| core.release(key));
         core.held().next().map(|_| now_ms.saturating_add(wait_ms).min(self.recheck_at_ms))
@@ -39,12 +42,12 @@ impl Holds {
 
 /// Whether the throttle covers the replica: not where it is in sync.
 pub(super) fn is_throttled(node: &Node, replica: &Replica) -> bool {
-    let me = node.identity.node_id;
+    let me = node.cluster.identity.node_id;
     let key = replica.key;
     if !replica.settings().follower_throttled.contains(key.partition, me) {
         return false;
     }
-    let image = node.image.load();
+    let image = node.cluster.image.load();
     let topic = image.topics.by_id(key.topic);
     let partition = topic.and_then(|topic| topic.partition(key.partition));
     partition.is_some_and(|partition| !partition.isr.contains(&me))

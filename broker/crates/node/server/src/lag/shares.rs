@@ -26,7 +26,7 @@ type Summaries = BTreeMap<Partition, StateSummary>;
 /// The topics of up to so many share groups of this broker, with the offsets of the groups. A topic
 /// is missing as long as the offset of a partition is not known: its sums would be wrong.
 pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<String, Vec<TopicLag>> {
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let groups = groups(node, groups_max.min(GROUPS_MAX)).await;
     let mut known = summaries(node, &image, &groups).await;
     let with_topics = groups.into_iter().map(|(group, partitions)| {
@@ -45,7 +45,7 @@ pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<Stri
 /// Share groups of this broker, as many as fit.
 async fn groups(node: &Node, groups_max: usize) -> Vec<(String, Partitions)> {
     let (mut groups, mut room) = (Vec::new(), PARTITIONS_MAX);
-    for shard in node.groups.all() {
+    for shard in node.coordinators.groups.all() {
         let next = shard.share_groups(groups_max - groups.len(), room);
         let partitions = next.iter().flat_map(|(_, partitions)| partitions.values());
         room -= partitions.map(BTreeSet::len).sum::<usize>();

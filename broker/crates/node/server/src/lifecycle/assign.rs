@@ -36,7 +36,7 @@ pub(super) async fn send(node: Arc<Node>, epoch: Arc<AtomicI64>, applied: watch:
 /// Reports the replicas that were found lost at the start. Call it before the broker asks to be
 /// unfenced, or the controller could elect them.
 pub(super) async fn report_lost(node: &Node, epoch: &AtomicI64) {
-    send_while(node, epoch, || node.partitions.assignments.has_lost()).await;
+    send_while(node, epoch, || node.replicas.partitions.assignments.has_lost()).await;
 }
 
 async fn ended(mut applied: watch::Receiver<i64>) {
@@ -44,16 +44,16 @@ async fn ended(mut applied: watch::Receiver<i64>) {
 }
 
 async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool) {
-    let assignments = &node.partitions.assignments;
+    let assignments = &node.replicas.partitions.assignments;
     let mut pause = RETRY_MIN;
     while is_needed() {
         let first = assignments.take().await;
         assignments.put_back(first);
         tokio::time::sleep(LINGER).await;
         let batch = assignments.take().await;
-        let broker_id = node.identity.node_id;
+        let broker_id = node.cluster.identity.node_id;
         let request = request(broker_id, epoch.load(Ordering::Acquire), &batch);
-        let answer = node.controller.ask(request).await;
+        let answer = node.cluster.controller.ask(request).await;
         let again = match answer {
             Ok(response) if response.error_code == ErrorCode::NONE => settle(batch, response),
             Ok(response) => {

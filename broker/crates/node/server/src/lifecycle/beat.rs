@@ -73,13 +73,18 @@ impl Beats {
         self.epoch.store(epoch, Ordering::Release);
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
-        self.node.broker_epoch.send_replace(epoch);
+        self.node.cluster.broker_epoch.send_replace(epoch);
         // Only now does the image have everything that the log had when this broker started.
-        self.node.partitions.set_started();
+        self.node.replicas.partitions.set_started();
         // First: the next step writes checkpoints, whose absence proves that a directory was wiped.
         super::assign::report_lost(&self.node, &self.epoch).await;
-        self.node.partitions.remove_strays().await;
-        let level = self.node.groups.placement_level(&self.node.image.load_full()).await;
+        self.node.replicas.partitions.remove_strays().await;
+        let level = self
+            .node
+            .coordinators
+            .groups
+            .placement_level(&self.node.cluster.image.load_full())
+            .await;
         if level > 0 {
             self.register(registration.request(incarnation, level), limit).await?;
         }
@@ -147,7 +152,7 @@ impl Beats {
     ) -> Result<i64, LifecycleError> {
         let mut refusal = String::from("no controller is active");
         loop {
-            let login = self.node.sasl.to_controllers.as_ref();
+            let login = self.node.security.sasl.to_controllers.as_ref();
             let had_none = login.is_some_and(Credentials::are_awaited);
             let asked = self.ask_to_register(request.clone(), &mut refusal);
             let registered = timeout(limit, asked).await;
@@ -166,7 +171,7 @@ impl Beats {
         refusal: &mut String,
     ) -> i64 {
         loop {
-            match self.node.controller.ask(request.clone()).await {
+            match self.node.cluster.controller.ask(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {
                     return response.broker_epoch;
                 }
@@ -189,14 +194,14 @@ impl Beats {
     async fn due(&self, reported: LastReported) {
         tokio::select! {
             biased;
-            () = self.node.partitions.more_offline(reported.offline) => {}
+            () = self.node.replicas.partitions.more_offline(reported.offline) => {}
             () = self.awaited(reported.applied) => {}
             () = tokio::time::sleep(self.interval) => {}
         }
     }
 
     fn to_report(&self) -> LastReported {
-        let offline = self.node.partitions.offline_dirs().count();
+        let offline = self.node.replicas.partitions.offline_dirs().count();
         LastReported { offline, applied: *self.applied.borrow() }
     }
 
@@ -204,7 +209,9 @@ impl Beats {
         let mut applied = self.applied.clone();
         loop {
             let has_more = applied.wait_for(|applied| *applied > reported).await.is_ok();
-            if has_more && self.node.image.load().cluster.brokers().any(|one| is_leaving(one)) {
+            if has_more
+                && self.node.cluster.image.load().cluster.brokers().any(|one| is_leaving(one))
+            {
                 // Leaders move in several steps: one heartbeat reports them all.
                 return tokio::time::sleep(SOON).await;
             }
@@ -215,10 +222,11 @@ impl Beats {
     }
 
     async fn beat(&self, want_shut_down: bool) -> Beat {
-        let space = self.node.partitions.space_report().await;
-        let offline: Vec<_> = self.node.partitions.offline_dirs().map(Arc::clone).collect();
+        let space = self.node.replicas.partitions.space_report().await;
+        let offline: Vec<_> =
+            self.node.replicas.partitions.offline_dirs().map(Arc::clone).collect();
         let request = BrokerHeartbeatRequest {
-            broker_id: self.node.identity.node_id,
+            broker_id: self.node.cluster.identity.node_id,
             broker_epoch: self.epoch.load(Ordering::Acquire),
             current_metadata_offset: *self.applied.borrow() - 1,
             want_fence: self.health.is_stalled(),
@@ -228,7 +236,7 @@ impl Beats {
             full_log_dirs: space.full,
             spacious_log_dirs: space.spacious,
         };
-        match self.node.controller.ask(request).await {
+        match self.node.cluster.controller.ask(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 self.health.count_heartbeat();
                 offline.iter().for_each(|dir| dir.set_reported());
@@ -247,8 +255,8 @@ impl Beats {
 
     /// Log directories that get no new partitions, if the `metadata.version` has them (KIP-1066).
     fn cordoned(&self) -> Option<Vec<Uuid>> {
-        let version = self.node.image.load().features.metadata_version_or_oldest();
-        let dirs = self.node.partitions.dirs().iter();
+        let version = self.node.cluster.image.load().features.metadata_version_or_oldest();
+        let dirs = self.node.replicas.partitions.dirs().iter();
         let cordoned = dirs.filter(|dir| dir.is_cordoned()).map(|dir| dir.id);
         version.supports_cordoned_log_dirs().then(|| cordoned.collect())
     }
@@ -261,10 +269,10 @@ impl Beats {
     /// The unfencing is committed; now this broker has to apply it, and so to lead. With many
     /// partitions that may take longer than its session.
     async fn wait_unfenced(&mut self) {
-        let id = self.node.identity.node_id;
+        let id = self.node.cluster.identity.node_id;
         let mut due = Instant::now() + self.interval;
         loop {
-            let image = self.node.image.load_full();
+            let image = self.node.cluster.image.load_full();
             if image.cluster.broker(id).is_some_and(|broker| !broker.fenced) {
                 return;
             }

@@ -24,7 +24,7 @@ pub(super) async fn keep_registered(
     listeners: Vec<Listener>,
     mut applied: watch::Receiver<i64>,
 ) {
-    let id = node.identity.node_id;
+    let id = node.cluster.identity.node_id;
     let incarnation_id = Uuid(machine::random());
     let request = ControllerRegistrationRequest {
         controller_id: id,
@@ -40,17 +40,17 @@ pub(super) async fn keep_registered(
             .collect(),
     };
     let is_known = |node: &Node| {
-        let image = node.image.load();
+        let image = node.cluster.image.load();
         let known = image.cluster.controller(id);
         known.is_some_and(|known| known.registration.incarnation_id == incarnation_id)
     };
     loop {
         // Before there is any metadata, the cluster has no features to check against.
         let begun = *applied.borrow_and_update() > 0;
-        if !accepts_registration(&node.image.load()) {
+        if !accepts_registration(&node.cluster.image.load()) {
             tokio::time::sleep(RETRY).await;
         } else if begun && !is_known(&node) {
-            match node.controller.ask(request.clone()).await {
+            match node.cluster.controller.ask(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {}
                 Ok(response) => {
                     let (code, reason) = (response.error_code, response.error_message);

@@ -39,7 +39,7 @@ pub(super) async fn keep(
     mut applied: watch::Receiver<i64>,
     options: DetectorOptions,
 ) {
-    let me = node.identity.node_id;
+    let me = node.cluster.identity.node_id;
     let detector = Arc::new(Mutex::new(FailureDetector::new(me, options.silence)));
     let mut watched: BTreeMap<i32, Watched> = BTreeMap::new();
     loop {
@@ -85,9 +85,11 @@ impl Drop for Watched {
 
 /// The other brokers that are not fenced.
 fn subjects(node: &Node, listener: &str) -> BTreeMap<i32, Subject> {
-    let image = node.image.load();
+    let image = node.cluster.image.load();
     let others = image.cluster.brokers().filter(|broker| {
-        !broker.fenced && !broker.in_controlled_shutdown && broker.id != node.identity.node_id
+        !broker.fenced
+            && !broker.in_controlled_shutdown
+            && broker.id != node.cluster.identity.node_id
     });
     let subjects = others.filter_map(|broker| {
         let endpoint = broker.endpoint(listener).or_else(|| broker.endpoints.first())?;
@@ -116,7 +118,7 @@ async fn watch(
                 if !after.is_zero() {
                     sleep(after).await;
                 }
-                match Probe::open(node.dialer.as_ref(), &subject.address, limit).await {
+                match Probe::open(node.cluster.dialer.as_ref(), &subject.address, limit).await {
                     Ok(opened) => {
                         connection = Some(opened);
                         ProbeEvent::Answered

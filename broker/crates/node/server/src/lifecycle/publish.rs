@@ -27,12 +27,12 @@ pub(super) fn start(
         while let Some(published) = next(&node, &mut published, &mut reopen).await {
             let Published { image, changes } = published;
             if is_replaced(&node, &image) {
-                node.partitions.step_down();
+                node.replicas.partitions.step_down();
                 replaced.send_replace(true);
                 return;
             }
             let end_offset = image.provenance.end_offset();
-            node.health.set_fenced_in_image(is_fenced(&node, &image));
+            node.monitoring.health.set_fenced_in_image(is_fenced(&node, &image));
             node.apply(&image, &changes).await;
             applied.send_replace(end_offset);
         }
@@ -42,15 +42,15 @@ pub(super) fn start(
 /// Whether a later process has registered as this broker: one with another disk, which no lock
 /// keeps from running beside this one.
 fn is_replaced(node: &Node, image: &Image) -> bool {
-    let own = *node.broker_epoch.borrow();
-    let registered = image.cluster.broker(node.identity.node_id);
+    let own = *node.cluster.broker_epoch.borrow();
+    let registered = image.cluster.broker(node.cluster.identity.node_id);
     own >= 0 && registered.is_some_and(|broker| broker.epoch > own)
 }
 
 /// Whether this process has registered as a broker, and the image has it fenced or not at all.
 fn is_fenced(node: &Node, image: &Image) -> bool {
-    let registered = image.cluster.broker(node.identity.node_id);
-    *node.broker_epoch.borrow() >= 0 && registered.is_none_or(|broker| broker.fenced)
+    let registered = image.cluster.broker(node.cluster.identity.node_id);
+    *node.cluster.broker_epoch.borrow() >= 0 && registered.is_none_or(|broker| broker.fenced)
 }
 
 /// The next image; or once more the last one, for partitions that could not be opened.
@@ -63,10 +63,10 @@ async fn next(
         biased;
         // New images come first: an attempt may take longer than the pause.
         published = published.recv() => published,
-        () = sleep_until(*reopen + REOPEN), if node.partitions.have_failed() => {
+        () = sleep_until(*reopen + REOPEN), if node.replicas.partitions.have_failed() => {
             *reopen = Instant::now();
-            let changes = node.partitions.failed_changes();
-            Some(Published { image: node.image.load_full(), changes })
+            let changes = node.replicas.partitions.failed_changes();
+            Some(Published { image: node.cluster.image.load_full(), changes })
         }
     }
 }

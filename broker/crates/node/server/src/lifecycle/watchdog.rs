@@ -81,7 +81,7 @@ impl Watchdog {
             is_responsive,
             heartbeats: self.health.heartbeats(),
             applied,
-            replicas: self.node.upgrade().map_or(0, |node| node.partitions.all().len()),
+            replicas: self.node.upgrade().map_or(0, |node| node.replicas.partitions.all().len()),
         });
         let is_loading = stall == Some(Stall::Loading);
         self.health.set_loading(is_loading);

@@ -1,4 +1,4 @@
-//! What the node coordinates, and the share partitions that it leads: nothing yet.
+//! A node's coordinators.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,12 +11,23 @@ use barnabas_coordinators::{
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 
-pub(super) struct Coordinators {
-    pub(super) groups: Arc<GroupCoordinator>,
-    pub(super) transactions: Arc<TransactionCoordinator>,
-    pub(super) persister: Arc<Persister>,
-    pub(super) share_states: Arc<ShareCoordinator>,
-    pub(super) share_partitions: Arc<SharePartitions>,
+use crate::turns::Turns;
+
+/// The group, transaction and share coordinators, and the share partitions led here.
+#[derive(Debug)]
+pub struct Coordinators {
+    /// The groups that this broker coordinates.
+    pub groups: Arc<GroupCoordinator>,
+    /// The transactions that this broker coordinates.
+    pub transactions: Arc<TransactionCoordinator>,
+    /// Asks the coordinators of share partitions, here and on other brokers.
+    pub(crate) persister: Arc<Persister>,
+    /// The state of share partitions that this broker coordinates.
+    pub share_states: Arc<ShareCoordinator>,
+    /// The share partitions that this broker leads.
+    pub share_partitions: Arc<SharePartitions>,
+    /// Batches that wait for a coordinator of transactions.
+    pub(crate) turns: Turns,
 }
 
 impl Coordinators {
@@ -54,6 +65,7 @@ impl Coordinators {
             persister,
             share_states,
             share_partitions: Arc::new(share_partitions),
+            turns: Turns::default(),
         }
     }
 }

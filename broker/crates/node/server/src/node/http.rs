@@ -12,47 +12,52 @@ use crate::http::{Health, HttpServer};
 
 impl HttpServer for Node {
     fn health(&self) -> &Health {
-        &self.health
+        &self.monitoring.health
     }
 
     fn metrics(&self) -> String {
-        let image = self.image.load();
-        let node_id = self.identity.node_id;
-        let live = LiveConfig::new(Arc::clone(&self.properties)).with_image(node_id, &image);
-        let gauges = &self.metrics.gauges;
+        let image = self.cluster.image.load();
+        let node_id = self.cluster.identity.node_id;
+        let live =
+            LiveConfig::new(Arc::clone(&self.cluster.properties)).with_image(node_id, &image);
+        let gauges = &self.monitoring.metrics.gauges;
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         let min_isr = |topic: &str| live.topic_of(&image, topic).min_insync_replicas;
         let log = |topic, partition| {
-            let replica = self.partitions.get(&PartitionKey { topic, partition });
+            let replica = self.replicas.partitions.get(&PartitionKey { topic, partition });
             replica.map(|replica| log_state(&replica))
         };
         gauges.set_image(node_id, &image, min_isr, log);
-        gauges.set_brokers(&image, self.metrics.controller.active.get() == 1);
-        let dirs = self.partitions.dirs();
-        gauges.offline_log_dirs.set(count(self.partitions.offline_dir_count()));
+        gauges.set_brokers(&image, self.monitoring.metrics.controller.active.get() == 1);
+        let dirs = self.replicas.partitions.dirs();
+        gauges.offline_log_dirs.set(count(self.replicas.partitions.offline_dir_count()));
         gauges.full_log_dirs.set(count(dirs.iter().filter(|dir| dir.is_full()).count()));
-        let replicas = self.partitions.all();
+        let replicas = self.replicas.partitions.all();
         let lags = replicas
             .iter()
             .map(|replica| replica.inspect(barnabas_replication::Partition::max_lag));
-        self.metrics.replicas.max_lag.set(lags.max().unwrap_or(0));
-        self.metrics.replicas.failed_partitions.set(count(self.fetchers.failed()));
-        let clients = &self.metrics.clients;
+        self.monitoring.metrics.replicas.max_lag.set(lags.max().unwrap_or(0));
+        self.monitoring
+            .metrics
+            .replicas
+            .failed_partitions
+            .set(count(self.replicas.fetchers.failed()));
+        let clients = &self.monitoring.metrics.clients;
         clients.producers.set(count(replicas.iter().map(|it| it.log.producer_count()).sum()));
-        let sessions = self.sessions.lock().unpoisoned().len();
+        let sessions = self.replicas.sessions.lock().unpoisoned().len();
         clients.fetch_sessions.set(count(sessions));
-        let (fetches, produces) = self.partitions.waiters.len();
+        let (fetches, produces) = self.replicas.partitions.waiters.len();
         clients.set_waiting(count(fetches), count(produces));
-        let cleaner = &self.partitions.cleaner;
-        self.metrics.cleaner.uncleanable.set(count(cleaner.uncleanable()));
+        let cleaner = &self.replicas.partitions.cleaner;
+        self.monitoring.metrics.cleaner.uncleanable.set(count(cleaner.uncleanable()));
         let idle_ms = self.clock.monotonic_ms() - cleaner.last_run_ms();
-        self.metrics.cleaner.since_last_run_ms.set(idle_ms);
+        self.monitoring.metrics.cleaner.since_last_run_ms.set(idle_ms);
         gauges.set_connections(&self.connections.admission.by_listener());
         gauges.request_memory.set(count(self.connections.client_memory.used()));
-        gauges.broker_state.set(self.health.state().value().into());
+        gauges.broker_state.set(self.monitoring.health.state().value().into());
         gauges.groups.set(count(self.count_coordinated()));
-        self.metrics.quotas.set(self.quotas.uses());
-        self.metrics.render()
+        self.monitoring.metrics.quotas.set(self.security.quotas.uses());
+        self.monitoring.metrics.render()
     }
 }
 

@@ -23,27 +23,30 @@ impl Node {
         joining: Joining,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let began_ms = self.clock.monotonic_ms();
-        let images = || self.image.load_full();
-        let refused =
-            self.transactions.join(image, &images, transaction, partitions, joining).await;
+        let images = || self.cluster.image.load_full();
+        let refused = self
+            .coordinators
+            .transactions
+            .join(image, &images, transaction, partitions, joining)
+            .await;
         let ms = self.clock.monotonic_ms() - began_ms;
-        self.metrics.coordinators.verified(ms, refused.len());
+        self.monitoring.metrics.coordinators.verified(ms, refused.len());
         refused
     }
 
     /// Counts groups, transactions and the partitions that have them; returns how many groups there
     /// are.
     pub(super) fn count_coordinated(&self) -> usize {
-        let coordinators = &self.metrics.coordinators;
-        show(&coordinators.group_shards, &self.groups.all());
-        show(&coordinators.transaction_shards, &self.transactions.all());
-        show(&coordinators.share_shards, &self.share_states.all());
+        let coordinators = &self.monitoring.metrics.coordinators;
+        show(&coordinators.group_shards, &self.coordinators.groups.all());
+        show(&coordinators.transaction_shards, &self.coordinators.transactions.all());
+        show(&coordinators.share_shards, &self.coordinators.share_states.all());
         coordinators.update(|| (self.group_totals(), self.transaction_totals()))
     }
 
     fn group_totals(&self) -> GroupTotals {
         let mut groups = GroupTotals::default();
-        for shard in self.groups.all() {
+        for shard in self.coordinators.groups.all() {
             let (census, epoch) = (shard.census(), (shard.partition(), shard.leader_epoch()));
             for (kind, count) in census.groups {
                 *groups.groups.entry(kind).or_default() += count;
@@ -60,7 +63,7 @@ impl Node {
 
     fn transaction_totals(&self) -> TransactionTotals {
         let mut transactions = TransactionTotals::default();
-        for shard in self.transactions.all() {
+        for shard in self.coordinators.transactions.all() {
             let (states, timed_out) = shard.census();
             for (state, count) in states {
                 *transactions.states.entry(state).or_default() += count;

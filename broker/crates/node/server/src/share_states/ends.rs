@@ -26,7 +26,7 @@ const CONSUMER: i32 = -1;
 
 /// The ends of partitions; errors for those whose leader does not return one.
 pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let mut results = Results::new();
     let mut by_leader = BTreeMap::<i32, Vec<ListOffsetsTopic>>::new();
     for (id, numbers) in partitions {
@@ -72,9 +72,13 @@ async fn ask(
     leader: i32,
     request: ListOffsetsRequest,
 ) -> Option<ListOffsetsResponse> {
-    let endpoint = node.replication.endpoint(image.cluster.broker(leader)?)?;
+    let endpoint = node.replicas.replication.endpoint(image.cluster.broker(leader)?)?;
     let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
-    let answer = node.peers.call(&to, request, node.peers.request_timeout_or(ANSWER_MAX)).await;
+    let answer = node
+        .cluster
+        .peers
+        .call(&to, request, node.cluster.peers.request_timeout_or(ANSWER_MAX))
+        .await;
     answer
         .inspect_err(|error| {
             tracing::debug!(broker = leader, %error, "a leader does not report the ends of logs");

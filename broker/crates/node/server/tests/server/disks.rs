@@ -63,7 +63,7 @@ impl Broker {
 
     /// A partition in the directory.
     fn in_dir(&self, path: &str) -> Arc<Replica> {
-        let all = self.node.partitions.all();
+        let all = self.node.replicas.partitions.all();
         all.into_iter().find(|replica| replica.dir().path == Path::new(path)).unwrap()
     }
 
@@ -126,7 +126,7 @@ async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
     assert!(matches!(still, Err(Fault::Offline)), "until the next start");
     broker.produce(&good).unwrap();
     assert!(Broker::read(&good).unwrap().range.is_some());
-    assert_eq!(broker.node.partitions.offline_dir_count(), 1);
+    assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
     // Reported at once, not with the next heartbeat a minute later.
     broker.until(|image| image.cluster.broker(1).unwrap().log_dirs == [id(1)]).await;
     broker.stop().await;
@@ -136,7 +136,7 @@ async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
 async fn readers_of_an_idle_partition_learn_that_its_directory_has_failed() {
     let broker = Broker::start_on(SimDisk::new(1), &DIRS[..1]).await;
     broker.create("t", 2).await;
-    let all = broker.node.partitions.all();
+    let all = broker.node.replicas.partitions.all();
     let watch = Broker::watch(&all[0]);
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
@@ -196,7 +196,7 @@ async fn the_last_and_the_metadata_directory_are_not_done_without() {
     let soon = Duration::from_secs(10);
     broker.fail("write", "/a/");
     assert!(broker.produce(&broker.in_dir("/a")).is_err());
-    let partitions = &broker.node.partitions;
+    let partitions = &broker.node.replicas.partitions;
     assert_eq!(
         partitions.lost(Path::new("/a"), soon).await,
         DirectoryFailure::Metadata("/a".into())
@@ -244,8 +244,8 @@ async fn a_follower_stores_committed_offsets_on_a_full_volume() {
     broker.create("__consumer_offsets", 1).await;
     broker.disk.limit_capacity(400_000);
     let of = |topic: &str| {
-        let image = broker.node.image.load();
-        broker.node.partitions.named(&image, topic, 0).unwrap()
+        let image = broker.node.cluster.image.load();
+        broker.node.replicas.partitions.named(&image, topic, 0).unwrap()
     };
     let (records, offsets) = (of("t"), of("__consumer_offsets"));
     while broker.produce(&records).is_ok() {}
@@ -283,10 +283,10 @@ async fn a_partition_that_found_no_space_is_opened_when_there_is_some() {
         broker.disk.inject(DiskFault { operation: "create", path, after: 0, times: 8, kind });
     }
     broker.create("t", 2).await;
-    assert!(broker.node.partitions.all().is_empty());
+    assert!(broker.node.replicas.partitions.all().is_empty());
     broker.disk.heal();
-    broker.until(|_| broker.node.partitions.all().len() == 2).await;
-    for replica in broker.node.partitions.all() {
+    broker.until(|_| broker.node.replicas.partitions.all().len() == 2).await;
+    for replica in broker.node.replicas.partitions.all() {
         broker.produce(&replica).unwrap();
     }
     broker.stop().await;
@@ -296,12 +296,12 @@ async fn a_partition_that_found_no_space_is_opened_when_there_is_some() {
 async fn the_controller_learns_where_replicas_are() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
-    for replica in broker.node.partitions.all() {
+    for replica in broker.node.replicas.partitions.all() {
         let dir = replica.dir().id;
         broker.until(|image| assigned(image, replica.key.partition) == Some(dir)).await;
     }
     let count = |path| {
-        let all = broker.node.partitions.all();
+        let all = broker.node.replicas.partitions.all();
         all.iter().filter(|replica| replica.dir().path == Path::new(path)).count()
     };
     assert_eq!((count("/a"), count("/b")), (2, 2));
@@ -318,13 +318,14 @@ fn partition_of(replica: &Replica) -> TopicPartition {
 
 impl Broker {
     fn move_to(&self, replica: &Arc<Replica>, path: &str) -> Result<(), MoveError> {
-        let partitions = &self.node.partitions;
+        let partitions = &self.node.replicas.partitions;
         partitions.move_replica(&partition_of(replica), Some(Arc::clone(replica)), Path::new(path))
     }
 
     async fn until_moved(&self, replica: &Replica, path: &str) {
         self.until(|_| {
-            replica.dir().path == Path::new(path) && self.node.partitions.moving().is_empty()
+            replica.dir().path == Path::new(path)
+                && self.node.replicas.partitions.moving().is_empty()
         })
         .await;
     }
@@ -358,14 +359,14 @@ async fn a_replica_moves_to_another_directory_while_it_is_written() {
     broker.produce(&replica).unwrap();
     written += 1;
     assert_eq!(replica.log.end_offset(), written);
-    assert_eq!(assigned(&broker.node.image.load(), replica.key.partition), Some(id(1)));
+    assert_eq!(assigned(&broker.node.cluster.image.load(), replica.key.partition), Some(id(1)));
     assert_eq!(broker.directories("/b", &replica), [partition_of(&replica).directory()]);
     assert_eq!(broker.directories("/a", &replica), Vec::<String>::new());
     let (disk, key) = (broker.disk.clone(), replica.key);
     drop(replica);
     broker.stop().await;
     let broker = Broker::start(disk.restart(CrashKind::Power, 1)).await;
-    let replica = broker.node.partitions.get(&key).unwrap();
+    let replica = broker.node.replicas.partitions.get(&key).unwrap();
     assert_eq!(replica.dir().path, Path::new("/b"));
     assert_eq!(replica.log.end_offset(), written);
     broker.stop().await;
@@ -388,12 +389,12 @@ async fn a_move_that_a_crash_interrupted_goes_on() {
     let disk = disk.restart(CrashKind::Kill, 1);
     disk.inject(absent("/a"));
     let broker = Broker::start(disk.clone()).await;
-    assert!(broker.node.partitions.get(&key).is_none());
+    assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.stop().await;
     assert!(disk.metadata(&copy).unwrap().is_some(), "it may be all that is left");
     disk.heal();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    let replica = broker.node.partitions.get(&key).unwrap();
+    let replica = broker.node.replicas.partitions.get(&key).unwrap();
     broker.until_moved(&replica, "/b").await;
     assert_eq!(replica.log.end_offset(), 20);
     assert!(Broker::read(&replica).unwrap().range.is_some());
@@ -437,7 +438,7 @@ async fn a_copy_that_the_controller_knows_of_stands_in_for_a_log_that_is_lost() 
     broker.stop().await;
     disk.rename(&log, Path::new(&format!("{}.{:032x}-future", log.display(), 7))).unwrap();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    assert_eq!(broker.node.partitions.get(&key).unwrap().log.end_offset(), 1);
+    assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
@@ -445,7 +446,7 @@ async fn a_copy_that_the_controller_knows_of_stands_in_for_a_log_that_is_lost() 
 async fn a_topic_that_is_made_again_does_not_suffer_from_a_log_that_was_damaged() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 1).await;
-    let replica = broker.node.partitions.all().pop().unwrap();
+    let replica = broker.node.replicas.partitions.all().pop().unwrap();
     broker.produce(&replica).unwrap();
     let (disk, key, dir) = (broker.disk.clone(), replica.key, replica.dir().path.clone());
     drop(replica);
@@ -454,10 +455,10 @@ async fn a_topic_that_is_made_again_does_not_suffer_from_a_log_that_was_damaged(
     // The length of the first batch.
     disk.open(&path, OpenMode::Write).unwrap().write_at(&[IoSlice::new(&[0xff; 4])], 8).unwrap();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    assert!(broker.node.partitions.get(&key).is_none());
+    assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.delete("t").await;
     broker.create("t", 1).await;
-    let replica = broker.node.partitions.all().pop().expect("it has a log of its own");
+    let replica = broker.node.replicas.partitions.all().pop().expect("it has a log of its own");
     broker.produce(&replica).unwrap();
     drop(replica);
     broker.stop().await;
@@ -484,7 +485,7 @@ async fn a_topic_that_is_made_again_does_not_take_over_a_log_that_could_not_be_r
     drop(replica);
     broker.stop().await;
     let broker = Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
-    assert_eq!(broker.node.partitions.get(&key).unwrap().log.end_offset(), 1);
+    assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
@@ -500,13 +501,13 @@ async fn what_may_be_in_an_absent_directory_is_not_made_anew() {
     let disk = disk.restart(CrashKind::Kill, 1);
     disk.inject(absent("/b"));
     let broker = Broker::start(disk.clone()).await;
-    assert_eq!(broker.node.partitions.offline_dir_count(), 1);
-    assert!(broker.node.partitions.get(&lost).is_none());
-    assert!(broker.node.partitions.get(&kept).is_some());
+    assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
+    assert!(broker.node.replicas.partitions.get(&lost).is_none());
+    assert!(broker.node.replicas.partitions.get(&kept).is_some());
     broker.stop().await;
     disk.heal();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    assert_eq!(broker.node.partitions.get(&lost).unwrap().log.end_offset(), 1);
+    assert_eq!(broker.node.replicas.partitions.get(&lost).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
@@ -526,15 +527,16 @@ async fn the_only_copy_waits_for_the_directory_that_was_taken_away() {
         image.topics.by_name("t").unwrap().partition(partition).unwrap().leader
     };
     broker.until(|image| leader(image, key.partition) == -1).await;
-    assert_eq!(leader(&broker.node.image.load(), 1 - key.partition), 1);
+    assert_eq!(leader(&broker.node.cluster.image.load(), 1 - key.partition), 1);
     // What could not be opened is tried again now and then.
-    let (partitions, image) = (&broker.node.partitions, broker.node.image.load_full());
+    let (partitions, image) =
+        (&broker.node.replicas.partitions, broker.node.cluster.image.load_full());
     partitions.apply(&image, &partitions.failed_changes()).await;
     assert!(partitions.get(&key).is_none());
     let disk = broker.disk.clone();
     broker.stop().await;
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    assert_eq!(broker.node.partitions.get(&key).unwrap().log.end_offset(), 1);
+    assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
@@ -551,7 +553,7 @@ async fn of_two_directories_of_a_partition_the_assigned_one_counts() {
     broker.stop().await;
     disk.create_dir(&Path::new("/a").join(&name)).unwrap();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
-    let replica = broker.node.partitions.get(&key).unwrap();
+    let replica = broker.node.replicas.partitions.get(&key).unwrap();
     assert_eq!((replica.dir().id, replica.log.end_offset()), (id(1), 1));
     let other = broker.directories("/a", &replica);
     assert!(other.len() == 1 && other[0].ends_with("-stray"), "{other:?}");

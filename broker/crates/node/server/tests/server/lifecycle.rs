@@ -28,13 +28,14 @@ async fn start_with_snapshots_after(dir: &Path, snapshot_bytes: u64) -> Alone {
     let metadata = MetadataOptions::alone(disk, clock, dir.to_path_buf(), DIR_ID);
     let metadata = MetadataOptions { snapshot_bytes, ..metadata };
     let broker = Alone::start(&[(dir, DIR_ID)], metadata).await;
-    assert_eq!(broker.node.health.state(), BrokerState::Running);
+    assert_eq!(broker.node.monitoring.health.state(), BrokerState::Running);
     broker
 }
 
 /// Whether the broker leads the first partition of a topic.
 fn leads(broker: &Alone, topic: &str) -> bool {
-    let replica = broker.node.partitions.named(&broker.node.image.load(), topic, 0);
+    let replica =
+        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), topic, 0);
     replica.is_some_and(|replica| replica.inspect(Partition::is_leader))
 }
 
@@ -45,12 +46,12 @@ async fn a_topic_can_be_used_when_its_creation_is_answered() {
     assert_eq!(broker.create("one", 2).await, ErrorCode::NONE);
     assert!(leads(&broker, "one"));
     assert_eq!(broker.create("one", 2).await, ErrorCode::TOPIC_ALREADY_EXISTS);
-    let held = broker.node.partitions.all();
+    let held = broker.node.replicas.partitions.all();
     broker.delete("one").await;
     let leads = |replica: &Arc<Replica>| replica.inspect(Partition::is_leader);
     assert!(!held.iter().any(leads), "who still holds a replica would wait for acknowledgements");
-    assert!(broker.node.image.load().topics.is_empty());
-    assert!(broker.node.partitions.all().is_empty());
+    assert!(broker.node.cluster.image.load().topics.is_empty());
+    assert!(broker.node.replicas.partitions.all().is_empty());
     broker.stop().await;
 }
 
@@ -80,7 +81,12 @@ async fn a_topic_that_was_made_again_is_there_after_a_restart() {
     broker.delete("t").await;
     broker.create("t", 2).await;
     let replica = |broker: &Alone| {
-        broker.node.partitions.named(&broker.node.image.load(), "t", 0).expect("is there")
+        broker
+            .node
+            .replicas
+            .partitions
+            .named(&broker.node.cluster.image.load(), "t", 0)
+            .expect("is there")
     };
     let mut records = BatchBuilder::new(BatchOptions::default());
     records.append(0, None, Some(b"value"));
@@ -104,7 +110,7 @@ async fn a_broker_whose_place_is_taken_leads_nothing_and_has_to_stop() {
     broker.lifecycle.link().ask(unreachable).await.unwrap();
     let other = Registration { log_dirs: vec![DIR_ID], ..registration(&[]) };
     let other = other.request(Uuid([9; 16]), 0);
-    let registered = broker.node.controller.ask(other).await.unwrap();
+    let registered = broker.node.cluster.controller.ask(other).await.unwrap();
     assert_eq!(registered.error_code, ErrorCode::NONE);
     let error = broker.lifecycle.failed().await;
     assert!(matches!(error, LifecycleError::Replaced(1)), "{error}");

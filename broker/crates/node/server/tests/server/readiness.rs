@@ -18,7 +18,7 @@ async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_r
     let metadata = MetadataOptions::alone(disk, clock, "/metadata".into(), id);
     // This broker sends no heartbeats of its own once it runs.
     let broker = Alone::start(&[(Path::new("/a"), id)], metadata).await;
-    assert!(broker.node.health.is_ready());
+    assert!(broker.node.monitoring.health.is_ready());
     for want_fence in [true, false] {
         let request = BrokerHeartbeatRequest {
             broker_id: 1,
@@ -27,9 +27,9 @@ async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_r
             want_fence,
             ..BrokerHeartbeatRequest::default()
         };
-        broker.node.controller.ask(request).await.unwrap();
+        broker.node.cluster.controller.ask(request).await.unwrap();
         broker.until(|image| image.cluster.broker(1).unwrap().fenced == want_fence).await;
-        assert_eq!(broker.node.health.is_ready(), !want_fence);
+        assert_eq!(broker.node.monitoring.health.is_ready(), !want_fence);
     }
     broker.stop().await;
 }

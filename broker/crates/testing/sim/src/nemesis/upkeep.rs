@@ -101,14 +101,14 @@ impl Upkeep {
     /// that the partition directory can be removed.
     pub(super) fn replace_damaged_logs(&mut self, host: &mut Host) {
         let Some(node) = host.node().filter(|_| !host.is_stopping()) else { return };
-        let image = node.image.load();
+        let image = node.cluster.image.load();
         let is_offline = |partition: &&Partition| {
             let Some(topic) = image.topics.by_name(&partition.topic) else { return false };
             let key = PartitionKey { topic: topic.id, partition: partition.number };
             let is_replaceable = topic
                 .partition(partition.number)
                 .is_some_and(|it| it.has_leader() && it.directory(host.id) == Some(Uuid::LOST_DIR));
-            is_replaceable && node.partitions.get(&key).is_none()
+            is_replaceable && node.replicas.partitions.get(&key).is_none()
         };
         let rotten = host.rotten.iter().map(|(partition, _)| partition);
         let offline: BTreeSet<Partition> = rotten.filter(is_offline).cloned().collect();

@@ -23,11 +23,12 @@ impl Marking {
         header: RequestHeader,
         request: &WriteTxnMarkersRequest,
     ) -> Self {
-        let image = node.image.load();
+        let image = node.cluster.image.load();
         let mut ends = Vec::new();
         for topic in request.markers.iter().flat_map(|marker| &marker.topics) {
             let indexes = topic.partition_indexes.iter();
-            let named = indexes.filter_map(|it| node.partitions.named(&image, &topic.name, *it));
+            let named =
+                indexes.filter_map(|it| node.replicas.partitions.named(&image, &topic.name, *it));
             ends.extend(named.filter_map(|replica| {
                 Some((replica.key, replica.leading_epoch()?.0, replica.log.end_offset()))
             }));
@@ -51,7 +52,7 @@ impl Marking {
     }
 
     fn marked(&self, node: &Node, topic: &str, index: i32) -> Option<Heard> {
-        let replica = node.partitions.named(&node.image.load(), topic, index)?;
+        let replica = node.replicas.partitions.named(&node.cluster.image.load(), topic, index)?;
         // Under another leader the log may have been cut.
         let led = (replica.key, replica.leading_epoch()?.0);
         let (partition, _, end) =

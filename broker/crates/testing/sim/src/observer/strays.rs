@@ -32,7 +32,8 @@ impl Strays {
         if is_checked || host.metadata_losses > 0 {
             return None;
         }
-        let replica = node.partitions.named(&node.image.load(), REMADE_TOPIC, 0)?;
+        let replica =
+            node.replicas.partitions.named(&node.cluster.image.load(), REMADE_TOPIC, 0)?;
         let is_set_aside = has_stray(&host.disk, &replica.dir().path, replica.key.topic);
         is_set_aside.then(|| {
             let text = format!("{} set aside its log of {}, which exists", host.id, replica.key);

@@ -1,7 +1,5 @@
 //! AllocateProducerIds: a broker gets a block of producer ids.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::allocate_producer_ids::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse,
@@ -9,11 +7,9 @@ use barnabas_wire::api::allocate_producer_ids::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AllocateProducerIdsRequest,
 ) -> AllocateProducerIdsResponse {
@@ -21,10 +17,10 @@ pub(crate) async fn handle(
         error_code,
         ..AllocateProducerIdsResponse::default()
     };
-    if !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+    if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => refused(ErrorCode::NOT_CONTROLLER),
     }

@@ -1,26 +1,22 @@
 //! AlterPartition: a leader changes the in-sync replicas of its partitions.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_partition::{AlterPartitionRequest, AlterPartitionResponse};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterPartitionRequest,
 ) -> AlterPartitionResponse {
     let refused =
         |error_code| AlterPartitionResponse { error_code, ..AlterPartitionResponse::default() };
-    if !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+    if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => refused(ErrorCode::NOT_CONTROLLER),
     }

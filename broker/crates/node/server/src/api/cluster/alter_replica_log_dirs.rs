@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
 
 use barnabas_storage::directory::TopicPartition;
 use barnabas_wire::ErrorCode;
@@ -13,15 +12,16 @@ use barnabas_wire::api::alter_replica_log_dirs::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Serves the API. The answer comes when the moves begin; DescribeLogDirs shows their progress.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: AlterReplicaLogDirsRequest,
 ) -> AlterReplicaLogDirsResponse {
-    let allowed = ctx.allows(node, Operation::Alter, Resource::Cluster);
+    let allowed = ctx.allows(Operation::Alter, Resource::Cluster);
     let mut results: BTreeMap<String, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();
     for dir in request.dirs {
         let path = Path::new(&dir.path);
@@ -29,7 +29,7 @@ pub(crate) async fn handle(
         for topic in dir.topics {
             let answers = topic.partitions.iter().map(|partition| {
                 let error_code = if allowed {
-                    start(node, &topic.name, *partition, path)
+                    start(cluster, replicas, &topic.name, *partition, path)
                 } else {
                     ErrorCode::CLUSTER_AUTHORIZATION_FAILED
                 };
@@ -40,7 +40,7 @@ pub(crate) async fn handle(
             begun.extend(moves.map(|it| format!("{}-{}", topic.name, it.partition_index)));
             results.entry(topic.name).or_default().extend(answers);
         }
-        node.audit.changed_parts(ctx.occasion(), &dir.path, begun.into_iter());
+        ctx.security().audit.changed_parts(ctx.occasion(), &dir.path, begun.into_iter());
     }
     let results = results
         .into_iter()
@@ -51,11 +51,17 @@ pub(crate) async fn handle(
     }
 }
 
-fn start(node: &Node, topic: &str, partition: i32, path: &Path) -> ErrorCode {
-    let image = node.image.load();
-    let replica = node.partitions.named(&image, topic, partition);
+fn start(
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
+    topic: &str,
+    partition: i32,
+    path: &Path,
+) -> ErrorCode {
+    let image = cluster.image.load();
+    let replica = replicas.partitions.named(&image, topic, partition);
     let partition = TopicPartition::new(topic, partition);
-    match node.partitions.move_replica(&partition, replica, path) {
+    match replicas.partitions.move_replica(&partition, replica, path) {
         Ok(()) => ErrorCode::NONE,
         Err(error) => {
             tracing::debug!(%partition, dir = %path.display(), %error, "a replica is not moved");

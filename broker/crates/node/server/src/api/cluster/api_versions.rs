@@ -1,7 +1,5 @@
 //! ApiVersions: what this listener serves, and the cluster's features (KIP-35, KIP-511, KIP-584).
 
-use std::sync::Arc;
-
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use barnabas_net::Software;
 use barnabas_quorum::KRAFT_VERSION_MAX;
@@ -11,7 +9,7 @@ use barnabas_wire::api::api_versions::{
 use barnabas_wire::{ApiKey, ErrorCode};
 
 use crate::api::{RequestContext, served};
-use crate::node::Node;
+use crate::node::{ClusterState, Monitoring};
 
 /// The lowest Produce version to advertise, although 0 to 2 are refused: librdkafka takes a
 /// higher one for a sign that the broker knows no compression (KAFKA-18659).
@@ -27,7 +25,8 @@ const UNKNOWN: &str = "unknown";
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: ApiVersionsRequest,
 ) -> ApiVersionsResponse {
@@ -46,14 +45,18 @@ pub(crate) async fn handle(
         [UNKNOWN; 2]
     };
     let [name, version] = software;
-    node.metrics.software.connected(&ctx.connection, [name, version, &ctx.connection.listener]);
+    monitoring
+        .metrics
+        .software
+        .connected(&ctx.connection, [name, version, &ctx.connection.listener]);
     if ctx.version >= 3 {
         let (name, version) = (request.client_software_name, request.client_software_version);
         // The first name and version that a client sends are kept.
         let _ = ctx.connection.software.set(Software { name, version });
     }
-    let image = node.image.load();
-    let kraft_version = node.controller.get().map_or(0, |link| link.quorum_state().kraft_version);
+    let image = cluster.image.load();
+    let kraft_version =
+        cluster.controller.get().map_or(0, |link| link.quorum_state().kraft_version);
     let kraft = (kraft_version > 0).then_some((KRAFT_VERSION, kraft_version));
     let zero_levels = ctx.version >= ZERO_LEVELS_SINCE;
     let finalized_features = image
@@ -68,7 +71,7 @@ pub(crate) async fn handle(
         .collect();
     ApiVersionsResponse {
         error_code: ErrorCode::NONE,
-        api_keys: api_keys(node, ctx),
+        api_keys: api_keys(monitoring, ctx),
         throttle_time_ms: 0,
         supported_features: supported_features(zero_levels),
         finalized_features_epoch: image.provenance.offset,
@@ -79,8 +82,11 @@ pub(crate) async fn handle(
 
 /// The answer to a version that is not known: in version 0, which every client reads, so that it
 /// can try again with one of the listed ones (KIP-511).
-pub(in crate::api) fn unsupported(node: &Arc<Node>, ctx: &RequestContext) -> ApiVersionsResponse {
-    let mut api_keys = api_keys(node, ctx);
+pub(in crate::api) fn unsupported(
+    monitoring: &Monitoring,
+    ctx: &RequestContext,
+) -> ApiVersionsResponse {
+    let mut api_keys = api_keys(monitoring, ctx);
     api_keys.retain(|api| api.api_key == ApiKey::ApiVersions as i16);
     ApiVersionsResponse {
         error_code: ErrorCode::UNSUPPORTED_VERSION,
@@ -90,10 +96,10 @@ pub(in crate::api) fn unsupported(node: &Arc<Node>, ctx: &RequestContext) -> Api
 }
 
 /// As in Apache Kafka, clients hear of the APIs for their metrics only if these go somewhere.
-fn api_keys(node: &Node, ctx: &RequestContext) -> Vec<ApiVersion> {
+fn api_keys(monitoring: &Monitoring, ctx: &RequestContext) -> Vec<ApiVersion> {
     let is_offered = |key: ApiKey| match key {
         ApiKey::GetTelemetrySubscriptions | ApiKey::PushTelemetry => {
-            node.telemetry.collector.is_some()
+            monitoring.telemetry.collector.is_some()
         }
         _ => true,
     };

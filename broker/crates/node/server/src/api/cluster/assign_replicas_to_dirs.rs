@@ -1,7 +1,5 @@
 //! AssignReplicasToDirs: a broker reports where it keeps its replicas (KIP-858).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
@@ -9,11 +7,9 @@ use barnabas_wire::api::assign_replicas_to_dirs::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AssignReplicasToDirsRequest,
 ) -> AssignReplicasToDirsResponse {
@@ -21,10 +17,10 @@ pub(crate) async fn handle(
         error_code,
         ..AssignReplicasToDirsResponse::default()
     };
-    if !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+    if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => refused(ErrorCode::NOT_CONTROLLER),
     }

@@ -1,8 +1,6 @@
 //! DescribeCluster: the nodes of the cluster as the connection's listener sees them (KIP-700,
 //! KIP-919).
 
-use std::sync::Arc;
-
 use barnabas_metadata::Image;
 use barnabas_net::ListenerRole;
 use barnabas_wire::ErrorCode;
@@ -13,7 +11,7 @@ use barnabas_wire::api::describe_cluster::{
 use super::metadata::{any_controller, endpoint};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// `EndpointType`: brokers, and controllers (KIP-919).
 const BROKERS: i8 = 1;
@@ -21,7 +19,7 @@ const CONTROLLERS: i8 = 2;
 
 /// Serves the API. Each kind of listener knows its own kind of nodes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeClusterRequest,
 ) -> DescribeClusterResponse {
@@ -30,14 +28,14 @@ pub(crate) async fn handle(
         ListenerRole::Controller => (CONTROLLERS, "controllers"),
     };
     // As in Kafka, where controllers are is for administrators only.
-    if own == CONTROLLERS && !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if own == CONTROLLERS && !ctx.allows(Operation::Alter, Resource::Cluster) {
         return DescribeClusterResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
             error_message: None,
             ..DescribeClusterResponse::default()
         };
     }
-    let cluster_id = node.identity.cluster_id.to_string();
+    let cluster_id = cluster.identity.cluster_id.to_string();
     if request.endpoint_type != own {
         let error_code = match request.endpoint_type {
             BROKERS | CONTROLLERS => ErrorCode::MISMATCHED_ENDPOINT_TYPE,
@@ -51,14 +49,14 @@ pub(crate) async fn handle(
             ..DescribeClusterResponse::default()
         };
     }
-    let image = node.image.load();
+    let image = cluster.image.load();
     let (controller_id, brokers) = if own == CONTROLLERS {
-        let link = node.controller.get();
+        let link = cluster.controller.get();
         let leader = link.and_then(|link| link.quorum_state().leader);
         (leader.unwrap_or(-1), controllers(&image, &ctx.connection.listener))
     } else {
         let fenced = request.include_fenced_brokers;
-        (any_controller(node, &image), brokers(&image, &ctx.connection.listener, fenced))
+        (any_controller(cluster, &image), brokers(&image, &ctx.connection.listener, fenced))
     };
     let mut response = DescribeClusterResponse {
         brokers,
@@ -68,7 +66,7 @@ pub(crate) async fn handle(
         ..DescribeClusterResponse::default()
     };
     if request.include_cluster_authorized_operations {
-        response.cluster_authorized_operations = ctx.authorized_operations(node, Resource::Cluster);
+        response.cluster_authorized_operations = ctx.authorized_operations(Resource::Cluster);
     }
     response
 }

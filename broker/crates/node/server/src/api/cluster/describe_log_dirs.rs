@@ -13,27 +13,27 @@ use barnabas_wire::api::describe_log_dirs::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ReplicaManager;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: DescribeLogDirsRequest,
 ) -> DescribeLogDirsResponse {
-    if !ctx.allows(node, Operation::Describe, Resource::Cluster) {
+    if !ctx.allows(Operation::Describe, Resource::Cluster) {
         return DescribeLogDirsResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
             ..DescribeLogDirsResponse::default()
         };
     }
     let wanted = request.topics.map(wanted);
-    let (replicas, moves) = (node.partitions.all(), node.partitions.moving());
-    let mut results = Vec::with_capacity(node.partitions.dirs().len());
-    for dir in node.partitions.dirs() {
+    let (local, moves) = (replicas.partitions.all(), replicas.partitions.moving());
+    let mut results = Vec::with_capacity(replicas.partitions.dirs().len());
+    for dir in replicas.partitions.dirs() {
         let asked =
             |replica: &Replica| wanted.as_ref().is_none_or(|wanted| wanted.contains(&of(replica)));
-        let here = replicas.iter().filter(|replica| replica.is_in(dir) && asked(replica));
+        let here = local.iter().filter(|replica| replica.is_in(dir) && asked(replica));
         let coming = moves
             .iter()
             .filter(|moving| Arc::ptr_eq(&moving.target, dir) && asked(&moving.replica));
@@ -41,7 +41,7 @@ pub(crate) async fn handle(
         let coming = coming.map(|moving| (&*moving.replica, future(moving)));
         results.push(describe(dir, here.chain(coming).collect()).await);
     }
-    results.extend(node.partitions.absent_dirs().iter().map(|path| failed(path)));
+    results.extend(replicas.partitions.absent_dirs().iter().map(|path| failed(path)));
     DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() }
 }
 

@@ -3,7 +3,6 @@
 mod creation;
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
@@ -16,7 +15,7 @@ use barnabas_wire::{ApiKey, ErrorCode};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// From this version on, the name of a topic that is not known by its id is null.
 const NULL_NAMES_SINCE: i16 = 12;
@@ -26,32 +25,34 @@ const LISTENERS_SINCE: i16 = 6;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: MetadataRequest,
 ) -> MetadataResponse {
     // In version 0 an empty list means all topics.
     let wanted = request.topics.filter(|topics| ctx.version > 0 || !topics.is_empty());
     if let Some(wanted) = wanted.as_ref().filter(|_| request.allow_auto_topic_creation) {
-        creation::create_missing(node, ctx, &node.image.load_full(), wanted).await;
+        creation::create_missing(cluster, coordinators, ctx, &cluster.image.load_full(), wanted)
+            .await;
     }
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let with_operations = request.include_topic_authorized_operations;
     let creates = request.allow_auto_topic_creation;
-    let view = View { node, ctx, image: &image, with_operations, creates };
+    let view = View { cluster, ctx, image: &image, with_operations, creates };
     let topics = match wanted {
         None => view.all_topics(),
         Some(wanted) => view.topics(wanted),
     };
     let mut response = MetadataResponse {
         brokers: view.brokers(),
-        cluster_id: Some(node.identity.cluster_id.to_string()),
-        controller_id: any_controller(node, &image),
+        cluster_id: Some(cluster.identity.cluster_id.to_string()),
+        controller_id: any_controller(cluster, &image),
         topics,
         ..MetadataResponse::default()
     };
     if request.include_cluster_authorized_operations {
-        response.cluster_authorized_operations = ctx.authorized_operations(node, Resource::Cluster);
+        response.cluster_authorized_operations = ctx.authorized_operations(Resource::Cluster);
     }
     response
 }
@@ -67,8 +68,8 @@ pub(in crate::api) fn endpoint<'a>(
 
 /// Any broker forwards to the controller, so that this one will do (KIP-590); -1 while it is not
 /// part of the cluster.
-pub(super) fn any_controller(node: &Node, image: &Image) -> i32 {
-    let mine = image.cluster.broker(node.identity.node_id);
+pub(super) fn any_controller(cluster: &ClusterState, image: &Image) -> i32 {
+    let mine = image.cluster.broker(cluster.identity.node_id);
     mine.filter(|broker| !broker.fenced).map_or(-1, |broker| broker.id)
 }
 
@@ -94,7 +95,7 @@ pub(in crate::api) fn partition_error(
 }
 
 struct View<'a> {
-    node: &'a Node,
+    cluster: &'a ClusterState,
     ctx: &'a RequestContext,
     image: &'a Image,
     with_operations: bool,
@@ -121,9 +122,7 @@ impl View<'_> {
     fn all_topics(&self) -> Vec<MetadataResponseTopic> {
         let topics = self.image.topics.iter();
         topics
-            .filter(|topic| {
-                self.ctx.shows(self.node, Operation::Describe, Resource::Topic(&topic.name))
-            })
+            .filter(|topic| self.ctx.shows(Operation::Describe, Resource::Topic(&topic.name)))
             .map(|topic| self.topic(topic))
             .collect()
     }
@@ -146,9 +145,8 @@ impl View<'_> {
             name.and_then(|name| self.image.topics.by_name(name))
         };
         let asked = found.map(|topic| &*topic.name).or(name.filter(|_| !by_id));
-        let is_visible = asked.is_some_and(|name| {
-            self.ctx.allows(self.node, Operation::Describe, Resource::Topic(name))
-        });
+        let is_visible =
+            asked.is_some_and(|name| self.ctx.allows(Operation::Describe, Resource::Topic(name)));
         let error_code = match (found, name) {
             (Some(topic), _) if is_visible => return self.topic(topic),
             // The id is no secret, the name is.
@@ -156,7 +154,7 @@ impl View<'_> {
             (None, _) if by_id => ErrorCode::UNKNOWN_TOPIC_ID,
             (_, Some(_)) if !is_visible => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             (None, Some(name))
-                if self.creates && creation::is_forbidden(self.node, self.ctx, name) =>
+                if self.creates && creation::is_forbidden(self.cluster, self.ctx, name) =>
             {
                 ErrorCode::TOPIC_AUTHORIZATION_FAILED
             }
@@ -197,7 +195,7 @@ impl View<'_> {
     fn set_operations(&self, response: &mut MetadataResponseTopic, name: &str) {
         if self.with_operations {
             response.topic_authorized_operations =
-                self.ctx.authorized_operations(self.node, Resource::Topic(name));
+                self.ctx.authorized_operations(Resource::Topic(name));
         }
     }
 

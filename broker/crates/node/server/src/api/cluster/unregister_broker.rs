@@ -1,18 +1,14 @@
 //! UnregisterBroker: forgets a broker that will not come back.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::no_controller;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: UnregisterBrokerRequest,
 ) -> UnregisterBrokerResponse {
@@ -21,11 +17,11 @@ pub(crate) async fn handle(
         error_message: Some(message),
         ..UnregisterBrokerResponse::default()
     };
-    if !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => {
             let no_controller = no_controller();

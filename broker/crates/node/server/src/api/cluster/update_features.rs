@@ -1,7 +1,5 @@
 //! UpdateFeatures: raises and lowers the levels of features (KIP-584).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::update_features::{
     UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
@@ -10,14 +8,12 @@ use barnabas_wire::api::update_features::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::no_controller;
-use crate::node::Node;
 
 /// `FeatureUpdate.UpgradeType.SAFE_DOWNGRADE`.
 const SAFE_DOWNGRADE: i8 = 2;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: UpdateFeaturesRequest,
 ) -> UpdateFeaturesResponse {
@@ -26,13 +22,13 @@ pub(crate) async fn handle(
         error_message: Some(message),
         ..UpdateFeaturesResponse::default()
     };
-    if !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
     let names = request.feature_updates.iter().map(|update| update.feature.clone());
     let names: Vec<String> = names.collect();
-    match ctx.controller(node).ask(modern(request)).await {
+    match ctx.controller().ask(modern(request)).await {
         Ok(mut response) => {
             // The controller answers in the newest version, which has no results: all or nothing.
             // Clients of the others look for one of each feature.

@@ -1,7 +1,5 @@
 //! AlterClientQuotas: sets and removes quotas of users, client ids and addresses (KIP-546).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, EntryData, ResponseEntryData,
@@ -10,20 +8,18 @@ use barnabas_wire::api::alter_client_quotas::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterClientQuotasRequest,
 ) -> AlterClientQuotasResponse {
-    if !ctx.allows(node, Operation::AlterConfigs, Resource::Cluster) {
+    if !ctx.allows(Operation::AlterConfigs, Resource::Cluster) {
         let code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         return refusal(request.entries, &Refused::new(code, "altering quotas is not allowed"));
     }
     let entries = request.entries.clone();
-    let answer = ctx.controller(node).ask(request).await;
+    let answer = ctx.controller().ask(request).await;
     answer.unwrap_or_else(|_| refusal(entries, &no_controller()))
 }
 

@@ -1,7 +1,5 @@
 //! AlterConfigs: replaces the configs of resources (KIP-133). Deprecated; old clients use it.
 
-use std::sync::Arc;
-
 use barnabas_metadata::config::AlterOp;
 use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
@@ -12,41 +10,35 @@ use super::tls_change::{Change, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::{ClusterState, Security};
 
 /// Serves the API. This node validates its own TLS configs; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    security: &Security,
     ctx: &RequestContext,
     mut request: AlterConfigsRequest,
 ) -> AlterConfigsResponse {
-    let rejected = take_rejected(node, ctx, &mut request.resources, id, change);
+    let rejected = take_rejected(cluster, security, ctx, &mut request.resources, id, change);
     let mut response = AlterConfigsResponse::default();
     if !request.resources.is_empty() {
-        response = forward(node, ctx, request, |node, ctx, request| {
-            Box::pin(alter_shared(node, ctx, request))
-        })
-        .await;
+        response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
     response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
     response
 }
 
 /// Alters configs that are in the metadata.
-async fn alter_shared(
-    node: &Arc<Node>,
-    ctx: &RequestContext,
-    request: AlterConfigsRequest,
-) -> AlterConfigsResponse {
+async fn alter_shared(ctx: &RequestContext, request: AlterConfigsRequest) -> AlterConfigsResponse {
     let AlterConfigsRequest { resources, validate_only } = request;
     let ask = async |resources| {
         let request = AlterConfigsRequest { resources, validate_only };
-        match ctx.controller(node).ask(request).await {
+        match ctx.controller().ask(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
     };
-    let responses = alter(node, ctx, resources, id, answer, ask).await;
+    let responses = alter(ctx, resources, id, answer, ask).await;
     AlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 

@@ -11,7 +11,7 @@ use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, Altera
 
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::{ClusterState, Monitoring};
 
 /// The resource type; the resource is named by a broker's id.
 pub(super) const BROKER_LOGGER: i8 = 8;
@@ -22,11 +22,12 @@ const SOURCE: i8 = 6;
 type Change<'a> = (&'a str, Option<LogLevel>);
 
 pub(super) fn describe(
-    node: &Node,
+    cluster: &ClusterState,
+    monitoring: &Monitoring,
     name: &str,
 ) -> Result<Vec<DescribeConfigsResourceResult>, Refused> {
-    check_node(node, name)?;
-    let levels = node.loggers.all().into_iter().map(|(name, level)| {
+    check_node(cluster, name)?;
+    let levels = monitoring.loggers.all().into_iter().map(|(name, level)| {
         let value = Some(level.name().to_owned());
         DescribeConfigsResourceResult { name, value, config_source: SOURCE, ..Default::default() }
     });
@@ -35,19 +36,20 @@ pub(super) fn describe(
 
 /// Changes levels, or none if anything is wrong.
 pub(super) fn alter(
-    node: &Node,
+    cluster: &ClusterState,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     resource: &AlterConfigsResource,
     validate_only: bool,
 ) -> Result<(), Refused> {
-    check_node(node, &resource.resource_name)?;
+    check_node(cluster, &resource.resource_name)?;
     let mut names = BTreeSet::new();
     let mut changes = Vec::with_capacity(resource.configs.len());
     for config in &resource.configs {
         if !names.insert(&config.name) {
             return Err(invalid(format!("{} is named twice", config.name)));
         }
-        changes.push(check(node, config)?);
+        changes.push(check(monitoring, config)?);
     }
     if validate_only {
         return Ok(());
@@ -55,21 +57,21 @@ pub(super) fn alter(
     // Before the change, which may turn the audit off.
     for (logger, level) in &changes {
         let level = level.map_or("as at the start", LogLevel::name);
-        let what = format!("Logger {}: {logger} {level}", node.identity.node_id);
-        node.audit.changed(ctx.occasion(), &what, "");
+        let what = format!("Logger {}: {logger} {level}", cluster.identity.node_id);
+        ctx.security().audit.changed(ctx.occasion(), &what, "");
     }
-    node.loggers.change(changes.iter().copied());
+    monitoring.loggers.change(changes.iter().copied());
     Ok(())
 }
 
-fn check<'a>(node: &Node, config: &'a AlterableConfig) -> Result<Change<'a>, Refused> {
+fn check<'a>(monitoring: &Monitoring, config: &'a AlterableConfig) -> Result<Change<'a>, Refused> {
     let name = config.name.as_str();
     let deletes = match AlterOp::from_value(config.config_operation) {
         Some(AlterOp::Set) => false,
         Some(AlterOp::Delete) => true,
         _ => return Err(invalid(format!("{name}: a log level can only be set or deleted"))),
     };
-    if !node.loggers.exists(name) {
+    if !monitoring.loggers.exists(name) {
         let message = format!("Logger {name} does not exist: DescribeConfigs names those that do");
         return Err(Refused::new(ErrorCode::INVALID_CONFIG, message));
     }
@@ -92,8 +94,8 @@ fn check<'a>(node: &Node, config: &'a AlterableConfig) -> Result<Change<'a>, Ref
     }
 }
 
-fn check_node(node: &Node, name: &str) -> Result<(), Refused> {
-    let id = node.identity.node_id;
+fn check_node(cluster: &ClusterState, name: &str) -> Result<(), Refused> {
+    let id = cluster.identity.node_id;
     if name.parse() == Ok(id) {
         return Ok(());
     }

@@ -6,12 +6,10 @@ use barnabas_wire::ErrorCode;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
 
 /// Checks that the connection may do `operation` to the configs of a resource. A type that is
 /// unknown counts as part of the cluster: whoever may not see that learns nothing.
 pub(super) fn authorize(
-    node: &Node,
     ctx: &RequestContext,
     operation: Operation,
     (resource_type, name): (i8, &str),
@@ -27,7 +25,7 @@ pub(super) fn authorize(
             (Resource::Cluster, ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
         }
     };
-    if ctx.allows(node, operation, resource) {
+    if ctx.allows(operation, resource) {
         return Ok(());
     }
     Err(Refused::new(code, format!("{operation:?} of this resource is not allowed")))
@@ -35,14 +33,13 @@ pub(super) fn authorize(
 
 /// Whether each resource of a request may be altered, in the request's order.
 fn split_allowed<R>(
-    node: &Node,
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
 ) -> (Vec<R>, Vec<(R, Refused)>) {
     let (mut allowed, mut refused) = (Vec::new(), Vec::new());
     for resource in resources {
-        match authorize(node, ctx, Operation::AlterConfigs, id(&resource)) {
+        match authorize(ctx, Operation::AlterConfigs, id(&resource)) {
             Ok(()) => allowed.push(resource),
             Err(reason) => refused.push((resource, reason)),
         }
@@ -53,14 +50,13 @@ fn split_allowed<R>(
 /// Alters the configs of those resources that may be: `ask` has the controller decide about them,
 /// `refuse` says why one is refused.
 pub(super) async fn alter<R: Clone, A>(
-    node: &Node,
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
     refuse: impl Fn(&R, Refused) -> A,
     ask: impl AsyncFnOnce(Vec<R>) -> Option<Vec<A>>,
 ) -> Vec<A> {
-    let (allowed, refused) = split_allowed(node, ctx, resources, id);
+    let (allowed, refused) = split_allowed(ctx, resources, id);
     let mut responses: Vec<A> =
         refused.into_iter().map(|(resource, reason)| refuse(&resource, reason)).collect();
     if !allowed.is_empty() {

@@ -1,7 +1,6 @@
 //! DescribeClientQuotas: the quotas that a filter matches (KIP-546, `ClientQuotasImage.describe`).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use barnabas_metadata::image::QuotaEntity;
 use barnabas_metadata::quota;
@@ -14,15 +13,15 @@ use barnabas_wire::api::describe_client_quotas::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API from this broker's image.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeClientQuotasRequest,
 ) -> DescribeClientQuotasResponse {
-    let filter = if ctx.allows(node, Operation::DescribeConfigs, Resource::Cluster) {
+    let filter = if ctx.allows(Operation::DescribeConfigs, Resource::Cluster) {
         Filter::new(request)
     } else {
         let code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
@@ -30,7 +29,7 @@ pub(crate) async fn handle(
     };
     match filter {
         Ok(filter) => {
-            let image = node.image.load();
+            let image = cluster.image.load();
             let found = image.quotas.iter().filter(|(entity, _)| filter.matches(entity));
             let entries = found.map(|(entity, values)| described(entity, values)).collect();
             DescribeClientQuotasResponse { entries: Some(entries), ..Default::default() }

@@ -25,27 +25,28 @@ use super::config_resource::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::{ClusterState, Monitoring};
 
 /// Serves the API from this broker's image.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: DescribeConfigsRequest,
 ) -> DescribeConfigsResponse {
-    let image = node.image.load_full();
-    let live = LiveConfig::new(Arc::clone(&node.properties));
-    let live = live.with_image(node.identity.node_id, &image);
+    let image = cluster.image.load_full();
+    let live = LiveConfig::new(Arc::clone(&cluster.properties));
+    let live = live.with_image(cluster.identity.node_id, &image);
     let shown =
         Shown { synonyms: request.include_synonyms, documentation: request.include_documentation };
     let mut allowance = Allowance::default();
     let results = request.resources.into_iter().map(|resource| {
         let id = (resource.resource_type, resource.resource_name.as_str());
-        let allowed = authorize(node, ctx, Operation::DescribeConfigs, id)
+        let allowed = authorize(ctx, Operation::DescribeConfigs, id)
             .and_then(|()| allowance.take(&image, id));
         let described = allowed.and_then(|()| match id {
-            (BROKER_LOGGER, name) => broker_loggers::describe(node, name),
-            _ => describe(node.identity.node_id, &image, live.layers(), id)
+            (BROKER_LOGGER, name) => broker_loggers::describe(cluster, monitoring, name),
+            _ => describe(cluster.identity.node_id, &image, live.layers(), id)
                 .map(|configs| configs.into_iter().map(|config| entry(config, &shown)).collect()),
         });
         result(resource, described)

@@ -1,7 +1,6 @@
 //! IncrementalAlterConfigs: sets, deletes, appends and subtracts single configs (KIP-339).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_metadata::config::AlterOp;
 use barnabas_wire::ErrorCode;
@@ -17,30 +16,29 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::{ClusterState, Monitoring, Security};
 
 /// Serves the API; the controller decides and writes, except for log levels: each node has its own.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    security: &Security,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
     let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
-    let rejected = take_rejected(node, ctx, &mut resources, id, change);
+    let rejected = take_rejected(cluster, security, ctx, &mut resources, id, change);
     let mut response = IncrementalAlterConfigsResponse::default();
     if !resources.is_empty() {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
-        response = forward(node, ctx, request, |node, ctx, request| {
-            Box::pin(alter_shared(node, ctx, request))
-        })
-        .await;
+        response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
     response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
     let mut seen = BTreeSet::new();
     response.responses.extend(loggers.iter().map(|resource| {
-        let allowed = authorize(node, ctx, Operation::AlterConfigs, id(resource));
+        let allowed = authorize(ctx, Operation::AlterConfigs, id(resource));
         let once = allowed.and_then(|()| match seen.insert(&resource.resource_name) {
             true => Ok(()),
             false => Err(Refused::new(
@@ -48,7 +46,9 @@ pub(crate) async fn handle(
                 "the resource is named twice in the request",
             )),
         });
-        match once.and_then(|()| broker_loggers::alter(node, ctx, resource, validate_only)) {
+        match once
+            .and_then(|()| broker_loggers::alter(cluster, monitoring, ctx, resource, validate_only))
+        {
             Ok(()) => AlterConfigsResourceResponse {
                 error_message: None,
                 ..answer(resource, Refused::new(ErrorCode::NONE, ""))
@@ -61,19 +61,18 @@ pub(crate) async fn handle(
 
 /// Alters configs that are in the metadata.
 async fn alter_shared(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
     let ask = async |resources| {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
-        match ctx.controller(node).ask(request).await {
+        match ctx.controller().ask(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
     };
-    let responses = alter(node, ctx, resources, id, answer, ask).await;
+    let responses = alter(ctx, resources, id, answer, ask).await;
     IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 

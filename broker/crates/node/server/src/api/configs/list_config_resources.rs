@@ -1,7 +1,6 @@
 //! ListConfigResources: everything that has, or may have, dynamic configs (KIP-1142).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResourceType;
@@ -13,11 +12,11 @@ use barnabas_wire::api::list_config_resources::{
 use super::broker_loggers::BROKER_LOGGER;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API from this broker's image. Version 0 knows client metrics only.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: ListConfigResourcesRequest,
 ) -> ListConfigResourcesResponse {
@@ -25,7 +24,7 @@ pub(crate) async fn handle(
         error_code,
         ..ListConfigResourcesResponse::default()
     };
-    if !ctx.allows(node, Operation::DescribeConfigs, Resource::Cluster) {
+    if !ctx.allows(Operation::DescribeConfigs, Resource::Cluster) {
         return error(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     let all = [
@@ -34,7 +33,7 @@ pub(crate) async fn handle(
         ConfigResourceType::ClientMetrics,
         ConfigResourceType::Group,
     ];
-    let image = node.image.load();
+    let image = cluster.image.load();
     let mut config_resources = Vec::new();
     if ctx.version == 0 {
         push(&image, ConfigResourceType::ClientMetrics, &mut config_resources);

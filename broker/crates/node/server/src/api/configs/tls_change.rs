@@ -12,7 +12,7 @@ use barnabas_wire::ErrorCode;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::{ClusterState, Security};
 
 const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
 
@@ -29,29 +29,34 @@ pub(super) struct Change<'a> {
 /// Removes this node's resource from a request if its TLS configs would be unusable, and returns it
 /// with the error. The controller reports all other errors.
 pub(super) fn take_rejected<R>(
-    node: &Node,
+    cluster: &ClusterState,
+    security: &Security,
     ctx: &RequestContext,
     resources: &mut Vec<R>,
     id: fn(&R) -> (i8, &str),
     change: fn(&R) -> Change<'_>,
 ) -> Option<(R, Refused)> {
-    let node_id = node.identity.node_id.to_string();
+    let node_id = cluster.identity.node_id.to_string();
     let own_id = (ConfigResourceType::Broker.value(), node_id.as_str());
     let index = resources.iter().position(|resource| id(resource) == own_id)?;
     let is_repeated = resources[index + 1..].iter().any(|resource| id(resource) == own_id);
     // The errors reveal which files exist, so authorization comes first.
-    if is_repeated || !ctx.shows(node, Operation::AlterConfigs, Resource::Cluster) {
+    if is_repeated || !ctx.shows(Operation::AlterConfigs, Resource::Cluster) {
         return None;
     }
-    let message = validate(node, &change(&resources[index])).err()?;
+    let message = validate(cluster, security, &change(&resources[index])).err()?;
     // Apache Kafka uses this code, not INVALID_CONFIG (KAFKA-13609).
     Some((resources.remove(index), Refused::new(ErrorCode::INVALID_REQUEST, message)))
 }
 
-fn validate(node: &Node, change: &Change<'_>) -> Result<(), String> {
-    let image = node.image.load_full();
-    let live = LiveConfig::new(Arc::clone(&node.properties));
-    let live = live.with_image(node.identity.node_id, &image);
+fn validate(
+    cluster: &ClusterState,
+    security: &Security,
+    change: &Change<'_>,
+) -> Result<(), String> {
+    let image = cluster.image.load_full();
+    let live = LiveConfig::new(Arc::clone(&cluster.properties));
+    let live = live.with_image(cluster.identity.node_id, &image);
     let before = live.layers().broker;
     let Some(after) = apply(before, change) else { return Ok(()) };
     for &(name, op, value) in &change.edits {
@@ -64,7 +69,7 @@ fn validate(node: &Node, change: &Change<'_>) -> Result<(), String> {
     let deleted = before.keys().map(String::as_str).filter(|name| !after.contains_key(*name));
     let changed: Vec<&str> = set.chain(deleted).collect();
     let proposed = live.with_broker(after);
-    machine::wait_for_disk(|| node.tls.validate(&proposed, &changed))
+    machine::wait_for_disk(|| security.tls.validate(&proposed, &changed))
         .map_err(|error| error.to_string())
 }
 

@@ -18,18 +18,19 @@ use super::lookup;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::portions::portions;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Offset that the response has with an error (`DeleteRecordsResponse.INVALID_LOW_WATERMARK`).
 const NO_LOW_WATERMARK: i64 = -1;
 
 /// Serves the API: deletes, and waits until the live followers have deleted, too.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: DeleteRecordsRequest,
 ) -> DeleteRecordsResponse {
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let limit = Duration::from_millis(request.timeout_ms.max(0).unsigned_abs().into());
     let until = Instant::now() + limit;
     let mut topics = Vec::with_capacity(request.topics.len());
@@ -40,7 +41,7 @@ pub(crate) async fn handle(
             answer(asked.partition_index, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
         };
         let refused = partitions.iter().map(refuse).collect();
-        if ctx.allows(node, Operation::Delete, Resource::Topic(&name)) {
+        if ctx.allows(Operation::Delete, Resource::Topic(&name)) {
             let topic = topics.len();
             let places = partitions.into_iter().enumerate();
             allowed.extend(places.map(|(place, asked)| ((topic, place), asked)));
@@ -51,7 +52,7 @@ pub(crate) async fn handle(
         let deleted = some.into_iter().map(|((topic, place), asked)| {
             let (image, name) = (&image, topics[topic].name.as_str());
             async move {
-                let deleted = delete(node, ctx, image, name, &asked, until).await;
+                let deleted = delete(cluster, replicas, ctx, image, name, &asked, until).await;
                 ((topic, place), answer(asked.partition_index, deleted))
             }
         });
@@ -72,14 +73,15 @@ fn answer(partition_index: i32, deleted: Result<i64, ErrorCode>) -> DeleteRecord
 }
 
 async fn delete(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     image: &Image,
     topic: &str,
     asked: &DeleteRecordsPartition,
     until: Instant,
 ) -> Result<i64, ErrorCode> {
-    let replica = lookup::known(node, image, (topic, asked.partition_index))?;
+    let replica = lookup::known(replicas, image, (topic, asked.partition_index))?;
     if is_internal(topic) {
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
     }
@@ -93,12 +95,12 @@ async fn delete(
     let deleted = threads.run(move || deleting.delete_records(before)).await;
     let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|fault| fault.code())?;
     let what = format!("{topic}-{} before {start}", asked.partition_index);
-    node.audit.deleted(ctx.occasion(), &what);
+    ctx.security().audit.deleted(ctx.occasion(), &what);
     let is_live = |id: NodeId| {
-        let image = node.image.load();
+        let image = cluster.image.load();
         image.cluster.broker(id.0).is_some_and(|broker| !broker.fenced)
     };
-    let everywhere = node.partitions.deleted_everywhere(&replica, start, is_live);
+    let everywhere = replicas.partitions.deleted_everywhere(&replica, start, is_live);
     match timeout_at(until, everywhere).await {
         Ok(low) => low.map_err(|fault| fault.code()),
         Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),

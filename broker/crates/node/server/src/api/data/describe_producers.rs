@@ -1,7 +1,5 @@
 //! DescribeProducers: the producers that a partition remembers (KIP-664).
 
-use std::sync::Arc;
-
 use barnabas_storage::ProducerEntry;
 use barnabas_wire::api::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
@@ -12,21 +10,22 @@ use super::lookup;
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::questions::Named;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: DescribeProducersRequest,
 ) -> DescribeProducersResponse {
-    let image = node.image.load();
+    let image = cluster.image.load();
     let mut seen = Named::default();
     let topics = request.topics.into_iter().map(|mut asked| {
         seen.keep_new(&asked.name, &mut asked.partition_indexes);
         let partitions = asked.partition_indexes.iter().map(|index| {
             let named = (asked.name.as_str(), *index);
-            let replica = lookup::replica(node, ctx, &image, Operation::Read, named);
+            let replica = lookup::replica(replicas, ctx, &image, Operation::Read, named);
             let producers = replica.and_then(|replica| {
                 // Followers remember them, too, and may have others.
                 replica.check_online().map_err(|fault| fault.code())?;

@@ -18,7 +18,7 @@ use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 
 use crate::api::{IntoReply, Reply, RequestContext};
 use crate::fetch_sessions::{FetchSessions, Plan};
-use crate::node::Node;
+use crate::node::{Monitoring, Node, ReplicaManager};
 use outcome::FetchedPartition;
 use round::Fetch;
 
@@ -29,7 +29,7 @@ pub(crate) async fn handle(
     request: FetchRequest,
 ) -> Reply<FetchResponse> {
     if ctx.connection.role == ListenerRole::Controller {
-        return metadata::handle(node, ctx, request).await.into_reply();
+        return metadata::handle(&node.cluster, ctx, request).await.into_reply();
     }
     if plan::follower(&request).is_none() && ctx.connection.address_limits.admit_client().is_err() {
         return Reply::silent(true);
@@ -46,7 +46,7 @@ async fn serve(
     request: FetchRequest,
 ) -> Result<Reply<FetchResponse>, SessionError> {
     let (asked, now_ms) = (plan::session_request(ctx, request), node.clock.monotonic_ms());
-    let mut plan = sessions(node).plan(asked, now_ms)?;
+    let mut plan = sessions(&node.replicas).plan(asked, now_ms)?;
     if let Some(watch) = &plan.watch {
         watch.fetched(now_ms);
     }
@@ -54,7 +54,7 @@ async fn serve(
     // Only the first read reports the follower's position: the wait does not change it. Idle
     // partitions learn of the fetch from the watch.
     fetch.mark_position_reported();
-    let round = wait(node, ctx, fetch, &mut plan, round).await?;
+    let round = wait(&node.replicas, &node.monitoring, ctx, fetch, &mut plan, round).await?;
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
         // The client gets an empty response and asks again, as with Apache Kafka.
@@ -62,27 +62,28 @@ async fn serve(
         return Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) });
     }
     let answered: Vec<_> = round.iter().map(FetchedPartition::answered).collect();
-    let answer = sessions(node).answer(&plan, &answered, node.clock.monotonic_ms());
+    let answer = sessions(&node.replicas).answer(&plan, &answered, node.clock.monotonic_ms());
     let reply = answer.map_or_else(refused, |answer| {
         let watched = fetch.watch(&plan, &round, &answer.quiet);
         if !watched.is_empty() {
-            sessions(node).set_idle(&plan, &watched);
+            sessions(&node.replicas).set_idle(&plan, &watched);
         }
-        answer::build(node, ctx, &plan, round, &answer)
+        answer::build(&node.cluster, &node.replicas, ctx, &plan, round, &answer)
     });
     Ok(Reply { throttle: Some(throttle), ..reply })
 }
 
 /// Waits until the fetch can be answered, and returns what there is then.
 async fn wait(
-    node: &Node,
+    replicas: &ReplicaManager,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     fetch: &Fetch<'_>,
     plan: &mut Plan,
     mut round: Vec<FetchedPartition>,
 ) -> Result<Vec<FetchedPartition>, SessionError> {
     let progress = |key: &_| {
-        let replica = node.partitions.get(key)?;
+        let replica = replicas.partitions.get(key)?;
         let any_replica = !fetch.leader_only();
         replica.inspect(|core| (any_replica || core.is_leader()).then(|| core.progress()))
     };
@@ -90,14 +91,14 @@ async fn wait(
     while let Some(active) = fetch.wait_for(plan, &round) {
         ctx.begin_to_wait();
         since.get_or_insert_with(Instant::now);
-        let waiters = &node.partitions.waiters;
+        let waiters = &replicas.partitions.waiters;
         let is_over = tokio::select! {
             biased;
             () = waiters.fetch(active, fetch.min_bytes, fetch.deadline_ms, progress) => true,
             () = idle_changed(plan) => false,
         };
         if plan.has_idle {
-            sessions(node).extend(plan)?;
+            sessions(replicas).extend(plan)?;
         }
         let were_active = round.len();
         round = fetch.read(plan, round);
@@ -106,7 +107,7 @@ async fn wait(
         }
     }
     if let Some(since) = since {
-        node.metrics.requests.fetch_waits.ended(since);
+        monitoring.metrics.requests.fetch_waits.ended(since);
     }
     Ok(round)
 }
@@ -118,8 +119,8 @@ async fn idle_changed(plan: &Plan) {
     }
 }
 
-fn sessions(node: &Node) -> std::sync::MutexGuard<'_, FetchSessions> {
-    node.sessions.lock().unpoisoned()
+fn sessions(replicas: &ReplicaManager) -> std::sync::MutexGuard<'_, FetchSessions> {
+    replicas.sessions.lock().unpoisoned()
 }
 
 fn refused(error: SessionError) -> Reply<FetchResponse> {

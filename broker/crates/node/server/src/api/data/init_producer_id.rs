@@ -1,7 +1,5 @@
 //! InitProducerId: an id for an idempotent or transactional producer (KIP-98, KIP-360).
 
-use std::sync::Arc;
-
 use barnabas_metadata::feature::TRANSACTION_VERSION;
 use barnabas_transactions::{Init, Producer, Successor, TransactionError};
 use barnabas_wire::ErrorCode;
@@ -10,27 +8,28 @@ use barnabas_wire::api::init_producer_id::{InitProducerIdRequest, InitProducerId
 use crate::access::{Operation, Resource, ResourceType};
 use crate::api::RequestContext;
 use crate::api::transactions::known_error;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Clients know PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 4;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: InitProducerIdRequest,
 ) -> InitProducerIdResponse {
     let has_id = request.producer_id != -1;
     let has_epoch = request.producer_epoch != -1;
     let producer = match &request.transactional_id {
-        Some(id) if !ctx.allows(node, Operation::Write, Resource::TransactionalId(id)) => {
+        Some(id) if !ctx.allows(Operation::Write, Resource::TransactionalId(id)) => {
             Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         }
-        None if !may_be_idempotent(node, ctx) => Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
+        None if !may_be_idempotent(ctx) => Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
         _ if has_id != has_epoch => Err(ErrorCode::INVALID_REQUEST),
-        Some(id) => transactional(node, id, &request).await,
-        None => node.next_producer_id().await.map(|id| Producer { id, epoch: 0 }),
+        Some(id) => transactional(cluster, coordinators, id, &request).await,
+        None => cluster.next_producer_id().await.map(|id| Producer { id, epoch: 0 }),
     };
     match producer {
         Ok(producer) => InitProducerIdResponse {
@@ -47,7 +46,8 @@ pub(crate) async fn handle(
 }
 
 async fn transactional(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     transactional_id: &str,
     request: &InitProducerIdRequest,
 ) -> Result<Producer, ErrorCode> {
@@ -62,8 +62,8 @@ async fn transactional(
     if request.keep_prepared_txn {
         return Err(ErrorCode::UNSUPPORTED_VERSION);
     }
-    let image = node.image.load_full();
-    let shard = node.transactions.shard_of(&image, transactional_id)?;
+    let image = cluster.image.load_full();
+    let shard = coordinators.transactions.shard_of(&image, transactional_id)?;
     let record_version = i16::from(image.features.level(TRANSACTION_VERSION) > 0);
     let mut fresh_id = None;
     loop {
@@ -73,13 +73,13 @@ async fn transactional(
             .await?;
         match initialized.map_err(TransactionError::code)? {
             Successor::Producer(producer) => return Ok(producer),
-            Successor::NeedsId => fresh_id = Some(node.next_producer_id().await?),
+            Successor::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
         }
     }
 }
 
 /// Who may write to any topic may do so idempotently (KIP-679); topics are checked by Produce.
-fn may_be_idempotent(node: &Node, ctx: &RequestContext) -> bool {
-    node.authorizer.allows_any(ctx.requester(), Operation::Write, ResourceType::Topic)
-        || ctx.allows(node, Operation::IdempotentWrite, Resource::Cluster)
+fn may_be_idempotent(ctx: &RequestContext) -> bool {
+    ctx.security().authorizer.allows_any(ctx.requester(), Operation::Write, ResourceType::Topic)
+        || ctx.allows(Operation::IdempotentWrite, Resource::Cluster)
 }

@@ -14,7 +14,7 @@ use barnabas_wire::api::list_offsets::{
 use super::lookup;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// `ListOffsetsRequest`'s special timestamps, each with the version that brought it.
 const LATEST: i64 = -1;
@@ -31,7 +31,8 @@ const NOT_AVAILABLE_SINCE: i16 = 5;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: ListOffsetsRequest,
 ) -> ListOffsetsResponse {
@@ -40,10 +41,9 @@ pub(crate) async fn handle(
         (_, 1) => ReadKind::Committed,
         _ => ReadKind::Uncommitted,
     };
-    let image = node.image.load_full();
-    let may_see = |topic: &ListOffsetsTopic| {
-        ctx.allows(node, Operation::Describe, Resource::Topic(&topic.name))
-    };
+    let image = cluster.image.load_full();
+    let may_see =
+        |topic: &ListOffsetsTopic| ctx.allows(Operation::Describe, Resource::Topic(&topic.name));
     let visible: Vec<bool> = request.topics.iter().map(may_see).collect();
     let named = request.topics.iter().zip(&visible);
     let twice = repeated(named.filter(|(_, visible)| **visible).map(|(topic, _)| topic));
@@ -52,7 +52,7 @@ pub(crate) async fn handle(
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {
             let index = partition.partition_index;
-            let asked = Asked { node, ctx, image: &image, topic: &topic.name, kind };
+            let asked = Asked { replicas, ctx, image: &image, topic: &topic.name, kind };
             let found = if !visible {
                 Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
             } else if twice.contains(&(topic.name.as_str(), index)) {
@@ -77,7 +77,7 @@ fn repeated<'a>(topics: impl Iterator<Item = &'a ListOffsetsTopic>) -> BTreeSet<
 }
 
 struct Asked<'a> {
-    node: &'a Arc<Node>,
+    replicas: &'a ReplicaManager,
     ctx: &'a RequestContext,
     image: &'a Image,
     topic: &'a str,
@@ -87,7 +87,7 @@ struct Asked<'a> {
 impl Asked<'_> {
     async fn find(&self, asked: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
         let named = (self.topic, asked.partition_index);
-        let replica = lookup::known(self.node, self.image, named)?;
+        let replica = lookup::known(self.replicas, self.image, named)?;
         replica.check_leader(asked.current_leader_epoch).map_err(|fault| fault.code())?;
         let is = |(timestamp, since): (i64, i16)| {
             asked.timestamp == timestamp && self.ctx.version >= since

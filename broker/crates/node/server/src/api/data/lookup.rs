@@ -8,25 +8,25 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ReplicaManager;
 
 /// The replica, if the connection may do `operation` to the topic.
 pub(super) fn replica(
-    node: &Node,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     image: &Image,
     operation: Operation,
     (topic, partition): (&str, i32),
 ) -> Result<Arc<Replica>, ErrorCode> {
-    if !ctx.allows(node, operation, Resource::Topic(topic)) {
+    if !ctx.allows(operation, Resource::Topic(topic)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    self::known(node, image, (topic, partition))
+    self::known(replicas, image, (topic, partition))
 }
 
 /// The replica, for whoever may see every topic.
 pub(super) fn known(
-    node: &Node,
+    replicas: &ReplicaManager,
     image: &Image,
     (topic, partition): (&str, i32),
 ) -> Result<Arc<Replica>, ErrorCode> {
@@ -34,6 +34,6 @@ pub(super) fn known(
     if !known {
         return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     }
-    let replica = node.partitions.named(image, topic, partition);
+    let replica = replicas.partitions.named(image, topic, partition);
     replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
 }

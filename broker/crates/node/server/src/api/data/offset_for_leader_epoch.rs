@@ -1,7 +1,5 @@
 //! OffsetForLeaderEpoch: where a leader epoch ends in this log (KIP-101, KIP-320).
 
-use std::sync::Arc;
-
 use barnabas_wire::api::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopicResult,
@@ -10,24 +8,25 @@ use barnabas_wire::api::offset_for_leader_epoch::{
 use super::lookup;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     request: OffsetForLeaderEpochRequest,
 ) -> OffsetForLeaderEpochResponse {
-    let image = node.image.load();
+    let image = cluster.image.load();
     // Followers ask as brokers, consumers as readers of a topic.
-    let is_broker = ctx.shows(node, Operation::ClusterAction, Resource::Cluster);
+    let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
     let topics = request.topics.into_iter().map(|asked| {
         let partitions = asked.partitions.iter().map(|partition| {
             let named = (asked.topic.as_str(), partition.partition);
             let replica = if is_broker {
-                lookup::known(node, &image, named)
+                lookup::known(replicas, &image, named)
             } else {
-                lookup::replica(node, ctx, &image, Operation::Describe, named)
+                lookup::replica(replicas, ctx, &image, Operation::Describe, named)
             };
             let end = replica.and_then(|replica| {
                 let OffsetForLeaderPartition { current_leader_epoch, leader_epoch, .. } =

@@ -42,7 +42,7 @@ pub(crate) async fn handle(
     request: ProduceRequest,
 ) -> Reply<ProduceResponse> {
     let (acks, timeout_ms) = (request.acks, request.timeout_ms);
-    let (transaction, mut refused) = match Transaction::of(node, ctx, &request) {
+    let (transaction, mut refused) = match Transaction::of(ctx, &request) {
         Ok(transaction) => (transaction, None),
         Err(error) => (None, Some(error)),
     };
@@ -131,13 +131,13 @@ impl PendingResponse {
     fn name_leaders(&mut self, node: &Node, ctx: &RequestContext) -> Vec<NodeEndpoint> {
         let mut leaders = Vec::new();
         for (key, partition) in self.partitions() {
-            let leader = new_leader::of(node, &key, partition.error_code);
+            let leader = new_leader::of(&node.cluster, &node.replicas, &key, partition.error_code);
             if let Some((leader_id, leader_epoch)) = leader {
                 partition.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
                 leaders.push(leader_id);
             }
         }
-        new_leader::endpoints(node, ctx, leaders.into_iter(), |broker, host, port| {
+        new_leader::endpoints(&node.cluster, ctx, leaders.into_iter(), |broker, host, port| {
             let (host, rack) = (host.to_owned(), broker.rack.clone());
             NodeEndpoint { node_id: broker.id, host, port, rack }
         })
@@ -164,7 +164,7 @@ impl Appends<'_> {
     /// Wakes those who wait for what was appended, from the given append on.
     fn announce(&self, first: usize) {
         for Pending { replica, produced } in self.pending.iter().skip(first) {
-            replica.announce(produced, &self.node.partitions.waiters);
+            replica.announce(produced, &self.node.replicas.partitions.waiters);
         }
     }
 
@@ -175,7 +175,7 @@ impl Appends<'_> {
         refused: Option<ErrorCode>,
     ) -> (Uuid, TopicProduceResponse) {
         let TopicProduceData { name, topic_id, partition_data } = topic;
-        let image = self.node.image.load();
+        let image = self.node.cluster.image.load();
         let found = refused.map_or_else(|| self.find(&image, &name, topic_id), Err);
         let partition_responses = partition_data
             .into_iter()
@@ -202,7 +202,7 @@ impl Appends<'_> {
             return Err(*unknown);
         }
         let name = found.as_ref().map_or(name, |topic| &topic.name);
-        if !self.ctx.allows(self.node, Operation::Write, Resource::Topic(name)) {
+        if !self.ctx.allows(Operation::Write, Resource::Topic(name)) {
             return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
         }
         if is_internal(name) && self.ctx.client_id.as_deref() != Some(ADMIN_CLIENT) {
@@ -221,7 +221,7 @@ impl Appends<'_> {
         let index = data.index;
         let key = PartitionKey { topic, partition: index };
         let known = image.topics.by_id(topic).is_some_and(|t| t.partition(index).is_some());
-        let Some(replica) = self.node.partitions.get(&key) else {
+        let Some(replica) = self.node.replicas.partitions.get(&key) else {
             let code = if known {
                 ErrorCode::NOT_LEADER_OR_FOLLOWER
             } else {
@@ -306,8 +306,8 @@ async fn wait_for_replicas(
     let replicas: Vec<_> = waiting.into_iter().map(|pending| pending.replica).collect();
     let deadline_ms = node.clock.monotonic_ms() + i64::from(timeout_ms.max(0));
     let since = Instant::now();
-    let outcomes = node.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
-    node.metrics.requests.produce_waits.ended(since);
+    let outcomes = node.replicas.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
+    node.monitoring.metrics.requests.produce_waits.ended(since);
     let outcomes: HashMap<PartitionKey, AckOutcome> = outcomes.into_iter().collect();
     answer.amend(|key| outcomes.get(key).copied().map(outcome_code));
 }

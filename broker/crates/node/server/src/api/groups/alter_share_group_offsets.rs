@@ -32,14 +32,15 @@ async fn alter(
     ctx: &RequestContext,
     mut request: AlterShareGroupOffsetsRequest,
 ) -> Result<AlterShareGroupOffsetsResponse, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Read, &request.group_id)?;
-    group::check_share_protocol(node)?;
+    let shard =
+        group::shard(&node.cluster, &node.coordinators, ctx, Operation::Read, &request.group_id)?;
+    group::check_share_protocol(&node.cluster)?;
     if request.group_id.is_empty() {
         return Err(ErrorCode::INVALID_GROUP_ID);
     }
-    let refused = request.topics.extract_if(.., |topic| {
-        !ctx.allows(node, Operation::Read, Resource::Topic(&topic.topic_name))
-    });
+    let refused = request
+        .topics
+        .extract_if(.., |topic| !ctx.allows(Operation::Read, Resource::Topic(&topic.topic_name)));
     let refusals: Vec<AlterShareGroupOffsetsResponseTopic> = refused.map(refuse).collect();
     let altered =
         shard.change(|core, now_ms, step| core.alter_share_offsets(&request, now_ms, step)).await?;
@@ -57,7 +58,7 @@ async fn alter(
         let altered = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         altered.map(move |it| format!("{}-{}", topic.topic_name, it.partition_index))
     });
-    node.audit.changed_parts(ctx.occasion(), &request.group_id, altered);
+    ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, altered);
     responses.extend(refusals);
     Ok(AlterShareGroupOffsetsResponse { responses, ..AlterShareGroupOffsetsResponse::default() })
 }

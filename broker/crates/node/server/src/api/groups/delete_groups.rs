@@ -30,7 +30,7 @@ pub(crate) async fn handle(
 }
 
 async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<(), ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Delete, name)?;
+    let shard = group::shard(&node.cluster, &node.coordinators, ctx, Operation::Delete, name)?;
     let begun = shard.change(|core, now_ms, step| core.begin_share_deletion(name, now_ms, step));
     let partitions = begun.await?.map_err(GroupError::code)?;
     if !partitions.is_empty() {
@@ -39,6 +39,6 @@ async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<()
     }
     let deleted = shard.change(|core, _, step| core.delete_group(name, step)).await?;
     deleted.map_err(GroupError::code)?;
-    node.audit.deleted(ctx.occasion(), name);
+    ctx.security().audit.deleted(ctx.occasion(), name);
     Ok(())
 }

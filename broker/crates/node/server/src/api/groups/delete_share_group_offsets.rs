@@ -35,14 +35,15 @@ async fn delete(
     ctx: &RequestContext,
     mut request: DeleteShareGroupOffsetsRequest,
 ) -> Result<DeleteShareGroupOffsetsResponse, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Delete, &request.group_id)?;
-    group::check_share_protocol(node)?;
+    let shard =
+        group::shard(&node.cluster, &node.coordinators, ctx, Operation::Delete, &request.group_id)?;
+    group::check_share_protocol(&node.cluster)?;
     if request.group_id.is_empty() {
         return Err(ErrorCode::INVALID_GROUP_ID);
     }
-    let refused = request.topics.extract_if(.., |topic| {
-        !ctx.allows(node, Operation::Read, Resource::Topic(&topic.topic_name))
-    });
+    let refused = request
+        .topics
+        .extract_if(.., |topic| !ctx.allows(Operation::Read, Resource::Topic(&topic.topic_name)));
     let refused = refused.map(|topic| DeleteShareGroupOffsetsResponseTopic {
         topic_name: topic.topic_name,
         error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -69,7 +70,7 @@ async fn delete(
         });
         ended.await?.map_err(GroupError::code)?;
     }
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     responses.extend(outcomes.into_iter().map(|(topic_id, error_code)| {
         let known = image.topics.by_id(topic_id);
         DeleteShareGroupOffsetsResponseTopic {
@@ -81,6 +82,6 @@ async fn delete(
     }));
     let deleted = responses.iter().filter(|topic| topic.error_code == ErrorCode::NONE);
     let deleted = deleted.map(|topic| topic.topic_name.clone());
-    node.audit.changed_parts(ctx.occasion(), name, deleted);
+    ctx.security().audit.changed_parts(ctx.occasion(), name, deleted);
     Ok(DeleteShareGroupOffsetsResponse { responses, ..DeleteShareGroupOffsetsResponse::default() })
 }

@@ -1,7 +1,5 @@
 //! DescribeGroups.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup,
@@ -11,25 +9,25 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::questions::once;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: DescribeGroupsRequest,
 ) -> DescribeGroupsResponse {
     let mut response = DescribeGroupsResponse::default();
     for name in once(request.groups) {
-        let mut described = match describe(node, ctx, &name) {
+        let mut described = match describe(cluster, coordinators, ctx, &name) {
             Ok(described) => described,
             Err(error_code) => {
                 DescribedGroup { error_code, group_id: name.clone(), ..Default::default() }
             }
         };
         if request.include_authorized_operations && described.error_code == ErrorCode::NONE {
-            described.authorized_operations =
-                ctx.authorized_operations(node, Resource::Group(&name));
+            described.authorized_operations = ctx.authorized_operations(Resource::Group(&name));
         }
         response.groups.push(described);
     }
@@ -37,10 +35,11 @@ pub(crate) async fn handle(
 }
 
 fn describe(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     name: &str,
 ) -> Result<DescribedGroup, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Describe, name)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Describe, name)?;
     shard.peek(|core| core.describe_group(name, ctx.version))
 }

@@ -16,7 +16,7 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::questions::{add_topics, answer_each};
-use crate::node::Node;
+use crate::node::{ClusterState, Node};
 use crate::share_states::{self, Results, StateSummary};
 
 /// From this version on, responses contain the lag (KIP-1226).
@@ -59,14 +59,14 @@ async fn describe_topics(
     asked: DescribeShareGroupOffsetsRequestGroup,
 ) -> Result<Vec<DescribeShareGroupOffsetsResponseTopic>, ErrorCode> {
     let name = asked.group_id;
-    let shard = group::shard(node, ctx, Operation::Describe, &name)?;
-    group::check_share_protocol(node)?;
+    let shard = group::shard(&node.cluster, &node.coordinators, ctx, Operation::Describe, &name)?;
+    group::check_share_protocol(&node.cluster)?;
     let mut answers = Vec::new();
     let partitions = match asked.topics {
         Some(topics) => {
             let mut partitions = Partitions::new();
             for topic in topics {
-                answers.extend(take_known(node, ctx, topic, &mut partitions));
+                answers.extend(take_known(&node.cluster, ctx, topic, &mut partitions));
             }
             partitions
         }
@@ -82,11 +82,11 @@ async fn describe_topics(
     } else {
         Results::new()
     };
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     for (topic_id, numbers) in partitions {
         let Some(topic) = image.topics.by_id(topic_id) else { continue };
         // Who asks for all does not hear of topics that it may not see.
-        if !ctx.shows(node, Operation::Describe, Resource::Topic(&topic.name)) {
+        if !ctx.shows(Operation::Describe, Resource::Topic(&topic.name)) {
             continue;
         }
         let of_partition = |number: i32| {
@@ -106,13 +106,13 @@ async fn describe_topics(
 
 /// Notes the partitions that there are of a topic, and answers for the others.
 fn take_known(
-    node: &Node,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     asked: DescribeShareGroupOffsetsRequestTopic,
     partitions: &mut Partitions,
 ) -> Option<DescribeShareGroupOffsetsResponseTopic> {
-    let image = node.image.load_full();
-    let is_allowed = ctx.allows(node, Operation::Describe, Resource::Topic(&asked.topic_name));
+    let image = cluster.image.load_full();
+    let is_allowed = ctx.allows(Operation::Describe, Resource::Topic(&asked.topic_name));
     let known = image.topics.by_name(&asked.topic_name).filter(|_| is_allowed);
     let is_known = |number: &i32| known.is_some_and(|topic| topic.partition(*number).is_some());
     let (numbers, others): (BTreeSet<i32>, BTreeSet<i32>) =

@@ -36,18 +36,21 @@ struct Coordinated {
     partition_for: fn(&Image, &str) -> Option<i32>,
 }
 
-const GROUPS: Coordinated =
-    Coordinated { topic: OFFSETS_TOPIC, definition: |node| node.groups.topic(), partition_for };
+const GROUPS: Coordinated = Coordinated {
+    topic: OFFSETS_TOPIC,
+    definition: |node| node.coordinators.groups.topic(),
+    partition_for,
+};
 
 const TRANSACTIONS: Coordinated = Coordinated {
     topic: TRANSACTIONS_TOPIC,
-    definition: |node| node.transactions.topic(),
+    definition: |node| node.coordinators.transactions.topic(),
     partition_for: transaction_partition_for,
 };
 
 const SHARES: Coordinated = Coordinated {
     topic: SHARE_STATE_TOPIC,
-    definition: |node| node.share_states.topic(),
+    definition: |node| node.coordinators.share_states.topic(),
     partition_for: |image, key| share_state_partition_for(image, &key.parse().ok()?),
 };
 
@@ -97,14 +100,14 @@ async fn find(
     key: &str,
 ) -> Result<Coordinator, Refusal> {
     let coordinated = match key_type {
-        GROUP if !ctx.allows(node, Operation::Describe, Resource::Group(key)) => {
+        GROUP if !ctx.allows(Operation::Describe, Resource::Group(key)) => {
             return Err((ErrorCode::GROUP_AUTHORIZATION_FAILED, None));
         }
-        TRANSACTION if !ctx.allows(node, Operation::Describe, Resource::TransactionalId(key)) => {
+        TRANSACTION if !ctx.allows(Operation::Describe, Resource::TransactionalId(key)) => {
             return Err((ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, None));
         }
         SHARE if ctx.version >= SHARE_SINCE => {
-            if !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+            if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
                 return Err((ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None));
             }
             if key.parse::<ShareKey>().is_err() {
@@ -120,10 +123,10 @@ async fn find(
             return Err((ErrorCode::INVALID_REQUEST, Some(message)));
         }
     };
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     if image.topics.by_name(coordinated.topic).is_none() {
-        node.create_topics(vec![(coordinated.definition)(node)], ctx.received_ms).await;
-        return locate(&node.image.load(), ctx, &coordinated, key);
+        node.cluster.create_topics(vec![(coordinated.definition)(node)], ctx.received_ms).await;
+        return locate(&node.cluster.image.load(), ctx, &coordinated, key);
     }
     locate(&image, ctx, &coordinated, key)
 }

@@ -10,48 +10,48 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// The shard of a group, if the client may do `operation` to the group.
 pub(super) fn shard(
-    node: &Node,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     operation: Operation,
     group: &str,
 ) -> Result<Arc<GroupShard>, ErrorCode> {
-    if !ctx.allows(node, operation, Resource::Group(group)) {
+    if !ctx.allows(operation, Resource::Group(group)) {
         return Err(ErrorCode::GROUP_AUTHORIZATION_FAILED);
     }
-    node.groups.shard_of(&node.image.load(), group)
+    coordinators.groups.shard_of(&cluster.image.load(), group)
 }
 
 /// Refuses the APIs of consumer groups while their feature is switched off.
-pub(super) fn check_consumer_protocol(node: &Node) -> Result<(), ErrorCode> {
-    check_feature(node, "group.version")
+pub(super) fn check_consumer_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
+    check_feature(cluster, "group.version")
 }
 
 /// The same for those of share groups.
-pub(super) fn check_share_protocol(node: &Node) -> Result<(), ErrorCode> {
-    check_feature(node, "share.version")
+pub(super) fn check_share_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
+    check_feature(cluster, "share.version")
 }
 
 /// The same for streams groups.
-pub(super) fn check_streams_protocol(node: &Node) -> Result<(), ErrorCode> {
-    check_feature(node, "streams.version")
+pub(super) fn check_streams_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
+    check_feature(cluster, "streams.version")
 }
 
-fn check_feature(node: &Node, name: &str) -> Result<(), ErrorCode> {
-    let is_on = node.image.load().features.level(name) >= 1;
+fn check_feature(cluster: &ClusterState, name: &str) -> Result<(), ErrorCode> {
+    let is_on = cluster.image.load().features.level(name) >= 1;
     if is_on { Ok(()) } else { Err(ErrorCode::UNSUPPORTED_VERSION) }
 }
 
 /// Refuses a client that may not see all of the topics.
 pub(super) fn check_topics(
-    node: &Node,
     ctx: &RequestContext,
     topics: impl IntoIterator<Item: AsRef<str>>,
 ) -> Result<(), ErrorCode> {
-    let may_see = |topic: &str| ctx.allows(node, Operation::Describe, Resource::Topic(topic));
+    let may_see = |topic: &str| ctx.allows(Operation::Describe, Resource::Topic(topic));
     if topics.into_iter().all(|topic| may_see(topic.as_ref())) {
         Ok(())
     } else {

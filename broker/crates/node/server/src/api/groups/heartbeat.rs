@@ -1,22 +1,21 @@
 //! Heartbeat.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 
 use super::group;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: HeartbeatRequest,
 ) -> HeartbeatResponse {
-    let beat = match group::shard(node, ctx, Operation::Read, &request.group_id) {
+    let beat = match group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id) {
         Ok(shard) => shard.look(|core, now_ms| core.heartbeat(&request, now_ms)).await,
         Err(error) => Err(error),
     };

@@ -1,7 +1,5 @@
 //! JoinGroup.
 
-use std::sync::Arc;
-
 use barnabas_groups::{Reply, Ticket};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::join_group::{JoinGroupRequest, JoinGroupResponse};
@@ -9,21 +7,23 @@ use barnabas_wire::api::join_group::{JoinGroupRequest, JoinGroupResponse};
 use super::group;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Versions from this on may leave the protocol out.
 const NULLABLE_PROTOCOL_SINCE: i16 = 7;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: JoinGroupRequest,
 ) -> JoinGroupResponse {
-    let mut response = join(node, ctx, &request).await.unwrap_or_else(|error_code| {
-        let member_id = request.member_id.clone();
-        JoinGroupResponse { error_code, member_id, ..JoinGroupResponse::default() }
-    });
+    let mut response =
+        join(cluster, coordinators, ctx, &request).await.unwrap_or_else(|error_code| {
+            let member_id = request.member_id.clone();
+            JoinGroupResponse { error_code, member_id, ..JoinGroupResponse::default() }
+        });
     if ctx.version < NULLABLE_PROTOCOL_SINCE {
         response.protocol_name.get_or_insert_default();
     }
@@ -31,11 +31,12 @@ pub(crate) async fn handle(
 }
 
 async fn join(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: &JoinGroupRequest,
 ) -> Result<JoinGroupResponse, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Read, &request.group_id)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
     let client = group::client(ctx);
     let random = group::randomness();
     let reply = shard

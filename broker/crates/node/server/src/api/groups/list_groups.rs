@@ -1,22 +1,20 @@
 //! ListGroups: the groups that this broker coordinates.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_groups::{ListGroupsRequest, ListGroupsResponse};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::Coordinators;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ListGroupsRequest,
 ) -> ListGroupsResponse {
     let mut response = ListGroupsResponse::default();
-    for shard in node.groups.all() {
+    for shard in coordinators.groups.all() {
         match shard.peek(|core| core.list_groups(&request)) {
             Ok(listed) => response.groups.extend(listed),
             // It moved while we looked: its new coordinator lists it.
@@ -26,10 +24,10 @@ pub(crate) async fn handle(
             }
         }
     }
-    if !ctx.shows(node, Operation::Describe, Resource::Cluster) {
-        response.groups.retain(|listed| {
-            ctx.shows(node, Operation::Describe, Resource::Group(&listed.group_id))
-        });
+    if !ctx.shows(Operation::Describe, Resource::Cluster) {
+        response
+            .groups
+            .retain(|listed| ctx.shows(Operation::Describe, Resource::Group(&listed.group_id)));
     }
     response
 }

@@ -1,7 +1,5 @@
 //! OffsetCommit.
 
-use std::sync::Arc;
-
 use barnabas_metadata::Image;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::offset_commit::{
@@ -12,26 +10,27 @@ use barnabas_wire::api::offset_commit::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Versions from this on name topics by id.
 const TOPIC_IDS_SINCE: i16 = 10;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     mut request: OffsetCommitRequest,
 ) -> OffsetCommitResponse {
-    let shard = match group::shard(node, ctx, Operation::Read, &request.group_id) {
+    let shard = match group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id) {
         Ok(shard) => shard,
         Err(error) => return refused(request.topics, error),
     };
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let mut refusals = Vec::new();
     let (mut accepted, mut unknown) = (Vec::new(), Vec::new());
     for mut topic in std::mem::take(&mut request.topics) {
-        match resolve(node, ctx, &image, &mut topic) {
+        match resolve(ctx, &image, &mut topic) {
             Ok(partitions) => {
                 accepted.push(topic);
                 unknown.push(partitions);
@@ -60,7 +59,6 @@ pub(crate) async fn handle(
 /// Completes a topic's name and id; a topic that is not there has no offsets to commit. Takes out
 /// the partitions that it does not have, and answers with their refusals.
 fn resolve(
-    node: &Node,
     ctx: &RequestContext,
     image: &Image,
     topic: &mut OffsetCommitRequestTopic,
@@ -70,7 +68,7 @@ fn resolve(
         let known = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         topic.name = known.name.to_string();
     }
-    if !ctx.allows(node, Operation::Read, Resource::Topic(&topic.name)) {
+    if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
     let known = image.topics.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;

@@ -1,7 +1,5 @@
 //! OffsetDelete.
 
-use std::sync::Arc;
-
 use barnabas_metadata::image::TopicImage;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::offset_delete::{
@@ -12,29 +10,31 @@ use barnabas_wire::api::offset_delete::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: OffsetDeleteRequest,
 ) -> OffsetDeleteResponse {
-    delete(node, ctx, request)
+    delete(cluster, coordinators, ctx, request)
         .await
         .unwrap_or_else(|error_code| OffsetDeleteResponse { error_code, ..Default::default() })
 }
 
 async fn delete(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     mut request: OffsetDeleteRequest,
 ) -> Result<OffsetDeleteResponse, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Delete, &request.group_id)?;
-    let image = node.image.load_full();
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Delete, &request.group_id)?;
+    let image = cluster.image.load_full();
     let (mut refusals, mut unknown) = (Vec::new(), Vec::new());
     request.topics.retain_mut(|topic| {
-        let error = if !ctx.allows(node, Operation::Read, Resource::Topic(&topic.name)) {
+        let error = if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
         } else if let Some(known) = image.topics.by_name(&topic.name) {
             unknown.push(take_unknown(known, topic));
@@ -50,7 +50,7 @@ async fn delete(
         let deleted = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         deleted.map(move |it| format!("{}-{}", topic.name, it.partition_index))
     });
-    node.audit.changed_parts(ctx.occasion(), &request.group_id, deleted);
+    ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, deleted);
     if response.error_code == ErrorCode::NONE {
         // Topics are answered in the order in which they were asked for.
         for (topic, unknown) in response.topics.iter_mut().zip(unknown) {

@@ -16,7 +16,7 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::questions::{Named, add_topics, answer_each};
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Versions from this on ask for several groups (KIP-709).
 const GROUPS_SINCE: i16 = 8;
@@ -27,7 +27,8 @@ const GROUP_ERROR_SINCE: i16 = 2;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: OffsetFetchRequest,
 ) -> OffsetFetchResponse {
@@ -36,28 +37,29 @@ pub(crate) async fn handle(
         let asked = single(request);
         // Later versions return an error for the whole group, so they need no topic names.
         let named = if ctx.version < GROUP_ERROR_SINCE { asked.topics.clone() } else { None };
-        let answer = fetch(node, ctx, asked, require_stable).await;
+        let answer = fetch(cluster, coordinators, ctx, asked, require_stable).await;
         return flatten(answer, named, ctx.version);
     }
     let groups = answer_each(
         request.groups,
         |asked| &asked.group_id,
         |asked, more| add_topics(&mut asked.topics, more.topics),
-        |asked| fetch(node, ctx, asked, require_stable),
+        |asked| fetch(cluster, coordinators, ctx, asked, require_stable),
     )
     .await;
     OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
 }
 
 async fn fetch(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     asked: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
     let mut answer =
         OffsetFetchResponseGroup { group_id: asked.group_id.clone(), ..Default::default() };
-    match fetch_topics(node, ctx, asked, require_stable).await {
+    match fetch_topics(cluster, coordinators, ctx, asked, require_stable).await {
         Ok(topics) => answer.topics = topics,
         // Java's consumers before 3.9 take the other code for the end of the world.
         Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) => answer.error_code = ErrorCode::NOT_COORDINATOR,
@@ -67,20 +69,21 @@ async fn fetch(
 }
 
 async fn fetch_topics(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     asked: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> Result<Vec<OffsetFetchResponseTopics>, ErrorCode> {
     let group = asked.group_id;
-    let shard = group::shard(node, ctx, Operation::Describe, &group)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Describe, &group)?;
     let (member_id, epoch) = (asked.member_id.as_deref(), asked.member_epoch);
     shard.peek(|core| core.check_fetch(&group, member_id, epoch))?.map_err(GroupError::code)?;
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let Some(topics) = asked.topics else {
         let all = |offsets: &GroupOffsets<'_>| offsets.all(|name| id_of(&image, name));
         let mut all = read(&shard, &group, require_stable, all).await?;
-        all.retain(|topic| may_see(node, ctx, topic));
+        all.retain(|topic| may_see(ctx, topic));
         return Ok(all);
     };
     let mut refusals = Vec::new();
@@ -88,7 +91,7 @@ async fn fetch_topics(
     // The metadata of an offset may be long, so each partition is answered once.
     let mut named = Named::default();
     for mut topic in topics {
-        match resolve(node, ctx, &image, &mut topic) {
+        match resolve(ctx, &image, &mut topic) {
             Ok(()) => {
                 named.keep_new(&topic.name, &mut topic.partition_indexes);
                 accepted.push(topic);
@@ -132,13 +135,12 @@ async fn read(
 
 /// All offsets of a group leave out what the client may not see, and topics without an id when it
 /// asks for ids.
-fn may_see(node: &Node, ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
+fn may_see(ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
     let can_be_named = ctx.version < TOPIC_IDS_SINCE || topic.topic_id != Uuid::ZERO;
-    can_be_named && ctx.shows(node, Operation::Describe, Resource::Topic(&topic.name))
+    can_be_named && ctx.shows(Operation::Describe, Resource::Topic(&topic.name))
 }
 
 fn resolve(
-    node: &Node,
     ctx: &RequestContext,
     image: &Image,
     topic: &mut OffsetFetchRequestTopics,
@@ -150,7 +152,7 @@ fn resolve(
         // Offsets of an earlier topic of this name are none of this one's.
         topic.topic_id = id_of(image, &topic.name);
     }
-    if ctx.allows(node, Operation::Describe, Resource::Topic(&topic.name)) {
+    if ctx.allows(Operation::Describe, Resource::Topic(&topic.name)) {
         Ok(())
     } else {
         Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)

@@ -1,7 +1,6 @@
 //! ShareGroupDescribe: share groups with their members (KIP-932).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_groups::GroupError;
 use barnabas_wire::ErrorCode;
@@ -13,17 +12,18 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::questions::once;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ShareGroupDescribeRequest,
 ) -> ShareGroupDescribeResponse {
     let mut response = ShareGroupDescribeResponse::default();
     for group_id in once(request.group_ids) {
-        let described = describe(node, ctx, &group_id);
+        let described = describe(cluster, coordinators, ctx, &group_id);
         let mut described = described.unwrap_or_else(|error_code| DescribedGroup {
             error_code,
             error_message: group::describe_message(error_code, &group_id),
@@ -31,8 +31,7 @@ pub(crate) async fn handle(
             ..DescribedGroup::default()
         });
         if request.include_authorized_operations && described.error_code == ErrorCode::NONE {
-            described.authorized_operations =
-                ctx.authorized_operations(node, Resource::Group(&group_id));
+            described.authorized_operations = ctx.authorized_operations(Resource::Group(&group_id));
         }
         response.groups.push(described);
     }
@@ -40,12 +39,13 @@ pub(crate) async fn handle(
 }
 
 fn describe(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     name: &str,
 ) -> Result<DescribedGroup, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Describe, name)?;
-    group::check_share_protocol(node)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Describe, name)?;
+    group::check_share_protocol(cluster)?;
     if name.is_empty() {
         return Err(ErrorCode::INVALID_GROUP_ID);
     }
@@ -53,6 +53,6 @@ fn describe(
     let described = described.map_err(GroupError::code)?;
     let topics = described.members.iter().flat_map(|member| &member.assignment.topic_partitions);
     let topics: BTreeSet<&str> = topics.map(|topic| topic.topic_name.as_str()).collect();
-    group::check_topics(node, ctx, topics)?;
+    group::check_topics(ctx, topics)?;
     Ok(described)
 }

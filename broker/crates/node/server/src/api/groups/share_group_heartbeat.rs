@@ -30,9 +30,10 @@ async fn beat(
     ctx: &RequestContext,
     request: ShareGroupHeartbeatRequest,
 ) -> Result<ShareGroupHeartbeatResponse, ErrorCode> {
-    let shard = group::shard(node, ctx, Operation::Read, &request.group_id)?;
-    group::check_share_protocol(node)?;
-    group::check_topics(node, ctx, request.subscribed_topic_names.iter().flatten())?;
+    let shard =
+        group::shard(&node.cluster, &node.coordinators, ctx, Operation::Read, &request.group_id)?;
+    group::check_share_protocol(&node.cluster)?;
+    group::check_topics(ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
     // Most heartbeats write nothing, and are answered also while nothing can be written.
     let quiet =

@@ -2,7 +2,6 @@
 //! the internal topics made that the application needs (KIP-1071).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_controller::validate_topic_name;
@@ -19,7 +18,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
 use crate::creation::NotCreated;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// The most topics that a response names when their creation fails.
 const SHOWN: usize = 3;
@@ -29,11 +28,12 @@ type Refusal = (ErrorCode, Option<String>);
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: StreamsGroupHeartbeatRequest,
 ) -> StreamsGroupHeartbeatResponse {
-    let answer = beat(node, ctx, &request).await;
+    let answer = beat(cluster, coordinators, ctx, &request).await;
     answer.unwrap_or_else(|(error_code, error_message)| StreamsGroupHeartbeatResponse {
         error_code,
         error_message,
@@ -42,15 +42,17 @@ pub(crate) async fn handle(
 }
 
 async fn beat(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
     let plain = |error_code| (error_code, None);
-    let shard = group::shard(node, ctx, Operation::Read, &request.group_id).map_err(plain)?;
-    group::check_streams_protocol(node).map_err(plain)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)
+        .map_err(plain)?;
+    group::check_streams_protocol(cluster).map_err(plain)?;
     if let Some(topology) = &request.topology {
-        check_topics(node, ctx, topology)?;
+        check_topics(ctx, topology)?;
     }
     let client = group::client(ctx);
     // Most heartbeats write nothing, and are answered also while nothing can be written.
@@ -66,13 +68,13 @@ async fn beat(
         }
     };
     if !answer.missing_topics.is_empty() {
-        create_missing(node, ctx, &mut answer).await;
+        create_missing(cluster, ctx, &mut answer).await;
     }
     Ok(answer.response)
 }
 
 /// Checks the topics of an application that joins: their names, and whether its user may see them.
-fn check_topics(node: &Node, ctx: &RequestContext, topology: &Topology) -> Result<(), Refusal> {
+fn check_topics(ctx: &RequestContext, topology: &Topology) -> Result<(), Refusal> {
     let mut topics = BTreeSet::<&str>::new();
     for subtopology in &topology.subtopologies {
         let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
@@ -87,18 +89,21 @@ fn check_topics(node: &Node, ctx: &RequestContext, topology: &Topology) -> Resul
     if let Some(topic) = topics.iter().find(|topic| validate_topic_name(topic).is_err()) {
         return refuse(format!("{topic} is not a valid name of a topic"));
     }
-    group::check_topics(node, ctx, topics).map_err(|error_code| (error_code, None))
+    group::check_topics(ctx, topics).map_err(|error_code| (error_code, None))
 }
 
 /// Has the internal topics of an application made, if its user may create them. Either way the
 /// member hears next time whether they are there. Those that the controller refuses are tried again
 /// after the time of two heartbeats.
-async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut StreamsHeartbeat) {
+async fn create_missing(
+    cluster: &ClusterState,
+    ctx: &RequestContext,
+    answer: &mut StreamsHeartbeat,
+) {
     let mut topics = std::mem::take(&mut answer.missing_topics);
-    if !ctx.shows(node, Operation::Create, Resource::Cluster) {
-        let is_refused = |topic: &&CreatableTopic| {
-            !ctx.allows(node, Operation::Create, Resource::Topic(&topic.name))
-        };
+    if !ctx.shows(Operation::Create, Resource::Cluster) {
+        let is_refused =
+            |topic: &&CreatableTopic| !ctx.allows(Operation::Create, Resource::Topic(&topic.name));
         let refused = topics.iter().filter(is_refused).map(|topic| topic.name.clone());
         let refused: Vec<String> = refused.collect();
         if !refused.is_empty() {
@@ -107,12 +112,12 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
         }
     }
     // Another member may have had them made meanwhile.
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     topics.retain(|topic| image.topics.by_name(&topic.name).is_none());
     let explain = |it: NotCreated| format!("{} ({})", it.topic, it.reason);
     let mut trouble: Vec<String> =
-        node.creations.take_paused(&mut topics).into_iter().map(explain).collect();
-    let mut mutations = Mutations::new(node, ctx, 0);
+        cluster.creations.take_paused(&mut topics).into_iter().map(explain).collect();
+    let mut mutations = Mutations::new(ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
         let charged = mutations.charge(&topic.name, partitions);
@@ -120,8 +125,9 @@ async fn create_missing(node: &Arc<Node>, ctx: &RequestContext, answer: &mut Str
     });
     let interval_ms = u64::try_from(answer.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
-    let refund = mutations.refund(Arc::clone(node));
-    let refused = node.creations.create(&node.controller, topics, pause, ctx.received_ms, refund);
+    let refund = mutations.refund();
+    let refused =
+        cluster.creations.create(&cluster.controller, topics, pause, ctx.received_ms, refund);
     trouble.extend(refused.await.into_iter().map(explain));
     if !trouble.is_empty() {
         let shown = trouble[..trouble.len().min(SHOWN)].join(", ");

@@ -1,7 +1,5 @@
 //! SyncGroup.
 
-use std::sync::Arc;
-
 use barnabas_groups::{Reply, Ticket};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupResponse};
@@ -9,18 +7,19 @@ use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use super::group;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Versions from this on name the protocol, so that the coordinator can check it (KIP-559).
 const PROTOCOL_SINCE: i16 = 5;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: SyncGroupRequest,
 ) -> SyncGroupResponse {
-    sync(node, ctx, &request).await.unwrap_or_else(|error_code| {
+    sync(cluster, coordinators, ctx, &request).await.unwrap_or_else(|error_code| {
         // Java's consumer gives up at a code that it does not expect here. It joins again after
         // REBALANCE_IN_PROGRESS.
         let loading = error_code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
@@ -30,7 +29,8 @@ pub(crate) async fn handle(
 }
 
 async fn sync(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: &SyncGroupRequest,
 ) -> Result<SyncGroupResponse, ErrorCode> {
@@ -38,7 +38,7 @@ async fn sync(
     if ctx.version >= PROTOCOL_SINCE && !names_protocol {
         return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     }
-    let shard = group::shard(node, ctx, Operation::Read, &request.group_id)?;
+    let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
     let reply = shard
         .ask(|core, number, now_ms, step| core.sync(request, Ticket(number), now_ms, step))
         .await?;

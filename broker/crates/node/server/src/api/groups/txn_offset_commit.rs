@@ -27,17 +27,23 @@ pub(crate) async fn handle(
     mut request: TxnOffsetCommitRequest,
 ) -> TxnOffsetCommitResponse {
     let id = Resource::TransactionalId(&request.transactional_id);
-    if !ctx.allows(node, Operation::Write, id) {
+    if !ctx.allows(Operation::Write, id) {
         return refused(request.topics, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
-    let shard = match group::shard(node, ctx, Operation::Read, &request.group_id) {
+    let shard = match group::shard(
+        &node.cluster,
+        &node.coordinators,
+        ctx,
+        Operation::Read,
+        &request.group_id,
+    ) {
         Ok(shard) => shard,
         Err(error) => return refused(request.topics, known_error(error, ctx.version)),
     };
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let mut refusals = Vec::new();
     request.topics.retain_mut(|topic| {
-        refusals.extend(take_refused(node, ctx, &image, topic));
+        refusals.extend(take_refused(ctx, &image, topic));
         !topic.partitions.is_empty()
     });
     let mut response = if request.topics.is_empty() {
@@ -65,9 +71,9 @@ async fn commit(
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
     let key = PartitionKey { topic: id_of(OFFSETS_TOPIC), partition: shard.partition() };
-    let mut turn = node.turns.line_up([(key, producer.id)].into());
+    let mut turn = node.coordinators.turns.line_up([(key, producer.id)].into());
     turn.comes().await;
-    let guard = if node.transactions.verifies(joining) {
+    let guard = if node.coordinators.transactions.verifies(joining) {
         let guard = shard.verify(producer, joining == Joining::Add)?;
         if guard.is_some() {
             let topic = OFFSETS_TOPIC.to_owned();
@@ -90,12 +96,11 @@ async fn commit(
 
 /// Takes out the partitions that do not exist or that the client may not read, with their refusal.
 fn take_refused(
-    node: &Node,
     ctx: &RequestContext,
     image: &Image,
     topic: &mut TxnOffsetCommitRequestTopic,
 ) -> Option<TxnOffsetCommitResponseTopic> {
-    let may_read = ctx.allows(node, Operation::Read, Resource::Topic(&topic.name));
+    let may_read = ctx.allows(Operation::Read, Resource::Topic(&topic.name));
     let known = image.topics.by_name(&topic.name).filter(|_| may_read);
     let is_unknown = |partition: &mut TxnOffsetCommitRequestPartition| {
         known.is_none_or(|known| known.partition(partition.partition_index).is_none())

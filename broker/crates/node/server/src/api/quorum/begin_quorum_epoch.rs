@@ -1,7 +1,5 @@
 //! BeginQuorumEpoch: a new leader of the metadata quorum announces itself.
 
-use std::sync::Arc;
-
 use barnabas_quorum::{self as quorum, Epoch, NodeId};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::begin_quorum_epoch::{
@@ -13,17 +11,17 @@ use super::quorum_peer::{
     TOPIC, ask, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
 };
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: BeginQuorumEpochRequest,
 ) -> BeginQuorumEpochResponse {
     let refused =
         |error_code| BeginQuorumEpochResponse { error_code, ..BeginQuorumEpochResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
     let given = request.leader_endpoints.into_iter();
@@ -39,7 +37,7 @@ pub(crate) async fn handle(
         voter: (request.voter_id >= 0)
             .then(|| replica(request.voter_id, partition.voter_directory_id)),
     };
-    let answer = match ask(node, question).await {
+    let answer = match ask(cluster, question).await {
         Ok(answer) => answer,
         Err(code) => return refused(code),
     };

@@ -1,7 +1,5 @@
 //! DescribeQuorum: leader, voters and observers of the metadata log (KIP-595, KIP-836, KIP-853).
 
-use std::sync::Arc;
-
 use barnabas_metadata::METADATA_TOPIC as TOPIC;
 use barnabas_quorum::{QuorumView, ReplicaView, Voter};
 use barnabas_wire::ErrorCode;
@@ -12,21 +10,19 @@ use barnabas_wire::api::describe_quorum::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// From this version on, responses contain directory ids and the voters' endpoints.
 const WITH_NODES: i16 = 2;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeQuorumRequest,
 ) -> DescribeQuorumResponse {
-    if !ctx.allows(node, Operation::Describe, Resource::Cluster) {
+    if !ctx.allows(Operation::Describe, Resource::Cluster) {
         return refusal(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, "describing is not allowed");
     }
-    let Ok(view) = ctx.controller(node).describe_quorum().await else {
+    let Ok(view) = ctx.controller().describe_quorum().await else {
         return refusal(ErrorCode::NOT_LEADER_OR_FOLLOWER, "no controller is active");
     };
     let topics = request.topics.into_iter().map(|topic| {

@@ -1,7 +1,5 @@
 //! EndQuorumEpoch: the leader of the metadata quorum resigns.
 
-use std::sync::Arc;
-
 use barnabas_quorum::{self as quorum, Epoch, NodeId};
 use barnabas_wire::api::end_quorum_epoch::{
     EndQuorumEpochRequest, EndQuorumEpochResponse, NodeEndpoint, ResponsePartitionData,
@@ -13,17 +11,17 @@ use super::quorum_peer::{
     TOPIC, ask, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
 };
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: EndQuorumEpochRequest,
 ) -> EndQuorumEpochResponse {
     let refused =
         |error_code| EndQuorumEpochResponse { error_code, ..EndQuorumEpochResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
     let given = request.leader_endpoints.into_iter();
@@ -43,7 +41,7 @@ pub(crate) async fn handle(
             candidates.map(|key| replica(key.candidate_id, key.candidate_directory_id)).collect()
         },
     };
-    let answer = match ask(node, question).await {
+    let answer = match ask(cluster, question).await {
         Ok(answer) => answer,
         Err(code) => return refused(code),
     };

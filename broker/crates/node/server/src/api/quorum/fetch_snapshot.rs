@@ -1,7 +1,5 @@
 //! FetchSnapshot: a piece of a metadata snapshot (KIP-630).
 
-use std::sync::Arc;
-
 use barnabas_quorum::{self as quorum, Epoch, LogPosition};
 use barnabas_wire::api::fetch_snapshot::{
     FetchSnapshotRequest, FetchSnapshotResponse, LeaderIdAndEpoch, NodeEndpoint,
@@ -11,17 +9,17 @@ use barnabas_wire::{ErrorCode, Records};
 
 use super::quorum_peer::{TOPIC, ask, authorize, leader_id, node_endpoints, only, replica};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: FetchSnapshotRequest,
 ) -> FetchSnapshotResponse {
     let refused =
         |error_code| FetchSnapshotResponse { error_code, ..FetchSnapshotResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
     let Some(topic) = only(request.topics) else { return refused(ErrorCode::INVALID_REQUEST) };
@@ -49,7 +47,7 @@ pub(crate) async fn handle(
         position: partition.position,
         max_bytes: request.max_bytes,
     };
-    let answer = match ask(node, question).await {
+    let answer = match ask(cluster, question).await {
         Ok(answer) => answer,
         Err(code) => return refused(code),
     };

@@ -7,7 +7,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// From this version on, responses of every API but Fetch contain the leader's endpoints.
 const WITH_ENDPOINTS: i16 = 1;
@@ -25,8 +25,8 @@ macro_rules! metadata_partition {
 pub(super) use metadata_partition;
 
 /// Checks that the client is a member of the cluster, before anything else is said to it.
-pub(in crate::api) fn authorize(node: &Node, ctx: &RequestContext) -> Result<(), ErrorCode> {
-    if ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+pub(in crate::api) fn authorize(ctx: &RequestContext) -> Result<(), ErrorCode> {
+    if ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         Ok(())
     } else {
         Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
@@ -35,10 +35,10 @@ pub(in crate::api) fn authorize(node: &Node, ctx: &RequestContext) -> Result<(),
 
 /// Asks the quorum. That the client belongs to another cluster concerns its request as a whole.
 pub(in crate::api) async fn ask<Q: Question>(
-    node: &Node,
+    cluster: &ClusterState,
     question: Q,
 ) -> Result<Q::Answer, ErrorCode> {
-    let controller = node.controller.get().ok_or(ErrorCode::BROKER_NOT_AVAILABLE)?;
+    let controller = cluster.controller.get().ok_or(ErrorCode::BROKER_NOT_AVAILABLE)?;
     let answer = controller.peer(question.into()).await;
     let answer = answer.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)?;
     if answer.error() == ErrorCode::INCONSISTENT_CLUSTER_ID {

@@ -1,7 +1,5 @@
 //! UpdateRaftVoter: a voter sends the leader its endpoints and the versions it supports (KIP-853).
 
-use std::sync::Arc;
-
 use barnabas_quorum::{self as quorum, Epoch, Voter};
 use barnabas_wire::api::update_raft_voter::{
     CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
@@ -9,17 +7,17 @@ use barnabas_wire::api::update_raft_voter::{
 
 use super::quorum_peer::{ask, authorize, endpoints, leader_endpoint, leader_id, replica};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: UpdateRaftVoterRequest,
 ) -> UpdateRaftVoterResponse {
     let refused =
         |error_code| UpdateRaftVoterResponse { error_code, ..UpdateRaftVoterResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
     let listeners = request.listeners.into_iter();
@@ -33,7 +31,7 @@ pub(crate) async fn handle(
             kraft_version_max: request.kraft_version_feature.max_supported_version,
         },
     };
-    let answer = match ask(node, question).await {
+    let answer = match ask(cluster, question).await {
         Ok(answer) => answer,
         Err(code) => return refused(code),
     };

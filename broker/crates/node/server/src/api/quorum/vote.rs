@@ -1,7 +1,5 @@
 //! Vote: a voter of the metadata quorum wants to lead, or asks whether it could.
 
-use std::sync::Arc;
-
 use barnabas_quorum::{self as quorum, Epoch, LogPosition};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::vote::{
@@ -12,19 +10,19 @@ use super::quorum_peer::{
     TOPIC, ask, authorize, leader_id, metadata_partition, node_endpoints, replica,
 };
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: VoteRequest,
 ) -> VoteResponse {
     let refused = |error_code| VoteResponse { error_code, ..VoteResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
-    let voter = if request.voter_id < 0 { node.identity.node_id } else { request.voter_id };
+    let voter = if request.voter_id < 0 { cluster.identity.node_id } else { request.voter_id };
     let cluster_id = request.cluster_id;
     let Some(partition) = metadata_partition!(request.topics) else {
         return refused(ErrorCode::INVALID_REQUEST);
@@ -40,7 +38,7 @@ pub(crate) async fn handle(
         },
         pre_vote: partition.pre_vote,
     };
-    let answer = match ask(node, question).await {
+    let answer = match ask(cluster, question).await {
         Ok(answer) => answer,
         Err(code) => return refused(code),
     };

@@ -1,7 +1,6 @@
 //! AlterUserScramCredentials (KIP-554).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_user_scram_credentials::{
@@ -12,15 +11,13 @@ use barnabas_wire::api::alter_user_scram_credentials::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterUserScramCredentialsRequest,
 ) -> AlterUserScramCredentialsResponse {
-    if !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the credentials of users is not allowed";
         let refused = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
         let deleted = request.deletions.into_iter().map(|deletion| deletion.name);
@@ -30,7 +27,7 @@ pub(crate) async fn handle(
     let deleted = request.deletions.iter().map(|deletion| deletion.name.clone());
     let set = request.upsertions.iter().map(|upsertion| upsertion.name.clone());
     let users: BTreeSet<String> = deleted.chain(set).collect();
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => refuse(users, &no_controller()),
     }

@@ -1,7 +1,5 @@
 //! CreateDelegationToken (KIP-48, KIP-373).
 
-use std::sync::Arc;
-
 use barnabas_controller::{ByUser, TokenPrincipal};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
@@ -9,22 +7,20 @@ use barnabas_wire::api::{CreateDelegationTokenRequest, CreateDelegationTokenResp
 use super::delegation_tokens::{NO_TIME, may_ask};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// The first version whose response names the requester of a token.
 const WITH_REQUESTER: i16 = 3;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: CreateDelegationTokenRequest,
 ) -> CreateDelegationTokenResponse {
     let owner = TokenPrincipal::owner(&ctx.principal, &request);
-    let answer = match check(node, ctx, &owner) {
+    let answer = match check(ctx, &owner) {
         Ok(()) => {
             let question = ByUser { user: ctx.principal.clone(), request };
-            let asked = ctx.controller(node).ask(question).await;
+            let asked = ctx.controller().ask(question).await;
             asked.map_err(|_| ErrorCode::NOT_CONTROLLER)
         }
         Err(error_code) => Err(error_code),
@@ -38,13 +34,13 @@ pub(crate) async fn handle(
 }
 
 /// Everybody may have tokens for themselves.
-fn check(node: &Node, ctx: &RequestContext, owner: &TokenPrincipal) -> Result<(), ErrorCode> {
+fn check(ctx: &RequestContext, owner: &TokenPrincipal) -> Result<(), ErrorCode> {
     if !may_ask(ctx) {
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
     let owner = owner.to_string();
     if owner != ctx.principal.to_string()
-        && !ctx.allows(node, Operation::CreateTokens, Resource::User(&owner))
+        && !ctx.allows(Operation::CreateTokens, Resource::User(&owner))
     {
         return Err(ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED);
     }

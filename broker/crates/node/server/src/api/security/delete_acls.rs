@@ -1,7 +1,5 @@
 //! DeleteAcls.
 
-use std::sync::Arc;
-
 use barnabas_wire::api::delete_acls::{
     DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse,
 };
@@ -10,15 +8,10 @@ use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes. On return the ACLs count no more on this
 /// node.
-pub(crate) async fn handle(
-    node: &Arc<Node>,
-    ctx: &RequestContext,
-    request: DeleteAclsRequest,
-) -> DeleteAclsResponse {
+pub(crate) async fn handle(ctx: &RequestContext, request: DeleteAclsRequest) -> DeleteAclsResponse {
     let count = request.filters.len();
     let refuse = |refused: Refused| {
         let result = DeleteAclsFilterResult {
@@ -28,9 +21,9 @@ pub(crate) async fn handle(
         };
         DeleteAclsResponse { throttle_time_ms: 0, filter_results: vec![result; count] }
     };
-    if let Err(refused) = authorize(node, ctx, Operation::Alter) {
+    if let Err(refused) = authorize(ctx, Operation::Alter) {
         return refuse(refused);
     }
-    let asked = ctx.controller(node).ask(request).await;
+    let asked = ctx.controller().ask(request).await;
     asked.unwrap_or_else(|_| refuse(no_controller()))
 }

@@ -1,7 +1,5 @@
 //! DescribeAcls: the ACLs that this node knows.
 
-use std::sync::Arc;
-
 use barnabas_metadata::image::{AclFilter, AclsImage};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_acls::{
@@ -12,16 +10,16 @@ use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeAclsRequest,
 ) -> DescribeAclsResponse {
-    let found = authorize(node, ctx, Operation::Describe)
-        .and_then(|()| describe(&node.image.load().acls, request));
+    let found = authorize(ctx, Operation::Describe)
+        .and_then(|()| describe(&cluster.image.load().acls, request));
     match found {
         Ok(resources) => DescribeAclsResponse { resources, ..DescribeAclsResponse::default() },
         Err(Refused { code, message }) => DescribeAclsResponse {

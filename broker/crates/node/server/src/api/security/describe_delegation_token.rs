@@ -1,7 +1,6 @@
 //! DescribeDelegationToken (KIP-48, KIP-373): the tokens that this node knows.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_controller::TokenPrincipal;
 use barnabas_metadata::record::DelegationTokenRecord;
@@ -15,18 +14,18 @@ use barnabas_wire::{ErrorCode, SecretBytes};
 use super::delegation_tokens::may_ask;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// The first version whose response names the requester of a token.
 const WITH_REQUESTER: i16 = 3;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeDelegationTokenRequest,
 ) -> DescribeDelegationTokenResponse {
-    let (error_code, tokens) = match describe(node, ctx, request) {
+    let (error_code, tokens) = match describe(cluster, ctx, request) {
         Ok(tokens) => (ErrorCode::NONE, tokens),
         Err(error_code) => (error_code, Vec::new()),
     };
@@ -34,14 +33,14 @@ pub(crate) async fn handle(
 }
 
 fn describe(
-    node: &Node,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeDelegationTokenRequest,
 ) -> Result<Vec<DescribedDelegationToken>, ErrorCode> {
     if !may_ask(ctx) {
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
-    let key = node.tokens.key().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)?;
+    let key = ctx.security().tokens.key().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)?;
     let named = request.owners.map(|owners| {
         let named = owners.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name));
         named.collect::<BTreeSet<String>>()
@@ -50,9 +49,8 @@ fn describe(
         named.as_ref().is_none_or(|named| users(token).any(|user| named.contains(user)))
     };
     let user = ctx.principal.to_string();
-    let image = node.image.load();
-    let tokens =
-        image.tokens.iter().filter(|token| is_named(token) && shows(node, ctx, &user, token));
+    let image = cluster.image.load();
+    let tokens = image.tokens.iter().filter(|token| is_named(token) && shows(ctx, &user, token));
     let mut tokens: Vec<_> = tokens.map(|token| described(token, key)).collect();
     if ctx.version < WITH_REQUESTER {
         for token in &mut tokens {
@@ -69,10 +67,10 @@ fn users(token: &DelegationTokenRecord) -> impl Iterator<Item = &str> {
 }
 
 /// Everybody sees the tokens that they have to do with.
-fn shows(node: &Node, ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
+fn shows(ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
     users(token).any(|known| known == user)
-        || ctx.shows(node, Operation::Describe, Resource::DelegationToken(&token.token_id))
-        || ctx.shows(node, Operation::DescribeTokens, Resource::User(&token.owner))
+        || ctx.shows(Operation::Describe, Resource::DelegationToken(&token.token_id))
+        || ctx.shows(Operation::DescribeTokens, Resource::User(&token.owner))
 }
 
 fn described(token: &DelegationTokenRecord, key: &DelegationKey) -> DescribedDelegationToken {

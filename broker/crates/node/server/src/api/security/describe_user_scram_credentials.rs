@@ -1,7 +1,6 @@
 //! DescribeUserScramCredentials (KIP-554): who has which credential, never the credential.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use barnabas_metadata::image::ScramImage;
 use barnabas_wire::ErrorCode;
@@ -12,16 +11,16 @@ use barnabas_wire::api::describe_user_scram_credentials::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeUserScramCredentialsRequest,
 ) -> DescribeUserScramCredentialsResponse {
     let users = request.users.unwrap_or_default();
-    if !ctx.allows(node, Operation::Describe, Resource::Cluster) {
+    if !ctx.allows(Operation::Describe, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         let error_message = Some("describing the credentials of users is not allowed".to_owned());
         let refused = |user: UserName| DescribeUserScramCredentialsResult {
@@ -38,7 +37,7 @@ pub(crate) async fn handle(
         };
     }
     DescribeUserScramCredentialsResponse {
-        results: describe(&node.image.load().scram, users),
+        results: describe(&cluster.image.load().scram, users),
         ..DescribeUserScramCredentialsResponse::default()
     }
 }

@@ -1,18 +1,14 @@
 //! ExpireDelegationToken (KIP-48).
 
-use std::sync::Arc;
-
 use barnabas_controller::ByUser;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
 use super::delegation_tokens::{NO_TIME, may_ask};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: ExpireDelegationTokenRequest,
 ) -> ExpireDelegationTokenResponse {
@@ -25,6 +21,6 @@ pub(crate) async fn handle(
         return refuse(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
     let question = ByUser { user: ctx.principal.clone(), request };
-    let asked = ctx.controller(node).ask(question).await;
+    let asked = ctx.controller().ask(question).await;
     asked.unwrap_or_else(|_| refuse(ErrorCode::NOT_CONTROLLER))
 }

@@ -1,16 +1,12 @@
 //! SaslAuthenticate where there is nothing to authenticate (`api/authentication.rs` has the rest).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Refuses a client that goes on with an authentication that nobody began.
 pub(crate) async fn handle(
-    _: &Arc<Node>,
     _: &RequestContext,
     _: SaslAuthenticateRequest,
 ) -> SaslAuthenticateResponse {

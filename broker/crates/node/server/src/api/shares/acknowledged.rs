@@ -10,35 +10,37 @@ use futures::future::join_all;
 use super::member::{self, Member};
 use crate::api::RequestContext;
 use crate::api::portions::portions;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators, Monitoring};
 
 /// By partition, and in the order of their offsets.
 pub(super) type Acknowledged = BTreeMap<TopicPartition, Result<Vec<Acknowledgement>, AckError>>;
 
 /// Takes what the member says; returns what came of it, once that lasts.
 pub(super) async fn take(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     member: Member<'_>,
     acknowledged: Acknowledged,
 ) -> BTreeMap<TopicPartition, ErrorCode> {
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let name: Arc<str> = Arc::from(member.member_id);
     let mut answers = BTreeMap::new();
     for some in portions(acknowledged.into_iter().collect()) {
         let some = some.into_iter().map(|(partition, said)| {
-            let said = member::check(node, ctx, &image, &partition)
-                .and_then(|()| said.map_err(AckError::code));
+            let said =
+                member::check(ctx, &image, &partition).and_then(|()| said.map_err(AckError::code));
             let name = Arc::clone(&name);
             async move {
                 let taken = match said {
                     Ok(said) if said.is_empty() => Ok(()),
                     Ok(said) => {
-                        let shares = &node.share_partitions;
+                        let shares = &coordinators.share_partitions;
                         let taken =
                             shares.acknowledge(member.group_id, &name, partition, &said).await;
                         if taken.is_ok() {
-                            said.iter().for_each(|said| count(node, said));
+                            said.iter().for_each(|said| count(monitoring, said));
                         }
                         taken
                     }
@@ -52,7 +54,7 @@ pub(super) async fn take(
     answers
 }
 
-fn count(node: &Node, said: &Acknowledgement) {
+fn count(monitoring: &Monitoring, said: &Acknowledgement) {
     let kind = match said.kind {
         // There was no record.
         AckType::Gap => return,
@@ -61,5 +63,5 @@ fn count(node: &Node, said: &Acknowledgement) {
         AckType::Reject => "Reject",
         AckType::Renew => "Renew",
     };
-    node.metrics.shares.acknowledged(kind, said.last.abs_diff(said.first) + 1);
+    monitoring.metrics.shares.acknowledged(kind, said.last.abs_diff(said.first) + 1);
 }

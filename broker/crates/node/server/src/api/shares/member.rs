@@ -9,7 +9,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// The longest id of a member, in characters.
 const ID_MAX: usize = 36;
@@ -27,17 +27,17 @@ pub(super) struct Member<'a> {
 impl<'a> Member<'a> {
     /// The member, if the client may read as one of the group.
     pub(super) fn new(
-        node: &Node,
+        cluster: &ClusterState,
         ctx: &RequestContext,
         group_id: Option<&'a str>,
         member_id: Option<&'a str>,
     ) -> Result<Self, Refusal> {
         let invalid = |what: &str| (ErrorCode::INVALID_REQUEST, Some(what.to_owned()));
         let group_id = group_id.ok_or_else(|| invalid("The request names no group."))?;
-        if !ctx.allows(node, Operation::Read, Resource::Group(group_id)) {
+        if !ctx.allows(Operation::Read, Resource::Group(group_id)) {
             return Err((ErrorCode::GROUP_AUTHORIZATION_FAILED, None));
         }
-        if node.image.load().features.level("share.version") < 1 {
+        if cluster.image.load().features.level("share.version") < 1 {
             return Err((ErrorCode::UNSUPPORTED_VERSION, None));
         }
         let is_valid = |id: &&str| !id.is_empty() && id.chars().count() <= ID_MAX;
@@ -50,13 +50,12 @@ impl<'a> Member<'a> {
 
 /// Checks that there is such a partition, and that the client may read it.
 pub(super) fn check(
-    node: &Node,
     ctx: &RequestContext,
     image: &Image,
     partition: &TopicPartition,
 ) -> Result<(), ErrorCode> {
     let topic = image.topics.by_id(partition.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-    if !ctx.allows(node, Operation::Read, Resource::Topic(&topic.name)) {
+    if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
     let known = topic.partition(partition.partition);

@@ -1,7 +1,5 @@
 //! ReadShareGroupState: a new leader goes on where the last one was (KIP-932).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::read_share_group_state::{
     PartitionResult, ReadShareGroupStateRequest, ReadShareGroupStateResponse, ReadStateResult,
@@ -9,16 +7,17 @@ use barnabas_wire::api::read_share_group_state::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API, for brokers.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ReadShareGroupStateRequest,
 ) -> ReadShareGroupStateResponse {
-    if ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
-        return node.share_states.read(&node.image.load_full(), request).await;
+    if ctx.allows(Operation::ClusterAction, Resource::Cluster) {
+        return coordinators.share_states.read(&cluster.image.load_full(), request).await;
     }
     let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let results = request.topics.into_iter().map(|topic| {

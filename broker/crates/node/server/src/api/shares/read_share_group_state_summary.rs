@@ -1,7 +1,5 @@
 //! ReadShareGroupStateSummary: how far a group is (KIP-932).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::read_share_group_state_summary::{
     PartitionResult, ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
@@ -10,16 +8,17 @@ use barnabas_wire::api::read_share_group_state_summary::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API, for brokers.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ReadShareGroupStateSummaryRequest,
 ) -> ReadShareGroupStateSummaryResponse {
-    if ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
-        return node.share_states.summary(&node.image.load_full(), request).await;
+    if ctx.allows(Operation::ClusterAction, Resource::Cluster) {
+        return coordinators.share_states.summary(&cluster.image.load_full(), request).await;
     }
     let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let results = request.topics.into_iter().map(|topic| {

@@ -15,7 +15,7 @@ use super::acknowledged::{self, Acknowledged};
 use super::member::{Member, Refusal};
 use crate::api::RequestContext;
 use crate::api::data::new_leader;
-use crate::node::Node;
+use crate::node::{ClusterState, Node, ReplicaManager};
 
 /// The epoch with which a session ends.
 const LAST: i32 = -1;
@@ -40,22 +40,31 @@ async fn acknowledge(
     request: &ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, Refusal> {
     let ShareAcknowledgeRequest { group_id, member_id, share_session_epoch: epoch, .. } = request;
-    let member = Member::new(node, ctx, group_id.as_deref(), member_id.as_deref())?;
+    let member = Member::new(&node.cluster, ctx, group_id.as_deref(), member_id.as_deref())?;
     let Member { group_id, member_id } = member;
-    let shares = &node.share_partitions;
+    let shares = &node.coordinators.share_partitions;
     let refused = |error: SessionError| (error.code(), Some(error.to_string()));
     shares.session_acknowledge(group_id, member_id, *epoch).map_err(refused)?;
-    let taken = acknowledged::take(node, ctx, member, said(request)).await;
+    let taken = acknowledged::take(
+        &node.cluster,
+        &node.coordinators,
+        &node.monitoring,
+        ctx,
+        member,
+        said(request),
+    )
+    .await;
     if *epoch == LAST {
         shares.end_session(group_id, member_id);
     }
-    let responses = topics(node, taken);
+    let responses = topics(&node.cluster, &node.replicas, taken);
     let partitions = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|partition| partition.current_leader.leader_id);
-    let node_endpoints = new_leader::endpoints(node, ctx, leaders, |broker, host, port| {
-        let (host, rack) = (host.to_owned(), broker.rack.clone());
-        NodeEndpoint { node_id: broker.id, host, port, rack }
-    });
+    let node_endpoints =
+        new_leader::endpoints(&node.cluster, ctx, leaders, |broker, host, port| {
+            let (host, rack) = (host.to_owned(), broker.rack.clone());
+            NodeEndpoint { node_id: broker.id, host, port, rack }
+        });
     Ok(ShareAcknowledgeResponse {
         acquisition_lock_timeout_ms: shares.rules(group_id).limits.lock_ms,
         responses,
@@ -80,12 +89,18 @@ fn said(request: &ShareAcknowledgeRequest) -> Acknowledged {
 }
 
 fn topics(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     taken: BTreeMap<TopicPartition, ErrorCode>,
 ) -> Vec<ShareAcknowledgeTopicResponse> {
     let mut topics: Vec<ShareAcknowledgeTopicResponse> = Vec::new();
     for (TopicPartition { topic_id, partition }, error_code) in taken {
-        let leader = new_leader::of(node, &PartitionKey { topic: topic_id, partition }, error_code);
+        let leader = new_leader::of(
+            cluster,
+            replicas,
+            &PartitionKey { topic: topic_id, partition },
+            error_code,
+        );
         let data = PartitionData {
             partition_index: partition,
             error_code,

@@ -18,7 +18,7 @@ use super::acknowledged::{self, Acknowledged};
 use super::member::{self, Member, Refusal};
 use crate::access::Usage;
 use crate::api::{Reply, RequestContext};
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators, Node};
 
 /// The epoch with which a session ends.
 const LAST: i32 = -1;
@@ -45,17 +45,17 @@ async fn serve(
     request: &ShareFetchRequest,
 ) -> Result<Reply<ShareFetchResponse>, Refusal> {
     let ShareFetchRequest { group_id, member_id, share_session_epoch: epoch, .. } = request;
-    let member = Member::new(node, ctx, group_id.as_deref(), member_id.as_deref())?;
+    let member = Member::new(&node.cluster, ctx, group_id.as_deref(), member_id.as_deref())?;
     check_renewal(request)?;
     let mode = AcquireMode::from_id(request.share_acquire_mode);
     let unknown = || (ErrorCode::INVALID_REQUEST, Some("Unknown ShareAcquireMode.".to_owned()));
     let mode = mode.ok_or_else(unknown)?;
     let said = said(request);
-    let partitions = session(node, ctx, member, request, !said.is_empty()).await?;
-    let shares = &node.share_partitions;
+    let partitions = session(&node.coordinators, ctx, member, request, !said.is_empty()).await?;
+    let shares = &node.coordinators.share_partitions;
     let (taken, fetched) = tokio::join!(
-        acknowledged::take(node, ctx, member, said),
-        fetch(node, ctx, member, request, mode, partitions),
+        acknowledged::take(&node.cluster, &node.coordinators, &node.monitoring, ctx, member, said),
+        fetch(&node.cluster, &node.coordinators, ctx, member, request, mode, partitions),
     );
     if *epoch == LAST {
         shares.end_session(member.group_id, member.member_id);
@@ -63,9 +63,9 @@ async fn serve(
     let records = fetched.values().flatten().map(|fetched| fetched.records.len());
     let usage = Usage { fetched_bytes: records.sum(), ..ctx.take_usage() };
     // The member has the records already: it gets them, and is held back afterwards.
-    let throttle = ctx.charge(node, usage);
+    let throttle = ctx.charge(usage);
     let lock_ms = shares.rules(member.group_id).limits.lock_ms;
-    let message = answer::build(node, ctx, lock_ms, fetched, &taken);
+    let message = answer::build(&node.cluster, &node.replicas, ctx, lock_ms, fetched, &taken);
     Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) })
 }
 
@@ -82,7 +82,7 @@ fn check_renewal(request: &ShareFetchRequest) -> Result<(), Refusal> {
 
 /// The partitions of the member's session.
 async fn session(
-    node: &Node,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     member: Member<'_>,
     request: &ShareFetchRequest,
@@ -97,7 +97,7 @@ async fn session(
         let topic_id = topic.topic_id;
         topic.partitions.iter().map(move |number| TopicPartition { topic_id, partition: *number })
     });
-    let planned = node.share_partitions.session_fetch(SessionRequest {
+    let planned = coordinators.share_partitions.session_fetch(SessionRequest {
         group_id: member.group_id,
         member_id: member.member_id,
         epoch: request.share_session_epoch,
@@ -132,7 +132,8 @@ fn said(request: &ShareFetchRequest) -> Acknowledged {
 }
 
 async fn fetch(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     member: Member<'_>,
     request: &ShareFetchRequest,
@@ -142,10 +143,10 @@ async fn fetch(
     if request.is_renew_ack {
         return Results::new();
     }
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let (mut results, mut open) = (Results::new(), Vec::new());
     for partition in partitions {
-        match member::check(node, ctx, &image, &partition) {
+        match member::check(ctx, &image, &partition) {
             Ok(()) => open.push(partition),
             Err(error) => {
                 results.insert(partition, Err(error));
@@ -155,7 +156,8 @@ async fn fetch(
     if open.is_empty() {
         return results;
     }
-    let most = node.bounds.fetch_max_bytes.min(node.quotas.fetch_bytes_max(ctx.requester()));
+    let most =
+        cluster.bounds.fetch_max_bytes.min(ctx.security().quotas.fetch_bytes_max(ctx.requester()));
     let max_bytes = usize::try_from(request.max_bytes).unwrap_or(0).min(most);
     let min_bytes = usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
     let asked = ShareFetch {
@@ -168,7 +170,7 @@ async fn fetch(
         max_bytes,
         deadline_ms: ctx.received_ms + i64::from(request.max_wait_ms.max(0)),
     };
-    let fetched = node.share_partitions.fetch(&asked, &open).await;
+    let fetched = coordinators.share_partitions.fetch(&asked, &open).await;
     results.extend(open.into_iter().zip(fetched));
     results
 }

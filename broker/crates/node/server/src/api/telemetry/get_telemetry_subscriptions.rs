@@ -1,7 +1,5 @@
 //! GetTelemetrySubscriptions: which metrics a client is to send (KIP-714). Everybody may ask.
 
-use std::sync::Arc;
-
 use barnabas_records::Codec;
 use barnabas_runtime::machine;
 use barnabas_wire::api::{GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse};
@@ -9,14 +7,15 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use super::client::client;
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Monitoring};
 
 /// Codecs for metrics, the one that clients should use first.
 const CODECS: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
 /// Serves the API. A client that has no instance id gets one.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: GetTelemetrySubscriptionsRequest,
 ) -> GetTelemetrySubscriptionsResponse {
@@ -24,7 +23,8 @@ pub(crate) async fn handle(
         Uuid::ZERO => new_id(),
         known => known,
     };
-    let asked = node.telemetry.subscription(&client(ctx, client_instance_id), ctx.received_ms);
+    let asked =
+        monitoring.telemetry.subscription(&client(ctx, client_instance_id), ctx.received_ms);
     match asked {
         Ok(subscription) => GetTelemetrySubscriptionsResponse {
             throttle_time_ms: 0,
@@ -33,7 +33,7 @@ pub(crate) async fn handle(
             subscription_id: subscription.id,
             accepted_compression_types: CODECS.iter().filter_map(|codec| id(*codec)).collect(),
             push_interval_ms: subscription.interval_ms,
-            telemetry_max_bytes: node.bounds.telemetry_max_bytes,
+            telemetry_max_bytes: cluster.bounds.telemetry_max_bytes,
             delta_temporality: true,
             requested_metrics: subscription.metrics,
         },

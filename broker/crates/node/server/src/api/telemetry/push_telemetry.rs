@@ -1,22 +1,20 @@
 //! PushTelemetry: the metrics of a client (KIP-714). Everybody may send them who asked which.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{PushTelemetryRequest, PushTelemetryResponse};
 
 use super::client::client;
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::Monitoring;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: PushTelemetryRequest,
 ) -> PushTelemetryResponse {
     let client = client(ctx, request.client_instance_id);
-    let taken = node.telemetry.push((&client, &ctx.principal), &request, ctx.received_ms);
+    let taken = monitoring.telemetry.push((&client, &ctx.principal), &request, ctx.received_ms);
     let error_code = taken.err().unwrap_or(ErrorCode::NONE);
     PushTelemetryResponse { throttle_time_ms: 0, error_code }
 }

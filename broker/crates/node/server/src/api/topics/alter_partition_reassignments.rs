@@ -1,7 +1,5 @@
 //! AlterPartitionReassignments: starts, replaces and cancels moves of replicas (KIP-455).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
@@ -11,20 +9,18 @@ use barnabas_wire::api::alter_partition_reassignments::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: AlterPartitionReassignmentsRequest,
 ) -> AlterPartitionReassignmentsResponse {
-    if !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
         let refused = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
         return refuse(request.topics, &refused);
     }
-    let asked = ctx.controller(node).ask(request).await;
+    let asked = ctx.controller().ask(request).await;
     asked.unwrap_or_else(|_| refuse(Vec::new(), &no_controller()))
 }
 

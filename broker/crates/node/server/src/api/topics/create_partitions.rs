@@ -1,7 +1,5 @@
 //! CreatePartitions: more partitions for topics that exist.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_partitions::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopicResult,
@@ -11,21 +9,21 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
 use crate::api::refused::no_controller;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 3;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
     let (mut wanted, refused): (Vec<_>, Vec<_>) = request
         .topics
         .into_iter()
-        .partition(|topic| ctx.allows(node, Operation::Alter, Resource::Topic(&topic.name)));
+        .partition(|topic| ctx.allows(Operation::Alter, Resource::Topic(&topic.name)));
     let mut results: Vec<_> = refused
         .into_iter()
         .map(|topic| {
@@ -33,8 +31,8 @@ pub(crate) async fn handle(
             refusal(topic.name, code, "altering this topic is not allowed")
         })
         .collect();
-    let mut mutations = Mutations::new(node, ctx, THROTTLED_SINCE);
-    let image = node.image.load_full();
+    let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
+    let image = cluster.image.load_full();
     wanted.retain(|topic| {
         let known = image.topics.by_name(&topic.name).map(|known| known.partitions.len());
         let more = usize::try_from(topic.count).unwrap_or(0).saturating_sub(known.unwrap_or(0));
@@ -47,7 +45,7 @@ pub(crate) async fn handle(
     if !wanted.is_empty() {
         let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
         let request = CreatePartitionsRequest { topics: wanted, ..request };
-        match ctx.controller(node).ask(request).await {
+        match ctx.controller().ask(request).await {
             Ok(response) => results.extend(response.results),
             Err(_) => {
                 let refused = no_controller();

@@ -1,7 +1,5 @@
 //! CreateTopics.
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -11,21 +9,20 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
 use crate::api::refused::no_controller;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 6;
 
 /// Serves the API; the controller decides and writes. On return the topics can be used.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: CreateTopicsRequest,
 ) -> CreateTopicsResponse {
-    let all = ctx.shows(node, Operation::Create, Resource::Cluster);
-    let allowed = |topic: &CreatableTopic| {
-        all || ctx.allows(node, Operation::Create, Resource::Topic(&topic.name))
-    };
+    let all = ctx.shows(Operation::Create, Resource::Cluster);
+    let allowed =
+        |topic: &CreatableTopic| all || ctx.allows(Operation::Create, Resource::Topic(&topic.name));
     let (mut wanted, refused): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
     let mut topics: Vec<_> = refused
         .into_iter()
@@ -34,16 +31,16 @@ pub(crate) async fn handle(
             refusal(topic.name, code, "creating this topic is not allowed".to_owned())
         })
         .collect();
-    let mut mutations = Mutations::new(node, ctx, THROTTLED_SINCE);
+    let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     wanted.retain(|topic| {
-        let partitions = if request.validate_only { 0 } else { partitions(node, topic) };
+        let partitions = if request.validate_only { 0 } else { partitions(cluster, topic) };
         let charged = mutations.charge(&topic.name, partitions);
         charged.map_err(|it| topics.push(refusal(topic.name.clone(), it.code, it.message))).is_ok()
     });
     if !wanted.is_empty() {
         let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
         let request = CreateTopicsRequest { topics: wanted, ..request };
-        match ctx.controller(node).ask(request).await {
+        match ctx.controller().ask(request).await {
             Ok(response) => topics.extend(response.topics),
             Err(_) => {
                 let refused = no_controller();
@@ -54,23 +51,23 @@ pub(crate) async fn handle(
     }
     let failed = topics.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
     mutations.give_back(failed.map(|topic| &*topic.name));
-    hide_configs(node, ctx, &mut topics);
+    hide_configs(ctx, &mut topics);
     CreateTopicsResponse { throttle_time_ms: mutations.throttle_time_ms(), topics }
 }
 
 /// How many there will be. Where the client does not say it, this broker's default counts.
-fn partitions(node: &Node, topic: &CreatableTopic) -> usize {
+fn partitions(cluster: &ClusterState, topic: &CreatableTopic) -> usize {
     if !topic.assignments.is_empty() {
         return topic.assignments.len();
     }
-    let default = || node.properties.get("num.partitions")?.trim().parse().ok();
+    let default = || cluster.properties.get("num.partitions")?.trim().parse().ok();
     usize::try_from(topic.num_partitions).ok().or_else(default).unwrap_or(1)
 }
 
 /// Who may not see configs learns neither them nor the defaults that were taken (KIP-525).
-fn hide_configs(node: &Node, ctx: &RequestContext, topics: &mut [CreatableTopicResult]) {
+fn hide_configs(ctx: &RequestContext, topics: &mut [CreatableTopicResult]) {
     for topic in topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::NONE) {
-        if !ctx.shows(node, Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
+        if !ctx.shows(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
             topic.configs = Some(Vec::new());
             topic.num_partitions = -1;
             topic.replication_factor = -1;

@@ -1,7 +1,5 @@
 //! DeleteTopics.
 
-use std::sync::Arc;
-
 use barnabas_metadata::Image;
 use barnabas_wire::api::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
@@ -12,28 +10,28 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
 use crate::api::refused::{Refused, no_controller};
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 5;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DeleteTopicsRequest,
 ) -> DeleteTopicsResponse {
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     // Up to version 5 names alone, from 6 on names or ids.
     let names = request
         .topic_names
         .into_iter()
         .map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
     let (mut wanted, mut responses) = (Vec::new(), Vec::new());
-    let mut mutations = Mutations::new(node, ctx, THROTTLED_SINCE);
-    let all = ctx.shows(node, Operation::Delete, Resource::Cluster);
+    let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
+    let all = ctx.shows(Operation::Delete, Resource::Cluster);
     for topic in request.topics.into_iter().chain(names) {
-        let checked = if all { Ok(()) } else { check(node, ctx, &image, &topic) };
+        let checked = if all { Ok(()) } else { check(ctx, &image, &topic) };
         match checked {
             Ok(()) => match charge(&mut mutations, &image, &topic) {
                 Ok(()) => wanted.push(topic),
@@ -51,7 +49,7 @@ pub(crate) async fn handle(
             topic_names: Vec::new(),
             timeout_ms: request.timeout_ms,
         };
-        match ctx.controller(node).ask(request).await {
+        match ctx.controller().ask(request).await {
             Ok(response) => responses.extend(response.responses),
             Err(_) => {
                 let refused = no_controller();
@@ -76,7 +74,6 @@ fn charge(
 /// Whether the topic may be deleted; if not, the name to answer with, and why. Who may not see a
 /// topic must learn neither its name from its id, nor whether there is one of a name.
 fn check(
-    node: &Node,
     ctx: &RequestContext,
     image: &Image,
     topic: &DeleteTopicState,
@@ -91,10 +88,10 @@ fn check(
         return Err((None, Refused::new(ErrorCode::UNKNOWN_TOPIC_ID, message)));
     };
     let resource = Resource::Topic(name);
-    if ctx.allows(node, Operation::Delete, resource) {
+    if ctx.allows(Operation::Delete, resource) {
         return Ok(());
     }
-    let is_visible = ctx.shows(node, Operation::Describe, resource);
+    let is_visible = ctx.shows(Operation::Describe, resource);
     let is_missing = by_id.is_none() && image.topics.by_name(name).is_none();
     let refused = if is_visible && is_missing {
         let message = format!("topic {name} does not exist");

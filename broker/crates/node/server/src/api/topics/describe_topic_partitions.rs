@@ -1,7 +1,6 @@
 //! DescribeTopicPartitions: topics page by page, with eligible leader replicas (KIP-966).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
@@ -15,19 +14,18 @@ use barnabas_wire::api::describe_topic_partitions::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::cluster::metadata::partition_error;
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: DescribeTopicPartitionsRequest,
 ) -> DescribeTopicPartitionsResponse {
-    let image = node.image.load();
-    let most = usize::try_from(node.bounds.described_partitions_max).unwrap_or(1);
+    let image = cluster.image.load();
+    let most = usize::try_from(cluster.bounds.described_partitions_max).unwrap_or(1);
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0);
     let mut page = Page {
-        node,
         ctx,
         image: &image,
         left: limit.clamp(1, most),
@@ -55,7 +53,6 @@ pub(crate) async fn handle(
 }
 
 struct Page<'a> {
-    node: &'a Node,
     ctx: &'a RequestContext,
     image: &'a Image,
     left: usize,
@@ -67,9 +64,9 @@ impl Page<'_> {
     fn add(&mut self, name: &str, from: i32, skip_forbidden: bool) -> bool {
         let resource = Resource::Topic(name);
         let allowed = if skip_forbidden {
-            self.ctx.shows(self.node, Operation::Describe, resource)
+            self.ctx.shows(Operation::Describe, resource)
         } else {
-            self.ctx.allows(self.node, Operation::Describe, resource)
+            self.ctx.allows(Operation::Describe, resource)
         };
         let topic = match self.image.topics.by_name(name) {
             _ if !allowed && skip_forbidden => return true,
@@ -94,8 +91,7 @@ impl Page<'_> {
                 };
                 // What is allowed does not depend on whether the topic exists.
                 if allowed {
-                    response.topic_authorized_operations =
-                        self.ctx.authorized_operations(self.node, resource);
+                    response.topic_authorized_operations = self.ctx.authorized_operations(resource);
                 }
                 response
             }
@@ -121,7 +117,7 @@ impl Page<'_> {
             topic_id: topic.id,
             is_internal: is_internal(&topic.name),
             partitions,
-            topic_authorized_operations: self.ctx.authorized_operations(self.node, resource),
+            topic_authorized_operations: self.ctx.authorized_operations(resource),
         }
     }
 

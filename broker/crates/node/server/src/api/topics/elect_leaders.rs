@@ -1,7 +1,5 @@
 //! ElectLeaders: elections that an operator asks for (KIP-460).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
@@ -10,20 +8,18 @@ use barnabas_wire::api::elect_leaders::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
 
 /// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: ElectLeadersRequest,
 ) -> ElectLeadersResponse {
-    if !ctx.allows(node, Operation::Alter, Resource::Cluster) {
+    if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let asked = request.topic_partitions.unwrap_or_default();
         return answer(ctx, refused(asked, ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
     }
     let asked = request.topic_partitions.clone().unwrap_or_default();
-    let response = match ctx.controller(node).ask(request).await {
+    let response = match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => refused(asked, ErrorCode::NOT_CONTROLLER),
     };

@@ -1,7 +1,5 @@
 //! ListPartitionReassignments: the moves of replicas that are not complete (KIP-455).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
@@ -10,11 +8,9 @@ use barnabas_wire::api::list_partition_reassignments::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::no_controller;
-use crate::node::Node;
 
 /// Serves the API; the controller knows.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
     ctx: &RequestContext,
     request: ListPartitionReassignmentsRequest,
 ) -> ListPartitionReassignmentsResponse {
@@ -23,11 +19,11 @@ pub(crate) async fn handle(
         error_message: Some(message),
         ..ListPartitionReassignmentsResponse::default()
     };
-    if !ctx.allows(node, Operation::Describe, Resource::Cluster) {
+    if !ctx.allows(Operation::Describe, Resource::Cluster) {
         let message = "describing the cluster is not allowed".to_owned();
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
-    match ctx.controller(node).ask(request).await {
+    match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => {
             let no_controller = no_controller();

@@ -1,7 +1,5 @@
 //! AddOffsetsToTxn: the offsets of a group join a transaction (KIP-98).
 
-use std::sync::Arc;
-
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_transactions::TransactionVersion;
 use barnabas_wire::ErrorCode;
@@ -13,40 +11,42 @@ use barnabas_wire::api::add_partitions_to_txn::{
 use super::known_error;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Clients know PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 2;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: AddOffsetsToTxnRequest,
 ) -> AddOffsetsToTxnResponse {
-    let added = add(node, ctx, request).await;
+    let added = add(cluster, coordinators, ctx, request).await;
     let error = added.map_or_else(|error| error, |()| ErrorCode::NONE);
     let error_code = known_error(error, ctx.version, FENCED_SINCE);
     AddOffsetsToTxnResponse { error_code, ..AddOffsetsToTxnResponse::default() }
 }
 
 async fn add(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: AddOffsetsToTxnRequest,
 ) -> Result<(), ErrorCode> {
     let AddOffsetsToTxnRequest { transactional_id, producer_id, producer_epoch, group_id } =
         request;
-    if !ctx.allows(node, Operation::Write, Resource::TransactionalId(&transactional_id)) {
+    if !ctx.allows(Operation::Write, Resource::TransactionalId(&transactional_id)) {
         return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
-    if !ctx.allows(node, Operation::Read, Resource::Group(&group_id)) {
+    if !ctx.allows(Operation::Read, Resource::Group(&group_id)) {
         return Err(ErrorCode::GROUP_AUTHORIZATION_FAILED);
     }
-    if node.image.load().topics.by_name(OFFSETS_TOPIC).is_none() {
-        node.create_topics(vec![node.groups.topic()], ctx.received_ms).await;
+    if cluster.image.load().topics.by_name(OFFSETS_TOPIC).is_none() {
+        cluster.create_topics(vec![coordinators.groups.topic()], ctx.received_ms).await;
     }
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     let partition = partition_for(&image, &group_id);
     let partition = partition.ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let (name, partitions) = (OFFSETS_TOPIC.to_owned(), vec![partition]);
@@ -59,7 +59,7 @@ async fn add(
     };
     // Clients with an epoch per transaction do not send this request.
     let version = TransactionVersion::V1;
-    let added = node.transactions.add_partitions(&image, transaction, version).await;
+    let added = coordinators.transactions.add_partitions(&image, transaction, version).await;
     let mut results = added.topic_results.iter().flat_map(|topic| &topic.results_by_partition);
     let error = results.next().map_or(ErrorCode::NONE, |result| result.partition_error_code);
     if error == ErrorCode::NONE { Ok(()) } else { Err(error) }

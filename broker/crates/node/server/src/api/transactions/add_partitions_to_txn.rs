@@ -1,8 +1,6 @@
 //! AddPartitionsToTxn: partitions join a transaction, or are verified to be in it (KIP-98,
 //! KIP-890).
 
-use std::sync::Arc;
-
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
 use barnabas_transactions::TransactionVersion;
@@ -16,7 +14,7 @@ use futures::future::join_all;
 use super::known_error;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// From this version on, the request comes from brokers, and is about several transactions.
 const BROKERS_SINCE: i16 = 4;
@@ -25,11 +23,12 @@ const FENCED_SINCE: i16 = 2;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: AddPartitionsToTxnRequest,
 ) -> AddPartitionsToTxnResponse {
-    let image = node.image.load_full();
+    let image = cluster.image.load_full();
     if ctx.version < BROKERS_SINCE {
         let transaction = AddPartitionsToTxnTransaction {
             transactional_id: request.v3_and_below_transactional_id,
@@ -38,32 +37,33 @@ pub(crate) async fn handle(
             verify_only: false,
             topics: request.v3_and_below_topics,
         };
-        let results_by_topic_v3_and_below = add_for_client(node, ctx, &image, transaction).await;
+        let results_by_topic_v3_and_below =
+            add_for_client(coordinators, ctx, &image, transaction).await;
         return AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() };
     }
-    if !ctx.allows(node, Operation::ClusterAction, Resource::Cluster) {
+    if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         return AddPartitionsToTxnResponse { error_code, ..Default::default() };
     }
     let transactions = request.transactions.into_iter();
-    let results = transactions.map(|transaction| add_for_broker(node, &image, transaction));
+    let results = transactions.map(|transaction| add_for_broker(coordinators, &image, transaction));
     let results_by_transaction = join_all(results).await;
     AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() }
 }
 
 async fn add_for_client(
-    node: &Arc<Node>,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     image: &Image,
     transaction: AddPartitionsToTxnTransaction,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let id = Resource::TransactionalId(&transaction.transactional_id);
-    if !ctx.allows(node, Operation::Write, id) {
+    if !ctx.allows(Operation::Write, id) {
         let error = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
         return results(&transaction, |_, _| error);
     }
     let refusal = |topic: &str, partition| {
-        let may_write = || ctx.allows(node, Operation::Write, Resource::Topic(topic));
+        let may_write = || ctx.allows(Operation::Write, Resource::Topic(topic));
         if is_internal(topic) || !may_write() {
             return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         }
@@ -72,7 +72,8 @@ async fn add_for_client(
     if let Some(refused) = refused(&transaction, refusal) {
         return refused;
     }
-    let added = node.transactions.add_partitions(image, transaction, TransactionVersion::V1).await;
+    let added =
+        coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V1).await;
     let mut topics = added.topic_results;
     for result in topics.iter_mut().flat_map(|topic| &mut topic.results_by_partition) {
         let error = result.partition_error_code;
@@ -82,7 +83,7 @@ async fn add_for_client(
 }
 
 async fn add_for_broker(
-    node: &Arc<Node>,
+    coordinators: &Coordinators,
     image: &Image,
     transaction: AddPartitionsToTxnTransaction,
 ) -> AddPartitionsToTxnResult {
@@ -91,7 +92,7 @@ async fn add_for_broker(
         let transactional_id = transaction.transactional_id;
         return AddPartitionsToTxnResult { transactional_id, topic_results };
     }
-    node.transactions.add_partitions(image, transaction, TransactionVersion::V2).await
+    coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V2).await
 }
 
 fn unknown(image: &Image, topic: &str, partition: i32) -> ErrorCode {

@@ -1,7 +1,5 @@
 //! DescribeTransactions: the state of transactional ids (KIP-664).
 
-use std::sync::Arc;
-
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TransactionState,
@@ -10,19 +8,18 @@ use barnabas_wire::api::describe_transactions::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::questions::once;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: DescribeTransactionsRequest,
 ) -> DescribeTransactionsResponse {
     let described = once(request.transactional_ids).map(|transactional_id| {
-        describe(node, ctx, &transactional_id).unwrap_or_else(|error_code| TransactionState {
-            error_code,
-            transactional_id,
-            ..TransactionState::default()
+        describe(cluster, coordinators, ctx, &transactional_id).unwrap_or_else(|error_code| {
+            TransactionState { error_code, transactional_id, ..TransactionState::default() }
         })
     });
     let transaction_states = described.collect();
@@ -30,21 +27,22 @@ pub(crate) async fn handle(
 }
 
 fn describe(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     transactional_id: &str,
 ) -> Result<TransactionState, ErrorCode> {
     let id = Resource::TransactionalId(transactional_id);
-    if !ctx.allows(node, Operation::Describe, id) {
+    if !ctx.allows(Operation::Describe, id) {
         return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
     if transactional_id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    let shard = node.transactions.shard_of(&node.image.load(), transactional_id)?;
+    let shard = coordinators.transactions.shard_of(&cluster.image.load(), transactional_id)?;
     let described = shard.peek(|core| core.describe(transactional_id))?;
     let mut described = described.ok_or(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND)?;
-    let may_see = |topic: &str| ctx.shows(node, Operation::Describe, Resource::Topic(topic));
+    let may_see = |topic: &str| ctx.shows(Operation::Describe, Resource::Topic(topic));
     described.topics.retain(|topic| may_see(&topic.topic));
     Ok(described)
 }

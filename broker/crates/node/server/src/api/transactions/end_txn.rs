@@ -1,7 +1,5 @@
 //! EndTxn: a producer commits or aborts its transaction (KIP-98, KIP-890).
 
-use std::sync::Arc;
-
 use barnabas_transactions::{End, Producer, Successor, TransactionError, TransactionVersion};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::end_txn::{EndTxnRequest, EndTxnResponse};
@@ -9,7 +7,7 @@ use barnabas_wire::api::end_txn::{EndTxnRequest, EndTxnResponse};
 use super::known_error;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Clients know PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 2;
@@ -18,13 +16,14 @@ const EPOCH_PER_TRANSACTION_SINCE: i16 = 5;
 
 /// Serves the API. The answer comes when the decision is committed; the markers follow.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: EndTxnRequest,
 ) -> EndTxnResponse {
     let id = Resource::TransactionalId(&request.transactional_id);
-    let ended = if ctx.allows(node, Operation::Write, id) {
-        end(node, ctx, &request).await
+    let ended = if ctx.allows(Operation::Write, id) {
+        end(cluster, coordinators, ctx, &request).await
     } else {
         Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     };
@@ -43,7 +42,8 @@ pub(crate) async fn handle(
 
 /// Returns the producer as which the client begins its next transaction.
 async fn end(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: &EndTxnRequest,
 ) -> Result<Producer, ErrorCode> {
@@ -51,7 +51,7 @@ async fn end(
     if transactional_id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    let shard = node.transactions.shard_of(&node.image.load_full(), transactional_id)?;
+    let shard = coordinators.transactions.shard_of(&cluster.image.load_full(), transactional_id)?;
     let has_epochs = ctx.version >= EPOCH_PER_TRANSACTION_SINCE;
     let version = if has_epochs { TransactionVersion::V2 } else { TransactionVersion::V1 };
     let mut fresh_id = None;
@@ -68,7 +68,7 @@ async fn end(
             .await?;
         match ended.map_err(TransactionError::code)? {
             Successor::Producer(producer) => return Ok(producer),
-            Successor::NeedsId => fresh_id = Some(node.next_producer_id().await?),
+            Successor::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
         }
     }
 }

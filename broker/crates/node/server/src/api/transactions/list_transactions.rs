@@ -1,7 +1,5 @@
 //! ListTransactions: the transactional ids that this broker coordinates.
 
-use std::sync::Arc;
-
 use barnabas_groups::{PatternError, TopicPattern};
 use barnabas_runtime::machine;
 use barnabas_transactions::State;
@@ -12,7 +10,7 @@ use barnabas_wire::api::list_transactions::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// States that Apache Kafka knows, and that no transactional id is in for longer than a moment.
 const FLEETING: [&str; 2] = ["Dead", "PrepareEpochFence"];
@@ -24,7 +22,8 @@ const BYTES_AT_ONCE: usize = 600;
 
 /// Serves the API.
 pub(crate) async fn handle(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
@@ -32,15 +31,14 @@ pub(crate) async fn handle(
     let pattern = request.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
     let pattern = pattern.map(compile).transpose();
     let Ok(pattern) = pattern else { return refused(ErrorCode::INVALID_REGULAR_EXPRESSION) };
-    let listed = match node.transactions.list(&node.image.load(), &request) {
+    let listed = match coordinators.transactions.list(&cluster.image.load(), &request) {
         Ok(listed) => listed,
         Err(error_code) => return refused(error_code),
     };
     // Brokers have to know of all, or they would end transactions that are still open.
-    let is_broker = ctx.shows(node, Operation::ClusterAction, Resource::Cluster);
+    let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
     let ListTransactionsResponse { transaction_states, coverage, .. } = listed;
-    let transaction_states =
-        visible(node, ctx, is_broker, pattern.as_ref(), transaction_states).await;
+    let transaction_states = visible(ctx, is_broker, pattern.as_ref(), transaction_states).await;
     let mut unknown_state_filters = request.state_filters;
     unknown_state_filters
         .retain(|name| State::from_name(name).is_none() && !FLEETING.contains(&name.as_str()));
@@ -55,14 +53,13 @@ pub(crate) async fn handle(
 
 /// Those that the client may see and asks for.
 async fn visible(
-    node: &Node,
     ctx: &RequestContext,
     is_broker: bool,
     pattern: Option<&TopicPattern>,
     listed: Vec<TransactionState>,
 ) -> Vec<TransactionState> {
     let is_visible = |id: &str| {
-        (is_broker || ctx.shows(node, Operation::Describe, Resource::TransactionalId(id)))
+        (is_broker || ctx.shows(Operation::Describe, Resource::TransactionalId(id)))
             && pattern.is_none_or(|pattern| pattern.matches(id))
     };
     let (mut visible, mut bytes) = (Vec::new(), 0);

@@ -53,8 +53,8 @@ async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i
 }
 
 fn start_cleaner(server: &Server) {
-    let partitions = &server.node.partitions;
-    let live = barnabas_metadata::LiveConfig::new(Arc::clone(&server.node.properties));
+    let partitions = &server.node.replicas.partitions;
+    let live = barnabas_metadata::LiveConfig::new(Arc::clone(&server.node.cluster.properties));
     let settings =
         CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(&live) };
     partitions.cleaner.set(settings, server.clock.monotonic_ms());
@@ -81,7 +81,8 @@ async fn consumers_get_the_newest_value_of_each_key_from_any_offset() {
         assert_eq!(client.produce(0, produced).await.error_code, ErrorCode::NONE);
     }
     start_cleaner(&server);
-    let checkpoint = server.node.partitions.dirs()[0].path.join("cleaner-offset-checkpoint");
+    let checkpoint =
+        server.node.replicas.partitions.dirs()[0].path.join("cleaner-offset-checkpoint");
     until("the log is never compacted", async || checkpoint.exists()).await;
     let text = std::fs::read_to_string(checkpoint).unwrap();
     assert!(text.starts_with(&format!("0\n1\n{TOPIC} 0 ")), "{text}");
@@ -106,7 +107,7 @@ async fn a_log_that_cannot_be_read_holds_up_no_other() {
             assert_eq!(client.produce(partition, produced).await.error_code, ErrorCode::NONE);
         }
     }
-    let log = server.node.partitions.dirs()[0].path.join(format!("{TOPIC}-0"));
+    let log = server.node.replicas.partitions.dirs()[0].path.join(format!("{TOPIC}-0"));
     let log = log.join("00000000000000000000.log");
     let mut bytes = std::fs::read(&log).unwrap();
     bytes[70] ^= 1;
@@ -115,8 +116,8 @@ async fn a_log_that_cannot_be_read_holds_up_no_other() {
     until("the other one is never compacted", async || consume(&mut client, 1, 0).await.len() < 20)
         .await;
     until("the damaged log is never reported", async || {
-        server.node.partitions.cleaner.uncleanable() == 1
+        server.node.replicas.partitions.cleaner.uncleanable() == 1
     })
     .await;
-    assert!(!server.node.partitions.dirs()[0].is_offline());
+    assert!(!server.node.replicas.partitions.dirs()[0].is_offline());
 }

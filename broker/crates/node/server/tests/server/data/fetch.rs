@@ -75,7 +75,7 @@ async fn a_waiting_fetch_is_answered_by_the_append_that_it_waits_for() {
     let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
     let start = Instant::now();
     let id = consumer.send(13, &fetch(&[(0, 0), (1, 0)], 1, 60_000)).await;
-    while server.node.partitions.waiters.len().0 == 0 {
+    while server.node.replicas.partitions.waiters.len().0 == 0 {
         tokio::task::yield_now().await;
     }
     fill(&server, &mut producer, 1, 1, 10).await;
@@ -83,7 +83,7 @@ async fn a_waiting_fetch_is_answered_by_the_append_that_it_waits_for() {
     assert!(start.elapsed() < Duration::from_secs(30));
     assert!(bytes(&response.responses[0].partitions[0]).is_empty());
     assert_eq!(Batches::new(bytes(&response.responses[0].partitions[1])).count(), 1);
-    assert_eq!(server.node.partitions.waiters.len(), (0, 0));
+    assert_eq!(server.node.replicas.partitions.waiters.len(), (0, 0));
 }
 
 #[tokio::test]
@@ -97,7 +97,7 @@ async fn a_question_is_not_answered_from_an_older_state_than_the_request_before_
     let second = consumer.send(7, &latest).await;
     // The question does not hold up this request: its wait shows that the question was read.
     consumer.send(13, &fetch(&[(1, 0)], 1, 60_000)).await;
-    while server.node.partitions.waiters.len().0 < 2 {
+    while server.node.replicas.partitions.waiters.len().0 < 2 {
         tokio::task::yield_now().await;
     }
     fill(&server, &mut producer, 0, 1, 10).await;
@@ -174,12 +174,12 @@ async fn a_client_that_hangs_up_leaves_no_waiter() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, 600_000)).await;
-    while server.node.partitions.waiters.len().0 == 0 {
+    while server.node.replicas.partitions.waiters.len().0 == 0 {
         tokio::task::yield_now().await;
     }
     client.reset();
     let gone = async {
-        while server.node.partitions.waiters.len().0 > 0 {
+        while server.node.replicas.partitions.waiters.len().0 > 0 {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
@@ -193,12 +193,12 @@ async fn one_that_hangs_up_while_nothing_is_read_of_it_leaves_none_either() {
     let server = Server::with_limits(limits, 1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, i32::MAX)).await;
-    while server.node.partitions.waiters.len().0 == 0 {
+    while server.node.replicas.partitions.waiters.len().0 == 0 {
         tokio::task::yield_now().await;
     }
     client.reset();
     let gone = async {
-        while server.node.partitions.waiters.len().0 > 0 {
+        while server.node.replicas.partitions.waiters.len().0 > 0 {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
@@ -258,7 +258,7 @@ async fn who_owes_answers_gives_back_the_memory_of_a_large_request() {
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 2, 10_000).await;
     let waiting = async |count: usize| {
-        while server.node.partitions.waiters.len().0 != count {
+        while server.node.replicas.partitions.waiters.len().0 != count {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };

@@ -76,7 +76,7 @@ async fn everything_that_the_chart_asks_for_is_there() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
-    server.node.metrics.access.throttled("app", Duration::from_secs(1));
+    server.node.monitoring.metrics.access.throttled("app", Duration::from_secs(1));
     let text = server.node.metrics();
     let is_there = |name: &str| {
         let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));

@@ -168,7 +168,7 @@ async fn flush_messages_1_syncs_before_the_answer() {
     let mut client = server.connect().await;
     let response = client.produce(0, plain(&server, b"value")).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
-    let replica = server.node.partitions.all().pop().unwrap();
+    let replica = server.node.replicas.partitions.all().pop().unwrap();
     assert_eq!(replica.log.recovery_point(), 1);
 }
 

@@ -32,7 +32,7 @@ fn set(server: &Server, key: &str, limit: Option<f64>) {
         value: limit.unwrap_or_default(),
         remove: limit.is_none(),
     };
-    let mut delta = Delta::new(&server.node.image.load());
+    let mut delta = Delta::new(&server.node.cluster.image.load());
     delta.replay(&record.into()).unwrap();
     server.node.apply_quotas(&delta.finish(Provenance::default()).0);
 }
@@ -193,7 +193,7 @@ async fn who_creates_too_many_partitions_is_refused_until_it_may_again() {
     let (error, throttle_ms) = create(&server, 7, "second").await;
     assert_eq!(error, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
     assert!(throttle_ms > 0);
-    assert!(server.node.image.load().topics.by_name("second").is_none());
+    assert!(server.node.cluster.image.load().topics.by_name("second").is_none());
     // Clients that do not know this error are served, and wait.
     let (error, longer_ms) = create(&server, 5, "third").await;
     assert_eq!(error, ErrorCode::NONE);
@@ -226,7 +226,7 @@ async fn delete(server: &Server, version: i16) -> (ErrorCode, i32) {
 async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
     let server = Server::start(1, &[]).await;
     let partitions = || {
-        let image = server.node.image.load();
+        let image = server.node.cluster.image.load();
         image.topics.by_name(TOPIC).map(|topic| topic.partitions.len())
     };
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));

@@ -79,10 +79,10 @@ impl Server {
             leader,
             ..PartitionChangeRecord::default()
         };
-        let mut delta = Delta::new(&self.node.image.load());
+        let mut delta = Delta::new(&self.node.cluster.image.load());
         delta.replay(&change.into()).unwrap();
         let (image, changes) = delta.finish(Provenance::default());
-        self.node.partitions.apply(&image, &changes).await;
+        self.node.replicas.partitions.apply(&image, &changes).await;
     }
 
     pub(super) async fn connect(&self) -> Client {

@@ -37,14 +37,19 @@ impl Broker {
     /// Fills the volume with the records of another topic.
     async fn fill(&self) {
         self.create("filler", 1).await;
-        let filler = self.node.partitions.named(&self.node.image.load(), "filler", 0).unwrap();
+        let filler = self
+            .node
+            .replicas
+            .partitions
+            .named(&self.node.cluster.image.load(), "filler", 0)
+            .unwrap();
         self.disk.limit_capacity(400_000);
         while self.produce(&filler).is_ok() {}
     }
 
     fn append(&self, replica: &Replica, batch: EncodedBatch, origin: Origin) -> Result<(), Fault> {
         let source = Source { origin, acks_all: true, leader_epoch: None };
-        let waiters = &self.node.partitions.waiters;
+        let waiters = &self.node.replicas.partitions.waiters;
         replica.append(&[batch], source, self.node.clock.as_ref(), waiters).map(drop)
     }
 }
@@ -94,7 +99,8 @@ async fn a_follower_stores_a_marker_and_the_records_before_it_on_a_full_volume()
 async fn the_space_report_follows_the_volume_without_appends() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     let until = async |expected: SpaceReport| {
-        let reported = async { while broker.node.partitions.space_report().await != expected {} };
+        let reported =
+            async { while broker.node.replicas.partitions.space_report().await != expected {} };
         tokio::time::timeout(PATIENCE, reported).await.unwrap();
     };
     broker.fill().await;

@@ -54,7 +54,7 @@ async fn stop(broker: Broker) -> SimDisk {
 /// segments of one record each.
 async fn stopped(replicas: &[i32]) -> SimDisk {
     let broker = start(&SimDisk::new(1)).await;
-    let image = broker.node.image.load_full();
+    let image = broker.node.cluster.image.load_full();
     let feature = |name: &str| Feature {
         name: name.into(),
         min_supported_version: 0,
@@ -74,7 +74,10 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         log_dirs: vec![id(5)],
         ..BrokerRegistrationRequest::default()
     };
-    assert_eq!(broker.node.controller.ask(other).await.unwrap().error_code, ErrorCode::NONE);
+    assert_eq!(
+        broker.node.cluster.controller.ask(other).await.unwrap().error_code,
+        ErrorCode::NONE
+    );
     let broker_ids = replicas.to_vec();
     let topics = vec![CreatableTopic {
         name: "t".into(),
@@ -84,7 +87,7 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         configs: Vec::new(),
     }];
     let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
-    broker.node.controller.ask(request).await.unwrap();
+    broker.node.cluster.controller.ask(request).await.unwrap();
     let replica = broker.in_dir("/a");
     for _ in 0..3 {
         replica.log.roll(0).unwrap();
@@ -99,20 +102,20 @@ impl Broker {
     async fn set_other_fenced(&self, want_fence: bool) {
         let request = BrokerHeartbeatRequest {
             broker_id: OTHER,
-            broker_epoch: self.node.image.load().cluster.broker(OTHER).unwrap().epoch,
+            broker_epoch: self.node.cluster.image.load().cluster.broker(OTHER).unwrap().epoch,
             current_metadata_offset: i64::MAX,
             want_fence,
             ..BrokerHeartbeatRequest::default()
         };
-        assert_eq!(self.node.controller.ask(request).await.unwrap().is_fenced, want_fence);
+        assert_eq!(self.node.cluster.controller.ask(request).await.unwrap().is_fenced, want_fence);
     }
 
     fn assert_lost(&self, why: &str) {
-        let partition = partition(&self.node.image.load());
+        let partition = partition(&self.node.cluster.image.load());
         assert_eq!(partition.directory(1), Some(Uuid::LOST_DIR), "{why}");
         assert!(partition.isr.is_empty() && partition.elr.is_empty(), "{why}");
         assert_eq!((partition.leader, partition.leader_epoch), (-1, 1), "{why}: it was elected");
-        assert!(self.node.partitions.all().is_empty(), "{why}");
+        assert!(self.node.replicas.partitions.all().is_empty(), "{why}");
     }
 }
 
@@ -132,9 +135,9 @@ async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader(
             topic_partitions: None,
             ..ElectLeadersRequest::default()
         };
-        broker.node.controller.ask(unclean).await.unwrap();
+        broker.node.cluster.controller.ask(unclean).await.unwrap();
         broker.until(|image| partition(image).directory(1) == Some(id(0))).await;
-        assert_eq!(partition(&broker.node.image.load()).leader, OTHER, "{why}");
+        assert_eq!(partition(&broker.node.cluster.image.load()).leader, OTHER, "{why}");
         let kept = if end == 3 { 0 } else { end };
         assert_eq!(broker.in_dir("/a").log.end_offset(), kept, "{why}: no gap may stay");
         broker.set_other_fenced(true).await;
@@ -188,7 +191,7 @@ async fn an_index_that_retention_left_behind_is_no_loss() {
     let disk = stop(broker).await;
     remove_segment(&disk, 0);
     let broker = start(&disk).await;
-    assert_eq!(partition(&broker.node.image.load()).leader, 1);
+    assert_eq!(partition(&broker.node.cluster.image.load()).leader, 1);
     assert_eq!(broker.in_dir("/a").log.start_offset(), 1);
     broker.stop().await;
 }

@@ -69,7 +69,7 @@ impl Broker {
         let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
         let mut guarded = node(&disk);
         let rules = AccessRules::new(SuperUsers::default(), false);
-        guarded.authorizer = Arc::new(StandardAuthorizer::new(rules));
+        guarded.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
         let member = Member::join(guarded, &quorum).await;
         quorum.commit(&metadata(&[NODE])).await;
         Self::serve(disk, quorum, member)
@@ -125,7 +125,7 @@ impl Broker {
 
     /// Makes a broker lead all of `__consumer_offsets` in a new epoch.
     pub(super) async fn elect(&self, leader: i32) {
-        let image = self.node.image.load_full();
+        let image = self.node.cluster.image.load_full();
         let topic = image.topics.by_name(OFFSETS_TOPIC).expect("known");
         let change = |partition: &i32| {
             MetadataRecord::PartitionChange(PartitionChangeRecord {

@@ -157,7 +157,12 @@ async fn without_the_feature_nobody_joins() {
 async fn a_leave_takes_effect_before_it_waits_for_earlier_writes() {
     let broker = ready(Broker::with(vec![NODE, OTHER_NODE]).await, 1).await;
     let members = || {
-        let shard = broker.node.groups.shard_of(&broker.node.image.load(), GROUP).unwrap();
+        let shard = broker
+            .node
+            .coordinators
+            .groups
+            .shard_of(&broker.node.cluster.image.load(), GROUP)
+            .unwrap();
         shard.peek(|core| core.describe_consumer_group(GROUP)).unwrap().unwrap().members.len()
     };
     assert!(beat(&broker, &first()).now_or_never().is_none());

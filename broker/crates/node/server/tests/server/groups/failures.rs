@@ -133,7 +133,7 @@ async fn junk_in_the_topic_of_offsets_keeps_no_group_from_being_served() {
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
     let clock = broker.node.clock.as_ref();
-    let offsets = broker.node.partitions.all();
+    let offsets = broker.node.replicas.partitions.all();
     for replica in offsets.iter().filter(|replica| replica.topic() == OFFSETS_TOPIC) {
         replica.produce(&junk(&broker), false, true, clock).expect("it leads");
     }
@@ -191,7 +191,7 @@ async fn a_waiting_member_is_answered_when_the_coordinator_moves() {
 #[tokio::test]
 async fn nobody_who_waits_keeps_the_broker_from_stopping() {
     let (broker, request) = with_a_waiting_member().await;
-    let stop = async { broker.node.groups.stop() };
+    let stop = async { broker.node.coordinators.groups.stop() };
     let error = answer_after(&broker, &request, stop).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
 }
@@ -218,7 +218,7 @@ async fn groups_are_not_served_from_a_log_directory_that_failed() {
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let failure = std::io::Error::other("the disk is gone");
-    broker.node.partitions.dirs()[0].take_offline(&failure);
+    broker.node.replicas.partitions.dirs()[0].take_offline(&failure);
     let request = OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
             group_id: GROUP.into(),
@@ -282,7 +282,8 @@ async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() 
     let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
     broker.disk.inject(Fault { operation, path, after: 0, times: u64::MAX, kind });
     broker.elect(NODE).await;
-    let replica = broker.node.partitions.named(&broker.node.image.load(), OFFSETS_TOPIC, 0);
+    let replica =
+        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, 0);
     let dir = replica.unwrap().dir();
     let offline = tokio::time::timeout(Duration::from_secs(20), dir.offline());
     offline.await.expect("the controller can elect another replica");
@@ -294,7 +295,7 @@ async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     broker.elect(-1).await;
-    let replicas = broker.node.partitions.all();
+    let replicas = broker.node.replicas.partitions.all();
     let partition = replicas.iter().find(|it| it.log.end_offset() > 0).unwrap().key.partition;
     let segment = format!("/data/{OFFSETS_TOPIC}-{partition}/{:020}.log", 0);
     broker.disk.flip_bit(Path::new(&segment), u64::try_from(HEADER_LEN).unwrap() + 10, 0);

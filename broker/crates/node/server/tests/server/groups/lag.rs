@@ -17,8 +17,8 @@ fn has(broker: &Broker, expected: &str) -> bool {
 
 /// Appends two records to partition 0.
 fn produce_two(broker: &Broker) {
-    let image = broker.node.image.load_full();
-    let replica = broker.node.partitions.named(&image, TOPIC, 0).expect("it is open");
+    let image = broker.node.cluster.image.load_full();
+    let replica = broker.node.replicas.partitions.named(&image, TOPIC, 0).expect("it is open");
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for value in [b"one", b"two"] {
         builder.append(broker.node.clock.wall_ms(), None, Some(value));

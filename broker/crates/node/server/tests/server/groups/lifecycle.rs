@@ -95,9 +95,9 @@ async fn offsets_behind_what_apache_kafka_compacted_survive_kill_9() {
     let broker = Broker::start().await;
     loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
-    let image = broker.node.image.load_full();
+    let image = broker.node.cluster.image.load_full();
     let partition = partition_for(&image, GROUP).unwrap();
-    let replica = broker.node.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap();
+    let replica = broker.node.replicas.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap();
     let path = replica.log.dir().join("00000000000000000000.log");
     let size = broker.disk.metadata(&path).unwrap().unwrap().size;
     assert_eq!(commit(&broker, GROUP, TOPIC, 6).await, ErrorCode::NONE);
@@ -175,7 +175,7 @@ async fn a_group_does_not_notice_that_its_coordinator_leads_on_in_a_new_epoch() 
 }
 
 fn first_partition(broker: &Broker) -> Arc<Replica> {
-    let all = broker.node.partitions.all();
+    let all = broker.node.replicas.partitions.all();
     let mut found = all.into_iter().filter(|replica| replica.key.topic == TOPIC_ID);
     found.find(|replica| replica.key.partition == 0).expect("it is open")
 }
@@ -225,13 +225,14 @@ async fn offsets_are_loaded_from_a_compacted_log() {
                 now_ms: 0,
                 pace: &|_| Pace::Go,
             };
-            for replica in broker.node.partitions.all() {
+            for replica in broker.node.replicas.partitions.all() {
                 replica.log.roll(0).unwrap();
                 replica.log.clean(None, &options).unwrap();
             }
         }
     }
-    let kept: u64 = broker.node.partitions.all().iter().map(|replica| replica.log.size()).sum();
+    let kept: u64 =
+        broker.node.replicas.partitions.all().iter().map(|replica| replica.log.size()).sum();
     let broker = broker.killed().await;
     loaded(&broker).await;
     assert_eq!((committed(&broker, "g").await, committed(&broker, "h").await), (39, 39));

@@ -133,7 +133,8 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
         targets: vec![MarkerTarget { topic_id, partition_index: 0, leader_epoch }],
         ..WritableTxnMarker::default()
     };
-    let replica = broker.node.partitions.named(&broker.node.image.load(), TOPIC, 0).unwrap();
+    let replica =
+        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), TOPIC, 0).unwrap();
     let before = replica.log.end_offset();
     let response = broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     let is_appended = replica.log.end_offset() > before;
@@ -233,7 +234,7 @@ async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
     for registration in [fenced, replaced] {
         let (broker, mut requests) = with_peers().await;
         broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[OTHER_NODE])).await;
-        let image = broker.node.image.load_full();
+        let image = broker.node.cluster.image.load_full();
         let transaction = ("app", Producer { id: 7, epoch: 0 });
         let partitions = [TopicPartition { topic: TOPIC.into(), partition: 0 }];
         let verify =

@@ -31,20 +31,22 @@ fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, written_m
     let key = [&[0, 2, 0, GROUP.len() as u8][..], GROUP.as_bytes()].concat();
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.append(written_ms, Some(&key), value);
-    let partitions = &broker.node.partitions;
+    let partitions = &broker.node.replicas.partitions;
     let partition = placement.partition_of(GROUP, 4);
-    let replica = partitions.named(&broker.node.image.load(), OFFSETS_TOPIC, partition).unwrap();
+    let replica =
+        partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, partition).unwrap();
     let source = Source { origin: Origin::Replication, acks_all: true, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     replica.append(&[builder.build()], source, clock, waiters).unwrap();
 }
 
 async fn level(broker: &Broker) -> i16 {
-    broker.node.groups.placement_level(&broker.node.image.load_full()).await
+    broker.node.coordinators.groups.placement_level(&broker.node.cluster.image.load_full()).await
 }
 
 fn is_placed_by(broker: &Broker, placement: Placement) -> bool {
-    partition_for(&broker.node.image.load(), GROUP) == Some(placement.partition_of(GROUP, 4))
+    partition_for(&broker.node.cluster.image.load(), GROUP)
+        == Some(placement.partition_of(GROUP, 4))
 }
 
 #[tokio::test]

@@ -386,7 +386,7 @@ async fn a_coordinator_that_was_replaced_knows_nothing() {
     let stranger = Producer { id: 99, epoch: 0 };
     let unknown = settled(async || end(&broker, V2, stranger, COMMIT).await).await;
     assert_eq!(unknown, Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING));
-    let image = broker.node.image.load_full();
+    let image = broker.node.cluster.image.load_full();
     let mut delta = Delta::new(&image);
     for partition_id in 0..STATE_PARTITIONS {
         let change = PartitionChangeRecord {
@@ -398,7 +398,7 @@ async fn a_coordinator_that_was_replaced_knows_nothing() {
         delta.replay(&MetadataRecord::PartitionChange(change)).unwrap();
     }
     let (next, changes) = delta.finish(Provenance::default());
-    broker.node.partitions.apply(&next, &changes).await;
+    broker.node.replicas.partitions.apply(&next, &changes).await;
     let late = end(&broker, V2, stranger, COMMIT).await;
     assert_eq!(late, Err(ErrorCode::NOT_COORDINATOR));
 }

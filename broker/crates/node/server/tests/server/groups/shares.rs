@@ -174,7 +174,7 @@ async fn members_are_sent_away_from_a_leader_whose_disk_has_failed() {
     let broker = start().await;
     produce(&broker, 1).await;
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 0, 1)]);
-    for replica in broker.node.partitions.all() {
+    for replica in broker.node.replicas.partitions.all() {
         replica.dir().take_offline(&std::io::Error::other("broken"));
     }
     for (member, epoch) in [("a", 1), ("b", 0)] {
@@ -427,7 +427,7 @@ async fn a_partition_that_cannot_be_loaded_goes_with_its_last_member() {
     assert_eq!(answer.error_code, ErrorCode::NONE);
     assert_eq!(leave(&broker, "a").await, ErrorCode::NONE);
     for _ in 0..1_000 {
-        if broker.node.share_partitions.is_empty() {
+        if broker.node.coordinators.share_partitions.is_empty() {
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;

@@ -88,7 +88,8 @@ async fn an_application_gets_its_internal_topic_and_its_tasks() {
     assert_eq!(joined.error_code, ErrorCode::NONE, "{:?}", joined.error_message);
     let status = joined.status.expect("what is missing");
     assert!(status[0].status_detail.contains(CHANGELOG), "{status:?}");
-    let changelog = broker.node.image.load().topics.by_name(CHANGELOG).expect("made").clone();
+    let changelog =
+        broker.node.cluster.image.load().topics.by_name(CHANGELOG).expect("made").clone();
     assert_eq!(changelog.partitions.len(), 2);
     let assigned = beat(&broker, &next(joined.member_epoch)).await;
     assert_eq!(assigned.status, Some(Vec::new()));
@@ -127,7 +128,7 @@ async fn a_refused_internal_topic_is_not_tried_again_at_once() {
         let detail = &status[0].status_detail;
         assert!(detail.contains(&format!("Creation failed: {CHANGELOG} (")), "{detail}");
     }
-    assert!(broker.node.image.load().topics.by_name(CHANGELOG).is_none());
+    assert!(broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_none());
 }
 
 #[tokio::test]
@@ -139,7 +140,7 @@ async fn an_application_gets_internal_topics_only_if_its_user_may_create_them() 
         records::grant(3, Operation::Describe, ResourceType::Topic, CHANGELOG),
     ];
     broker.apply(acls.map(MetadataRecord::from).into()).await;
-    let is_made = || broker.node.image.load().topics.by_name(CHANGELOG).is_some();
+    let is_made = || broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_some();
     let joined = beat(&broker, &first(TOPIC)).await;
     let status = joined.status.expect("what is missing");
     let refusal = format!("Unauthorized to CREATE on topics {CHANGELOG}.");
@@ -173,7 +174,7 @@ async fn internal_topics_count_for_the_quota_of_the_application() {
     let second = TopicInfo { name: SECOND.into(), ..TopicInfo::default() };
     topology.subtopologies[0].state_changelog_topics.push(second);
     let joined = beat(&broker, &request).await;
-    let is_made = |topic: &str| broker.node.image.load().topics.by_name(topic).is_some();
+    let is_made = |topic: &str| broker.node.cluster.image.load().topics.by_name(topic).is_some();
     assert!(is_made(CHANGELOG), "the budget was whole");
     assert!(!is_made(SECOND));
     let status = joined.status.expect("what is missing");

@@ -63,9 +63,9 @@ fn marker(kind: ControlType) -> EncodedBatch {
 }
 
 fn replica(broker: &Broker) -> Arc<Replica> {
-    let image = broker.node.image.load_full();
+    let image = broker.node.cluster.image.load_full();
     let partition = Placement::default().partition_of(GROUP, 4);
-    broker.node.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap()
+    broker.node.replicas.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap()
 }
 
 fn append(broker: &Broker, batch: EncodedBatch) {
@@ -74,7 +74,7 @@ fn append(broker: &Broker, batch: EncodedBatch) {
 
 fn append_to(broker: &Broker, replica: &Replica, batch: EncodedBatch) {
     let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-    let partitions = &broker.node.partitions;
+    let partitions = &broker.node.replicas.partitions;
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     replica.append(&[batch], source, clock, waiters).unwrap();
 }
@@ -129,7 +129,8 @@ async fn taken_over_in(
     append(&broker, offset(9));
     broker.apply(topic).await;
     let partition = replica(&broker).key.partition;
-    let kept = broker.node.partitions.named(&broker.node.image.load(), STATE, 0).unwrap();
+    let kept =
+        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
     append_to(&broker, &kept, state(partition));
     let broker = broker.killed().await;
     loaded(&broker).await;
@@ -251,7 +252,8 @@ async fn markers_are_written_once_when_their_coordinator_can_take_note() {
     broker.apply(topic_without_replicas()).await;
     broker.apply(min_in_sync("1")).await;
     listed(&broker).await;
-    let kept = broker.node.partitions.named(&broker.node.image.load(), STATE, 0).unwrap();
+    let kept =
+        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
     append_to(&broker, &kept, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
     broker.apply(min_in_sync("2")).await;
     elect_again(&broker).await;
@@ -267,9 +269,9 @@ async fn markers_are_written_once_when_their_coordinator_can_take_note() {
 
 /// Checks for hanging transactions at these times. Returns whether the transaction is still open.
 async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
-    let (image, mut suspects) = (broker.node.image.load_full(), Default::default());
+    let (image, mut suspects) = (broker.node.cluster.image.load_full(), Default::default());
     for time_ms in times_ms {
-        broker.node.transactions.end_unknown(&image, &mut suspects, *time_ms).await;
+        broker.node.coordinators.transactions.end_unknown(&image, &mut suspects, *time_ms).await;
     }
     replica(broker).log.producer(PRODUCER).unwrap().txn_first_offset.is_some()
 }

@@ -75,7 +75,7 @@ impl Cluster {
         let peers = Peers::new(Arc::new(TcpDialer), "test".into());
         let cluster = Self { quorum, nodes, peers, _dirs: dirs };
         for id in 0..NODES {
-            cluster.node(id).broker_epoch.send_replace(records::epoch_of(id));
+            cluster.node(id).cluster.broker_epoch.send_replace(records::epoch_of(id));
         }
         cluster
     }
@@ -89,7 +89,7 @@ impl Cluster {
     }
 
     pub(super) fn replica(&self, id: i32) -> Arc<Replica> {
-        self.node(id).partitions.get(&KEY).unwrap()
+        self.node(id).replicas.partitions.get(&KEY).unwrap()
     }
 
     /// The broker neither fetches nor asks the controller any more, as one that is suspended.

@@ -21,11 +21,11 @@ const COMPACTED: [(&str, &str); 3] = [
 
 fn start_cleaner(cluster: &Cluster, id: i32) {
     let node = cluster.node(id);
-    let live = LiveConfig::new(Arc::clone(&node.properties));
+    let live = LiveConfig::new(Arc::clone(&node.cluster.properties));
     let settings =
         CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(&live) };
-    node.partitions.cleaner.set(settings, node.clock.monotonic_ms());
-    tokio::spawn(clean_logs(Arc::clone(&node.partitions)));
+    node.replicas.partitions.cleaner.set(settings, node.clock.monotonic_ms());
+    tokio::spawn(clean_logs(Arc::clone(&node.replicas.partitions)));
 }
 
 fn record(options: BatchOptions, key: &[u8], value: Option<&[u8]>) -> EncodedBatch {
@@ -53,7 +53,9 @@ async fn append(cluster: &Cluster, replicas: &[i32], batch: EncodedBatch) -> i64
     let (node, leader) = (cluster.node(0), cluster.replica(0));
     let offset = leader.log.end_offset();
     let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-    leader.append(&[batch], source, node.clock.as_ref(), &node.partitions.waiters).unwrap();
+    leader
+        .append(&[batch], source, node.clock.as_ref(), &node.replicas.partitions.waiters)
+        .unwrap();
     let is_committed = |id: &i32| cluster.replica(*id).high_watermark() > offset;
     cluster.until("committed", |_| replicas.iter().all(is_committed)).await;
     offset
@@ -113,7 +115,9 @@ async fn tombstones_and_markers_stay_until_an_absent_replica_has_applied_them() 
     let listed = cluster.replica(2).log.aborted_transactions(0, end).unwrap();
     assert_eq!(listed.iter().map(|txn| txn.first_offset).collect::<Vec<_>>(), [aborted]);
     let leader = cluster.node(0);
-    cluster.until("idle", |_| leader.sessions.lock().unwrap().idle_partitions() >= 2).await;
+    cluster
+        .until("idle", |_| leader.replicas.sessions.lock().unwrap().idle_partitions() >= 2)
+        .await;
     compact(&cluster, &[2]).await;
     for id in all {
         let is_gone = |offset| !has_record(&cluster, id, offset);

@@ -47,7 +47,7 @@ async fn a_stopped_follower_is_not_waited_for_until_its_lag_is_too_long() {
     assert_eq!(answer.error_code, ErrorCode::NONE);
     cluster.until_isr(&[0, 1]).await;
     cluster.suspend(1).await;
-    let silence_ms = cluster.node(0).replication.silence_max_ms().unsigned_abs();
+    let silence_ms = cluster.node(0).replicas.replication.silence_max_ms().unsigned_abs();
     let longer = Duration::from_millis(silence_ms * 3 / 2);
     let alone = tokio::time::timeout(longer, cluster.produce(0, -1, batch(b"alone")));
     assert!(alone.await.is_err(), "one replica of the two that are needed");
@@ -93,16 +93,16 @@ async fn the_bytes_of_a_reassignment_are_counted_on_either_side() {
     cluster.publish(&[adding.into()]).await;
     cluster.produce(0, -1, batch(&[7; 5000])).await;
     let old = cluster.node(1);
-    assert_eq!(old.metrics.replicas.reassigned_in.get(), 0, "its replica is not new");
+    assert_eq!(old.monitoring.metrics.replicas.reassigned_in.get(), 0, "its replica is not new");
     cluster.resume(2);
     cluster
         .until("the new replica has it", |cluster| {
-            cluster.node(2).metrics.replicas.reassigned_in.get() > 5000
+            cluster.node(2).monitoring.metrics.replicas.reassigned_in.get() > 5000
         })
         .await;
     let leader = cluster.node(0);
-    let sent = leader.metrics.replicas.reassigned_out.get();
-    assert!(sent > 5000 && sent < leader.metrics.replicas.bytes_out.get(), "{sent}");
+    let sent = leader.monitoring.metrics.replicas.reassigned_out.get();
+    assert!(sent > 5000 && sent < leader.monitoring.metrics.replicas.bytes_out.get(), "{sent}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -160,14 +160,14 @@ async fn catching_up_is_throttled_on_either_side() {
         }
         let limits = if leads { (RATE, i64::MAX) } else { (i64::MAX, RATE) };
         let throttled = cluster.node(if leads { 0 } else { 2 });
-        throttled.throttles.set_rates(limits.0, limits.1);
+        throttled.replicas.throttles.set_rates(limits.0, limits.1);
         let start = Instant::now();
         cluster.resume(2);
         cluster.until_isr(&[0, 1, 2]).await;
         // 100 KB, of which those of the first second come at once.
         assert!(start.elapsed() > Duration::from_secs(1), "{config}: {:?}", start.elapsed());
         // In sync, nothing is throttled.
-        throttled.throttles.set_rates(1, 1);
+        throttled.replicas.throttles.set_rates(1, 1);
         let answer = cluster.produce(0, -1, batch(&[7; 5000])).await;
         assert_eq!(answer.error_code, ErrorCode::NONE);
     }
@@ -186,7 +186,7 @@ async fn a_changed_follower_throttle_releases_the_partitions_that_it_holds() {
         }
         cluster.until("committed", |cluster| cluster.replica(0).high_watermark() == 3).await;
         // The first batch alone takes the allowance of more than an hour.
-        let throttles = &cluster.node(2).throttles;
+        let throttles = &cluster.node(2).replicas.throttles;
         throttles.set_rates(i64::MAX, 1);
         cluster.resume(2);
         cluster.until("held", |_| throttles.follower_wait_ms() > 3_600_000).await;
@@ -261,7 +261,7 @@ async fn a_throttled_follower_that_arrives_holds_up_nobody() {
     cluster.elect(0, &[0, 1]).await;
     cluster.produce(0, -1, batch(&[7; 5000])).await;
     // What is missing comes in one piece, and takes more than a minute's allowance.
-    cluster.node(2).throttles.set_rates(i64::MAX, 50);
+    cluster.node(2).replicas.throttles.set_rates(i64::MAX, 50);
     let start = Instant::now();
     cluster.resume(2);
     cluster.until_isr(&[0, 1, 2]).await;
@@ -276,7 +276,7 @@ async fn the_number_of_fetchers_changes_while_they_fetch() {
     for n in 0..60_u8 {
         for id in [1, 2] {
             let node = cluster.node(id);
-            node.fetchers.resize(&node.partitions, usize::from(n % 7) + 1);
+            node.replicas.fetchers.resize(&node.replicas.partitions, usize::from(n % 7) + 1);
         }
         // Not waited for: the next change meets its fetch.
         let acks = if n % 5 == 0 { -1 } else { 1 };
@@ -285,7 +285,7 @@ async fn the_number_of_fetchers_changes_while_they_fetch() {
     }
     cluster.until_same(60).await;
     for id in [1, 2] {
-        let fetchers = &cluster.node(id).fetchers;
+        let fetchers = &cluster.node(id).replicas.fetchers;
         assert_eq!((fetchers.in_use(), fetchers.failed()), (1, 0));
     }
     assert_eq!(cluster.partition().await.isr, [0, 1, 2]);

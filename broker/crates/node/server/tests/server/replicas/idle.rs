@@ -56,8 +56,9 @@ impl<'a> Reader<'a> {
         // The fetches of the followers wait there, too.
         let others = if broker == 0 && is_consumer { 2 } else { 0 };
         let change = async {
-            let waits =
-                |cluster: &Cluster| cluster.node(broker).partitions.waiters.len().0 > others;
+            let waits = |cluster: &Cluster| {
+                cluster.node(broker).replicas.partitions.waiters.len().0 > others
+            };
             cluster.until("the fetch waits", waits).await;
             change.await;
         };
@@ -66,7 +67,7 @@ impl<'a> Reader<'a> {
 }
 
 fn idle_partitions(cluster: &Cluster, broker: i32) -> usize {
-    cluster.node(broker).sessions.lock().unwrap().idle_partitions()
+    cluster.node(broker).replicas.sessions.lock().unwrap().idle_partitions()
 }
 
 async fn until_followers_are_idle(cluster: &Cluster) {
@@ -167,7 +168,7 @@ async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
     let cluster = idle_cluster().await;
     cluster.suspend(2).await;
     let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
-    let silence_ms = cluster.node(0).replication.silence_max_ms().unsigned_abs();
+    let silence_ms = cluster.node(0).replicas.replication.silence_max_ms().unsigned_abs();
     tokio::time::sleep(Duration::from_millis(silence_ms)).await;
     let begun = Instant::now();
     follower.fetch(0).await;
@@ -182,7 +183,9 @@ async fn a_follower_stops_fetching_an_idle_partition_when_its_directory_fails() 
     let cluster = Cluster::start_with(&[], HASTY).await;
     cluster.produce(0, -1, batch(b"first")).await;
     cluster.until("it is idle", |cluster| idle_partitions(cluster, 0) == 2).await;
-    assert_eq!(cluster.node(2).fetchers.in_use(), 1);
+    assert_eq!(cluster.node(2).replicas.fetchers.in_use(), 1);
     cluster.replica(2).dir().take_offline(&std::io::Error::other("injected"));
-    cluster.until("it stops fetching", |cluster| cluster.node(2).fetchers.in_use() == 0).await;
+    cluster
+        .until("it stops fetching", |cluster| cluster.node(2).replicas.fetchers.in_use() == 0)
+        .await;
 }

@@ -64,20 +64,20 @@ fn record(base_sequence: i32) -> EncodedBatch {
 }
 
 fn append(cluster: &Cluster, broker: i32, key: &PartitionKey, batch: EncodedBatch) {
-    let partitions = &cluster.node(broker).partitions;
+    let partitions = &cluster.node(broker).replicas.partitions;
     let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     partitions.get(key).unwrap().append(&[batch], source, clock, waiters).unwrap();
 }
 
 fn end_of_state(cluster: &Cluster) -> i64 {
-    cluster.node(COORDINATOR).partitions.get(&STATE).unwrap().log.end_offset()
+    cluster.node(COORDINATOR).replicas.partitions.get(&STATE).unwrap().log.end_offset()
 }
 
 fn is_ready(cluster: &Cluster) -> bool {
     let node = cluster.node(COORDINATOR);
-    let image = node.image.load();
-    node.transactions.list(&image, &ListTransactionsRequest::default()).is_ok()
+    let image = node.cluster.image.load();
+    node.coordinators.transactions.list(&image, &ListTransactionsRequest::default()).is_ok()
 }
 
 /// Elects the coordinator, or nobody.

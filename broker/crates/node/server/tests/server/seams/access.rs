@@ -354,7 +354,8 @@ fn codes(response: &str) -> (BTreeSet<String>, BTreeSet<String>) {
 #[tokio::test]
 async fn every_api_refuses_as_apache_kafka_does() {
     let authorizer = Arc::new(DenyAll::default());
-    let broker = Broker::start(|node| node.authorizer = Arc::clone(&authorizer) as _).await;
+    let broker =
+        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     let mut asked = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {

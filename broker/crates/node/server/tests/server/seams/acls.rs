@@ -52,7 +52,8 @@ fn grant(
 async fn an_api_is_open_to_those_whose_acls_have_the_rights_of_apache_kafka() {
     let rules = AccessRules::new(SuperUsers::default(), false);
     let authorizer = Arc::new(StandardAuthorizer::new(rules));
-    let broker = Broker::start(|node| node.authorizer = Arc::clone(&authorizer) as _).await;
+    let broker =
+        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {
             let (key, version) = (route.key(), route.versions().max);
@@ -80,7 +81,8 @@ async fn a_consumer_of_an_idle_partition_learns_that_it_may_read_no_longer() {
     let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
     let granted = records::grant(1, Operation::Read, ResourceType::Topic, TOPIC);
     let revoked = RemoveAccessControlEntryRecord { id: granted.id };
-    let with_acls = |node: &mut barnabas_server::Node| node.authorizer = Arc::new(authorizer);
+    let with_acls =
+        |node: &mut barnabas_server::Node| node.security.authorizer = Arc::new(authorizer);
     let broker = Broker::start_with(vec![granted.into()], with_acls).await;
     let partitions = vec![FetchPartition::default()];
     let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
@@ -95,7 +97,7 @@ async fn a_consumer_of_an_idle_partition_learns_that_it_may_read_no_longer() {
     for _ in 0..4 {
         fetch().await;
     }
-    assert_eq!(broker.node().sessions.lock().unwrap().idle_partitions(), 1);
+    assert_eq!(broker.node().replicas.sessions.lock().unwrap().idle_partitions(), 1);
     broker.commit(&[revoked.into()]).await;
     let refused = fetch().await;
     assert_eq!(refused[0].partitions[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);

@@ -58,7 +58,7 @@ impl Authorizer for Grants {
 
 async fn start() -> (Broker, Arc<Grants>) {
     let grants = Arc::new(Grants::default());
-    let broker = Broker::start(|node| node.authorizer = Arc::clone(&grants) as _).await;
+    let broker = Broker::start(|node| node.security.authorizer = Arc::clone(&grants) as _).await;
     (broker, grants)
 }
 
@@ -170,7 +170,7 @@ async fn whoever_shows_a_token_gets_no_other_ones() {
 
 #[tokio::test]
 async fn without_a_key_there_is_nothing_to_see() {
-    let broker = Broker::start(|node| node.tokens = DelegationTokens::default()).await;
+    let broker = Broker::start(|node| node.security.tokens = DelegationTokens::default()).await;
     let question = DescribeDelegationTokenRequest { owners: None };
     let answer = ask(&broker, &Principal::user("ann"), 3, &question).await;
     assert_eq!(answer.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);

@@ -46,7 +46,7 @@ async fn controller() -> Broker {
         grant(2, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction),
         records::broker(1, "127.0.0.1", 9092).into(),
     ];
-    Broker::start_with(metadata, |node| node.authorizer = nobody()).await
+    Broker::start_with(metadata, |node| node.security.authorizer = nobody()).await
 }
 
 fn grant(
@@ -76,14 +76,14 @@ fn nobody() -> Arc<StandardAuthorizer> {
 /// A broker without any ACLs, whose controller that is.
 fn broker(controller: &Broker, loses_first: bool) -> Arc<Node> {
     let mut node = Node::new(parts());
-    node.authorizer = nobody();
+    node.security.authorizer = nobody();
     let node = Arc::new(node);
     let way = Way {
         controller: Arc::clone(controller.node()),
-        image: Arc::clone(&node.image),
+        image: Arc::clone(&node.cluster.image),
         loses_next: AtomicBool::new(loses_first),
     };
-    node.controller.set(Arc::new(way)).expect("the first one");
+    node.cluster.controller.set(Arc::new(way)).expect("the first one");
     node
 }
 
@@ -114,7 +114,7 @@ impl ControllerLink for Way {
             if self.loses_next.swap(false, Ordering::Relaxed) {
                 return Delivery::Unknown;
             }
-            self.image.store(self.controller.image.load_full());
+            self.image.store(self.controller.cluster.image.load_full());
             Delivery::Answered(answer.response_data.expect("a response"))
         })
     }
@@ -189,9 +189,9 @@ async fn the_rights_of_its_user_count_for_a_forwarded_request() {
     assert_eq!(create(&broker, "ann", HOME, "other").await, refused);
     // The node that forwards it may do more than its clients.
     assert_eq!(create(&broker, "broker", HOME, "new").await, refused);
-    assert!(controller.node().image.load().topics.by_name("new").is_none());
+    assert!(controller.node().cluster.image.load().topics.by_name("new").is_none());
     assert_eq!(create(&broker, "ann", HOME, "new").await, ErrorCode::NONE);
-    assert!(controller.node().image.load().topics.by_name("new").is_some());
+    assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
     let audited = log.lines("barnabas_server::audit");
     let has_all = |line: &String, parts: &[&str]| parts.iter().all(|part| line.contains(part));
     let refusal = ["refused", "User:bob", "10.0.0.9", "app", "CreateTopics"];
@@ -211,7 +211,7 @@ async fn a_forwarded_request_whose_answer_was_lost_has_succeeded() {
 #[tokio::test]
 async fn a_forwarded_request_is_charged_for_its_own_time_only() {
     let charges = Arc::new(Charges::default());
-    let controller = Broker::start(|node| node.quotas = Arc::clone(&charges) as _).await;
+    let controller = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
     // The work for other users of the node.
     connection.busy.measure(|| std::thread::sleep(Duration::from_millis(100)));
@@ -280,9 +280,9 @@ async fn an_envelope_is_refused_as_by_apache_kafka() {
     let mut unknown = request.to_vec();
     unknown[..4].copy_from_slice(&[0, 19, 0, 99]);
     assert_eq!(send("broker", envelope(unknown.into())).await, ErrorCode::UNSUPPORTED_VERSION);
-    assert!(controller.node().image.load().topics.by_name("new").is_none());
+    assert!(controller.node().cluster.image.load().topics.by_name("new").is_none());
     assert_eq!(send("broker", good).await, ErrorCode::NONE);
-    assert!(controller.node().image.load().topics.by_name("new").is_some());
+    assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
 }
 
 /// Who may forward requests may not do what their users may.
@@ -298,7 +298,9 @@ async fn a_node_has_no_rights_but_its_own() {
 
 #[tokio::test]
 async fn a_controller_that_has_no_acls_yet_refuses_nobody() {
-    let node = Arc::new(Node { authorizer: nobody(), ..Node::new(parts()) });
+    let mut node = Node::new(parts());
+    node.security.authorizer = nobody();
+    let node = Arc::new(node);
     let envelope = EnvelopeRequest::default();
     let broker = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
     assert_eq!(ask(&node, broker, 0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);

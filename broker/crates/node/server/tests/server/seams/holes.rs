@@ -69,7 +69,8 @@ async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Respo
 async fn a_client_that_may_read_is_no_follower() {
     let read = entry(1, (Operation::Read, ResourceType::Topic), ALLOW);
     let broker =
-        Broker::start_with(vec![read.into()], |node| node.authorizer = authorizer(&[])).await;
+        Broker::start_with(vec![read.into()], |node| node.security.authorizer = authorizer(&[]))
+            .await;
     for version in [12, 17] {
         for (replica, expected) in
             [(-1, ErrorCode::NONE), (2, ErrorCode::TOPIC_AUTHORIZATION_FAILED)]
@@ -96,7 +97,8 @@ async fn a_transactional_id_needs_a_right_of_its_own() {
     let idempotent = entry(1, (Operation::IdempotentWrite, ResourceType::Cluster), ALLOW);
     let write = entry(2, (Operation::Write, ResourceType::Topic), ALLOW);
     let metadata = vec![idempotent.into(), write.into()];
-    let broker = Broker::start_with(metadata, |node| node.authorizer = authorizer(&[])).await;
+    let broker =
+        Broker::start_with(metadata, |node| node.security.authorizer = authorizer(&[])).await;
     let request = InitProducerIdRequest {
         transactional_id: Some("payments".to_owned()),
         transaction_timeout_ms: 1000,

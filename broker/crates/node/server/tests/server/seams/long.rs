@@ -54,7 +54,8 @@ async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Respo
 #[tokio::test]
 async fn who_may_nothing_has_no_partition_looked_at() {
     let authorizer = Arc::new(Counting::default());
-    let broker = Broker::start(|node| node.authorizer = Arc::clone(&authorizer) as _).await;
+    let broker =
+        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     let refused = vec![ErrorCode::TOPIC_AUTHORIZATION_FAILED; MANY as usize];
 
     let partitions = (0..MANY).map(|index| DeleteRecordsPartition {

@@ -28,7 +28,7 @@ impl Quotas for ThrottleAll {
 
 #[tokio::test]
 async fn every_response_contains_the_throttle_time() {
-    let broker = Broker::start(|node| node.quotas = Arc::new(ThrottleAll)).await;
+    let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     let mut throttled = 0;
     macro_rules! visit {
         ($($request:ident)*) => {$(
@@ -75,7 +75,7 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
 async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
     const WORK: Duration = Duration::from_millis(1);
     let charges = Arc::new(Charges::default());
-    let broker = Broker::start(|node| node.quotas = Arc::clone(&charges) as _).await;
+    let broker = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
     let busy = connection.busy.clone();
     let session = api::service(broker.node()).connect(connection);
@@ -123,7 +123,7 @@ fn fetch_as(replica_id: i32) -> Frame {
 
 #[tokio::test]
 async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
-    let broker = Broker::start(|node| node.quotas = Arc::new(ThrottleAll)).await;
+    let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     for (key, version) in OF_BROKERS {
         assert!(!is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
     }
@@ -139,9 +139,9 @@ async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
 #[tokio::test]
 async fn a_client_without_cluster_action_cannot_pose_as_a_broker() {
     let broker = Broker::start(|node| {
-        node.quotas = Arc::new(ThrottleAll);
+        node.security.quotas = Arc::new(ThrottleAll);
         let rules = AccessRules::new(SuperUsers::default(), false);
-        node.authorizer = Arc::new(StandardAuthorizer::new(rules));
+        node.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
     })
     .await;
     for (key, version) in OF_BROKERS {

@@ -117,10 +117,10 @@ impl Scene {
         let charges = Arc::new(Charges::default());
         let users = ScramMechanism::ALL.map(credential).to_vec();
         let broker = Broker::start_with(users, |node| {
-            node.sasl = config.sasl;
+            node.security.sasl = config.sasl;
             node.clock = Arc::clone(&clock) as _;
-            node.authorizer = Arc::clone(&witness) as _;
-            node.quotas = Arc::clone(&charges) as _;
+            node.security.authorizer = Arc::clone(&witness) as _;
+            node.security.quotas = Arc::clone(&charges) as _;
         });
         Self { broker: broker.await, clock, witness, charges }
     }
@@ -132,7 +132,7 @@ impl Scene {
     /// Asserts how many logins have failed, as the metrics say.
     fn assert_failures(&self, count: u32) {
         let name = "kafka_server_socket_server_metrics_failed_authentication_total";
-        let shown = self.broker.node().metrics.render();
+        let shown = self.broker.node().monitoring.metrics.render();
         let counted: Vec<_> = shown.lines().filter(|line| line.starts_with(name)).collect();
         assert_eq!(counted, [format!("{name}{{listener=\"CLIENTS\"}} {count}")]);
     }

@@ -106,7 +106,7 @@ async fn a_client_sends_what_it_is_asked_for_and_no_more() {
     let last = PushTelemetryRequest { terminating: true, ..next };
     assert_eq!(client.ask(&last).await.error_code, ErrorCode::NONE);
     assert_eq!(client.ask(&last).await.error_code, ErrorCode::INVALID_REQUEST);
-    let shown = broker.node().metrics.render();
+    let shown = broker.node().monitoring.metrics.render();
     assert!(shown.contains("kafka_server_client_metrics_throttle_count 1"), "{shown}");
 }
 
@@ -117,12 +117,12 @@ async fn the_metrics_of_a_client_reach_the_collector() {
     let url = Url::parse(&format!("http://{address}/v1/metrics")).expect("well formed");
     let settings = CollectorSettings { url, tls: None };
     let broker = Broker::start_with(subscription(), |node| {
-        let metrics = node.metrics.telemetry.clone();
+        let metrics = node.monitoring.metrics.telemetry.clone();
         let collector = Collector::new(settings, Arc::new(TcpDialer), Vec::new(), metrics);
-        node.telemetry.collector = Some(Arc::new(collector.expect("no TLS")));
+        node.monitoring.telemetry.collector = Some(Arc::new(collector.expect("no TLS")));
     })
     .await;
-    let collector = broker.node().telemetry.collector.clone().expect("it was set");
+    let collector = broker.node().monitoring.telemetry.collector.clone().expect("it was set");
     let running = tokio::spawn(collector.run());
     let client = Client::connect(&broker).await;
     assert!(client.is_offered_telemetry().await);

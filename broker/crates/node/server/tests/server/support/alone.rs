@@ -54,7 +54,7 @@ impl Alone {
             heartbeat_interval: NEVER,
             registration_timeout: PATIENCE,
             controlled_shutdown: true,
-            health: Arc::clone(&node.health),
+            health: Arc::clone(&node.monitoring.health),
         };
         let thread = barnabas_metadata_log::start(metadata).unwrap();
         let joining = lifecycle::start(Arc::clone(&node), thread, options).await.unwrap();
@@ -84,19 +84,19 @@ impl Alone {
             ..CreatableTopic::default()
         }];
         let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
-        self.node.controller.ask(request).await.unwrap().topics[0].error_code
+        self.node.cluster.controller.ask(request).await.unwrap().topics[0].error_code
     }
 
     pub(crate) async fn delete(&self, name: &str) {
         let topics = vec![DeleteTopicState { name: Some(name.into()), topic_id: Uuid::ZERO }];
         let request = DeleteTopicsRequest { topics, ..DeleteTopicsRequest::default() };
-        self.node.controller.ask(request).await.unwrap();
+        self.node.cluster.controller.ask(request).await.unwrap();
     }
 
     /// Waits until it is so.
     pub(crate) async fn until(&self, is_so: impl Fn(&Image) -> bool) {
         let waited = async {
-            while !is_so(&self.node.image.load()) {
+            while !is_so(&self.node.cluster.image.load()) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
@@ -108,7 +108,7 @@ impl Alone {
         self.lifecycle.leave().await;
         let epoch = self.lifecycle.broker_epoch();
         self.lifecycle.stop().await;
-        self.node.partitions.close(epoch).await.unwrap();
+        self.node.replicas.partitions.close(epoch).await.unwrap();
         // They hold the log directories, which the next start locks.
         self.chores.shutdown().await;
     }

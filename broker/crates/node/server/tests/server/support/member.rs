@@ -43,15 +43,20 @@ impl Member {
 /// What a broker does by itself, replication apart.
 pub(super) fn chores(node: &Arc<Node>) -> JoinSet<()> {
     let mut chores = JoinSet::new();
-    for dir in node.partitions.dirs() {
-        chores.spawn(maintain(Arc::clone(&node.partitions), Arc::clone(dir), Intervals::default()));
+    for dir in node.replicas.partitions.dirs() {
+        chores.spawn(maintain(
+            Arc::clone(&node.replicas.partitions),
+            Arc::clone(dir),
+            Intervals::default(),
+        ));
     }
-    let waiters = Arc::clone(&node.partitions.waiters);
+    let waiters = Arc::clone(&node.replicas.partitions.waiters);
     chores.spawn(expire_waiters(waiters, Arc::clone(&node.clock)));
-    chores.spawn(Arc::clone(&node.groups).run_timers());
-    let (transactions, image) = (Arc::clone(&node.transactions), Arc::clone(&node.image));
+    chores.spawn(Arc::clone(&node.coordinators.groups).run_timers());
+    let (transactions, image) =
+        (Arc::clone(&node.coordinators.transactions), Arc::clone(&node.cluster.image));
     chores.spawn(transactions.run(move || image.load_full()));
-    chores.spawn(Arc::clone(&node.share_states).run());
-    chores.spawn(Arc::clone(&node.share_partitions).run());
+    chores.spawn(Arc::clone(&node.coordinators.share_states).run());
+    chores.spawn(Arc::clone(&node.coordinators.share_partitions).run());
     chores
 }

@@ -59,7 +59,7 @@ impl Quorum {
     }
 
     fn add(self: &Arc<Self>, node: &Arc<Node>) {
-        node.controller.set(Arc::new(Link(Arc::downgrade(self)))).unwrap();
+        node.cluster.controller.set(Arc::new(Link(Arc::downgrade(self)))).unwrap();
         self.nodes.lock().unwrap().push(Arc::clone(node));
     }
 

@@ -1,7 +1,6 @@
 //! Topics that come to be because somebody asked for them (`AutoTopicCreationManager`).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_controller::validate_topic_name;
@@ -14,7 +13,7 @@ use barnabas_wire::api::metadata::MetadataRequestTopic;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
-use crate::node::Node;
+use crate::node::{ClusterState, Coordinators};
 
 /// Topics made for one request; the client asks for the others again.
 const MAX_CREATED: usize = 100;
@@ -24,60 +23,64 @@ const DEFAULT: i16 = -1;
 /// Makes the topics that are wanted and missing, as far as the configuration and the principal's
 /// rights go. Afterwards they are in the image, unless the controller refused.
 pub(super) async fn create_missing(
-    node: &Arc<Node>,
+    cluster: &ClusterState,
+    coordinators: &Coordinators,
     ctx: &RequestContext,
     image: &Image,
     wanted: &[MetadataRequestTopic],
 ) {
-    if !is_enabled(node) {
+    if !is_enabled(cluster) {
         return;
     }
     let missing: BTreeSet<&str> = wanted
         .iter()
         .filter_map(|topic| topic.name.as_deref())
         .filter(|name| image.topics.by_name(name).is_none())
-        .filter(|name| may_create(node, ctx, name))
+        .filter(|name| may_create(ctx, name))
         .take(MAX_CREATED)
         .collect();
     if missing.is_empty() {
         return;
     }
-    let own = missing.contains(OFFSETS_TOPIC).then(|| node.groups.topic());
+    let own = missing.contains(OFFSETS_TOPIC).then(|| coordinators.groups.topic());
     let theirs = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
     let mut topics: Vec<_> =
-        missing.iter().copied().filter(theirs).map(|name| creatable(node, name)).collect();
+        missing.iter().copied().filter(theirs).map(|name| creatable(cluster, name)).collect();
     // A topic over the quota is answered as unknown, and the client asks again.
-    let mut mutations = Mutations::new(node, ctx, 0);
+    let mut mutations = Mutations::new(ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
         mutations.charge(&topic.name, partitions).is_ok()
     });
     topics.extend(own);
-    let refund = mutations.refund(Arc::clone(node));
-    node.creations.create(&node.controller, topics, Duration::ZERO, ctx.received_ms, refund).await;
+    let refund = mutations.refund();
+    cluster
+        .creations
+        .create(&cluster.controller, topics, Duration::ZERO, ctx.received_ms, refund)
+        .await;
 }
 
 /// Whether a topic that is missing, and that the client may see, would have been made for somebody
 /// else.
-pub(super) fn is_forbidden(node: &Node, ctx: &RequestContext, name: &str) -> bool {
-    is_enabled(node)
-        && !ctx.shows(node, Operation::Create, Resource::Cluster)
-        && !ctx.allows(node, Operation::Create, Resource::Topic(name))
+pub(super) fn is_forbidden(cluster: &ClusterState, ctx: &RequestContext, name: &str) -> bool {
+    is_enabled(cluster)
+        && !ctx.shows(Operation::Create, Resource::Cluster)
+        && !ctx.allows(Operation::Create, Resource::Topic(name))
 }
 
-fn is_enabled(node: &Node) -> bool {
-    node.bounds.auto_create_topics
+fn is_enabled(cluster: &ClusterState) -> bool {
+    cluster.bounds.auto_create_topics
 }
 
-fn may_create(node: &Node, ctx: &RequestContext, topic: &str) -> bool {
-    ctx.shows(node, Operation::Describe, Resource::Topic(topic))
-        && (ctx.shows(node, Operation::Create, Resource::Cluster)
-            || ctx.shows(node, Operation::Create, Resource::Topic(topic)))
+fn may_create(ctx: &RequestContext, topic: &str) -> bool {
+    ctx.shows(Operation::Describe, Resource::Topic(topic))
+        && (ctx.shows(Operation::Create, Resource::Cluster)
+            || ctx.shows(Operation::Create, Resource::Topic(topic)))
 }
 
 /// As this broker's file says, and where that says nothing, as the controller's does.
-fn creatable(node: &Node, name: &str) -> CreatableTopic {
-    let own = |config: &str| node.properties.get(config);
+fn creatable(cluster: &ClusterState, name: &str) -> CreatableTopic {
+    let own = |config: &str| cluster.properties.get(config);
     let partitions = own("num.partitions").and_then(|count| count.parse().ok());
     let replicas = own("default.replication.factor").and_then(|count| count.parse().ok());
     CreatableTopic {

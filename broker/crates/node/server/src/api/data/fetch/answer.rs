@@ -18,7 +18,7 @@ use super::room::INLINE_TOTAL_MAX;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
 use crate::fetch_sessions::{Plan, TopicRef};
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Ranges up to this size are read and sent with the rest of the response; larger ones are sent
 /// from the file. One vectored write is cheaper than a write, a `sendfile` and a write until the
@@ -31,7 +31,8 @@ const LEADERS_SINCE: i16 = 16;
 
 /// Builds the response.
 pub(super) fn build(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     plan: &Plan,
     round: Vec<FetchedPartition>,
@@ -49,7 +50,7 @@ pub(super) fn build(
             responses.push(topic_response(&key.topic));
             last = Some(&key.topic);
         }
-        let data = partition_data(node, ctx, key.partition, outcome, &mut sources);
+        let data = partition_data(cluster, replicas, ctx, key.partition, outcome, &mut sources);
         if let Some(topic) = responses.last_mut() {
             topic.partitions.push(data);
         }
@@ -57,7 +58,7 @@ pub(super) fn build(
     let message = FetchResponse {
         error_code: ErrorCode::NONE,
         session_id: answer.session_id.0,
-        node_endpoints: node_endpoints(node, ctx, &responses),
+        node_endpoints: node_endpoints(cluster, ctx, &responses),
         responses,
         ..FetchResponse::default()
     };
@@ -74,7 +75,8 @@ fn topic_response(topic: &TopicRef) -> FetchableTopicResponse {
 }
 
 fn partition_data(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     partition_index: i32,
     outcome: FetchedPartition,
@@ -119,7 +121,7 @@ fn partition_data(
             partition_index,
             error_code: known_error(ctx.version, error_code),
             high_watermark: -1,
-            current_leader: current_leader(node, ctx, key, error_code),
+            current_leader: current_leader(cluster, replicas, ctx, key, error_code),
             records: Some(Records::default()),
             ..PartitionData::default()
         },
@@ -168,13 +170,14 @@ fn read(range: &FileRange) -> Result<Bytes, ErrorCode> {
 }
 
 fn current_leader(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     key: Option<PartitionKey>,
     error_code: ErrorCode,
 ) -> LeaderIdAndEpoch {
     let key = key.filter(|_| ctx.version >= LEADERS_SINCE);
-    let leader = key.and_then(|key| new_leader::of(node, &key, error_code));
+    let leader = key.and_then(|key| new_leader::of(cluster, replicas, &key, error_code));
     leader.map_or_else(LeaderIdAndEpoch::default, |(leader_id, leader_epoch)| LeaderIdAndEpoch {
         leader_id,
         leader_epoch,
@@ -182,13 +185,13 @@ fn current_leader(
 }
 
 fn node_endpoints(
-    node: &Node,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     responses: &[FetchableTopicResponse],
 ) -> Vec<NodeEndpoint> {
     let partitions = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|partition| partition.current_leader.leader_id);
-    new_leader::endpoints(node, ctx, leaders, |broker, host, port| {
+    new_leader::endpoints(cluster, ctx, leaders, |broker, host, port| {
         let (host, rack) = (host.to_owned(), broker.rack.clone());
         NodeEndpoint { node_id: broker.id, host, port, rack }
     })

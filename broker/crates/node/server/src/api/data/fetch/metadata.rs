@@ -11,7 +11,7 @@ use crate::api::RequestContext;
 use crate::api::quorum::quorum_peer::{
     TOPIC, ask, authorize, leader_endpoint, leader_id, only, replica,
 };
-use crate::node::Node;
+use crate::node::ClusterState;
 
 /// The replica's id moved into a structure of its own (KIP-903).
 const WITH_REPLICA_STATE: i16 = 15;
@@ -23,12 +23,12 @@ const WITH_ENDPOINTS: i16 = 16;
 const WITH_HIGH_WATERMARK: i16 = 18;
 
 pub(super) async fn handle(
-    node: &Node,
+    cluster: &ClusterState,
     ctx: &RequestContext,
     request: FetchRequest,
 ) -> FetchResponse {
     let refused = |error_code| FetchResponse { error_code, ..FetchResponse::default() };
-    if let Err(code) = authorize(node, ctx) {
+    if let Err(code) = authorize(ctx) {
         return refused(code);
     }
     let replica_id = if ctx.version >= WITH_REPLICA_STATE {
@@ -58,7 +58,7 @@ pub(super) async fn handle(
         max_bytes: partition.partition_max_bytes.min(request.max_bytes),
         high_watermark: (ctx.version >= WITH_HIGH_WATERMARK).then_some(partition.high_watermark),
     };
-    match ask(node, question).await {
+    match ask(cluster, question).await {
         Ok(answer) => response(ctx.version, answer),
         Err(code) => refused(code),
     }

@@ -48,7 +48,11 @@ impl<'a> Fetch<'a> {
         let follower = plan::follower(request);
         let limit = match follower {
             Some(_) => usize::MAX,
-            None => node.bounds.fetch_max_bytes.min(node.quotas.fetch_bytes_max(ctx.requester())),
+            None => node
+                .cluster
+                .bounds
+                .fetch_max_bytes
+                .min(node.security.quotas.fetch_bytes_max(ctx.requester())),
         };
         let max_bytes = (request.max_bytes.max(0) as usize).min(limit);
         // A full response is enough, whatever the client would like to have.
@@ -85,28 +89,28 @@ impl<'a> Fetch<'a> {
     pub(super) fn charge(&self, round: &[FetchedPartition]) -> Duration {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
         let usage = Usage { fetched_bytes: bytes, ..self.ctx.take_usage() };
-        let allows = || self.ctx.allows(self.node, Operation::ClusterAction, Resource::Cluster);
+        let allows = || self.ctx.allows(Operation::ClusterAction, Resource::Cluster);
         if let Some((NodeId(follower), _)) = self.follower
             && allows()
         {
             let is_reassigned = |outcome: &&FetchedPartition| {
                 let key = outcome.key.filter(|_| outcome.bytes() > 0);
-                key.is_some_and(|key| self.node.is_being_added(&key, follower))
+                key.is_some_and(|key| self.node.cluster.is_being_added(&key, follower))
             };
             let reassigned: usize =
                 round.iter().filter(is_reassigned).map(FetchedPartition::bytes).sum();
-            let replicas = &self.node.metrics.replicas;
+            let replicas = &self.node.monitoring.metrics.replicas;
             replicas.bytes_out.inc_by(bytes as u64);
             replicas.reassigned_out.inc_by(reassigned as u64);
             return Duration::ZERO;
         }
-        self.ctx.charge(self.node, usage)
+        self.ctx.charge(usage)
     }
 
     /// Finds records for the partitions in order, until the response is full. What was found
     /// `before` a wait stays, where nothing has happened since.
     pub(super) fn read(&self, plan: &Plan, before: Vec<FetchedPartition>) -> Vec<FetchedPartition> {
-        let image = self.node.image.load();
+        let image = self.node.cluster.image.load();
         let mut room = Room::new(self.max_bytes);
         let mut before = before.into_iter();
         let read = plan.partitions.iter().map(|(key, asked)| {
@@ -128,7 +132,7 @@ impl<'a> Fetch<'a> {
             let ((_, asked), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
             let offset = asked.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
-            let replica = self.node.partitions.get(&outcome.key?)?;
+            let replica = self.node.replicas.partitions.get(&outcome.key?)?;
             let watcher = (plan.watch.as_ref()?, *place);
             replica.watch(watcher, self.follower, offset, read).then_some(*place)
         };
@@ -137,7 +141,7 @@ impl<'a> Fetch<'a> {
 
     fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
         let (Some(key), Ok(read)) = (&outcome.key, &outcome.result) else { return false };
-        let Some(replica) = self.node.partitions.get(key) else { return false };
+        let Some(replica) = self.node.replicas.partitions.get(key) else { return false };
         read.range.is_none()
             && replica.inspect(|core| {
                 (core.is_leader() || !self.leader_only()) && replica.is_as_read(core, read)
@@ -195,7 +199,7 @@ impl<'a> Fetch<'a> {
         let mut counters = None;
         let mut held_back = false;
         let result = found.and_then(|found| {
-            let replica = self.node.partitions.get(&found);
+            let replica = self.node.replicas.partitions.get(&found);
             let replica = replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
             if self.follower.is_none() {
                 counters = Some(Arc::clone(&replica.counters));
@@ -204,7 +208,7 @@ impl<'a> Fetch<'a> {
                 return Ok(replica.redirected(preferred));
             }
             let throttled = self.is_throttled(&replica, asked.fetch_offset);
-            held_back = throttled && !self.node.throttles.may_send();
+            held_back = throttled && !self.node.replicas.throttles.may_send();
             let most = if held_back { 0 } else { (asked.max_bytes.max(0) as usize).min(left) };
             let wanted = Wanted {
                 offset: asked.fetch_offset,
@@ -226,7 +230,7 @@ impl<'a> Fetch<'a> {
             }
             if throttled {
                 let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
-                self.node.throttles.sent(bytes as u64);
+                self.node.replicas.throttles.sent(bytes as u64);
                 // After a wait the records would be read and counted again.
                 read.is_final |= bytes > 0;
             }
@@ -244,7 +248,7 @@ impl<'a> Fetch<'a> {
     /// appends wait for it.
     fn is_throttled(&self, replica: &Replica, fetch_offset: i64) -> bool {
         let Some((node, _)) = self.follower else { return false };
-        let me = self.node.identity.node_id;
+        let me = self.node.cluster.identity.node_id;
         replica.settings().leader_throttled.contains(replica.key.partition, me)
             && !replica.inspect(|core| core.is_awaited(node, fetch_offset))
     }
@@ -269,7 +273,7 @@ impl<'a> Fetch<'a> {
             leader_end_offset: read.end_offset,
         };
         let brokers = ImageBrokers(image);
-        let fetched = self.node.partitions.follower_fetched(replica, &fetch, &brokers);
+        let fetched = self.node.replicas.partitions.follower_fetched(replica, &fetch, &brokers);
         read.high_watermark = fetched.map_err(|error| match error {
             FollowerFetchError::UnknownReplicaWithEpoch => ErrorCode::UNKNOWN_LEADER_EPOCH,
             _ => ErrorCode::NOT_LEADER_OR_FOLLOWER,
@@ -285,7 +289,7 @@ impl<'a> Fetch<'a> {
         asked: &FetchPartition,
     ) -> Option<NodeId> {
         let asks = self.follower.is_none() && !self.rack.is_empty();
-        if !asks || !self.node.replication.rack_aware {
+        if !asks || !self.node.replicas.replication.rack_aware {
             return None;
         }
         let listener = &self.ctx.connection.listener;
@@ -310,9 +314,9 @@ impl<'a> Fetch<'a> {
             (None, TopicRef::Id(_)) => return Err(unknown),
         };
         let allowed = if self.follower.is_some() {
-            self.ctx.allows(self.node, Operation::ClusterAction, Resource::Cluster)
+            self.ctx.allows(Operation::ClusterAction, Resource::Cluster)
         } else {
-            self.ctx.allows(self.node, Operation::Read, Resource::Topic(name))
+            self.ctx.allows(Operation::Read, Resource::Topic(name))
         };
         if !allowed {
             return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use super::{Appends, PendingResponse, failed, refused};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::Node;
+use crate::node::{Coordinators, Node};
 
 /// Whose transaction the records of a request are part of.
 #[derive(Debug)]
@@ -41,7 +41,6 @@ impl Transaction {
     /// That of a request, if its records are part of one. Who sends them needs the right to the
     /// transactional id (CVE-2018-17196).
     pub(super) fn of(
-        node: &Node,
         ctx: &RequestContext,
         request: &ProduceRequest,
     ) -> Result<Option<Self>, ErrorCode> {
@@ -50,7 +49,7 @@ impl Transaction {
         let mut producers = records.filter_map(transactional);
         let Some(first) = producers.next() else { return Ok(None) };
         let id = request.transactional_id.as_deref();
-        let id = id.filter(|id| ctx.allows(node, Operation::Write, Resource::TransactionalId(id)));
+        let id = id.filter(|id| ctx.allows(Operation::Write, Resource::TransactionalId(id)));
         let id = id.ok_or(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)?.to_owned();
         if producers.any(|other| (other.id, other.epoch) != (first.id, first.epoch)) {
             return Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
@@ -76,7 +75,7 @@ pub(super) fn awaited(
 ) -> Option<ProducerFields> {
     round.transaction.as_ref()?;
     let batch = transactional(records)?;
-    let is_next = !round.node.turns.is_taken(&(replica.key, batch.id));
+    let is_next = !round.node.coordinators.turns.is_taken(&(replica.key, batch.id));
     (!is_next || !replica.has_transaction(batch)).then_some(batch)
 }
 
@@ -86,9 +85,9 @@ pub(super) async fn append(round: &mut Appends<'_>, answer: &mut PendingResponse
     let Some(transaction) = round.transaction.take() else { return };
     // Before the first wait: the next request of the client is looked at after that.
     let lines = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
-    let mut turn = round.node.turns.line_up(lines.collect());
+    let mut turn = round.node.coordinators.turns.line_up(lines.collect());
     turn.comes().await;
-    let guards = guards(round.node, &transaction, &deferred);
+    let guards = guards(&round.node.coordinators, &transaction, &deferred);
     let unverified = unverified(round.node, &transaction, &deferred, &guards).await;
     for (deferred, guard) in deferred.into_iter().zip(guards) {
         let Deferred { place, replica, records, .. } = deferred;
@@ -104,12 +103,12 @@ pub(super) async fn append(round: &mut Appends<'_>, answer: &mut PendingResponse
 
 /// Begins to verify the transaction in each partition that has no records of it.
 fn guards(
-    node: &Node,
+    coordinators: &Coordinators,
     transaction: &Transaction,
     deferred: &[Deferred],
 ) -> Vec<Result<Option<VerificationGuard>, Fault>> {
     let has_epoch_per_transaction = transaction.joining == Joining::Add;
-    let verifies = node.transactions.verifies(transaction.joining);
+    let verifies = coordinators.transactions.verifies(transaction.joining);
     let guard = |deferred: &Deferred| {
         if verifies {
             return deferred.replica.verify(deferred.batch, has_epoch_per_transaction);
@@ -132,7 +131,7 @@ async fn unverified(
     if asked.is_empty() {
         return BTreeMap::new();
     }
-    let image = node.image.load_full();
+    let image = node.cluster.image.load_full();
     let Transaction { id, producer, joining } = transaction;
     node.join_transaction(&image, (id.as_str(), *producer), &asked, *joining).await
 }

@@ -14,11 +14,12 @@ use barnabas_wire::api::share_fetch::{
 use super::Results;
 use crate::api::RequestContext;
 use crate::api::data::new_leader;
-use crate::node::Node;
+use crate::node::{ClusterState, ReplicaManager};
 
 /// Builds the response. Partitions with no records, error or acknowledgement are left out.
 pub(super) fn build(
-    node: &Node,
+    cluster: &ClusterState,
+    replicas: &ReplicaManager,
     ctx: &RequestContext,
     lock_ms: i32,
     mut fetched: Results,
@@ -41,8 +42,8 @@ pub(super) fn build(
         };
         let TopicPartition { topic_id, partition } = partition;
         let key = PartitionKey { topic: topic_id, partition };
-        let leader = new_leader::of(node, &key, error_code)
-            .or_else(|| new_leader::of(node, &key, acknowledge_error_code));
+        let leader = new_leader::of(cluster, replicas, &key, error_code)
+            .or_else(|| new_leader::of(cluster, replicas, &key, acknowledge_error_code));
         let (leader_id, leader_epoch) = leader.unwrap_or((-1, -1));
         let data = PartitionData {
             partition_index: partition,
@@ -62,7 +63,7 @@ pub(super) fn build(
     }
     let answered = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = answered.map(|partition| partition.current_leader.leader_id);
-    let node_endpoints = new_leader::endpoints(node, ctx, leaders, |broker, host, port| {
+    let node_endpoints = new_leader::endpoints(cluster, ctx, leaders, |broker, host, port| {
         let (host, rack) = (host.to_owned(), broker.rack.clone());
         NodeEndpoint { node_id: broker.id, host, port, rack }
     });

@@ -1,0 +1,104 @@
+//! A node's view of the cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use barnabas_client::Peers;
+use barnabas_metadata::Image;
+use barnabas_partitions::PartitionKey;
+use barnabas_runtime::Clock;
+use barnabas_runtime::network::Dialer;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_topics::CreatableTopic;
+use tokio::sync::watch;
+
+use crate::config::RequestBounds;
+use crate::controller_link::ControllerHandle;
+use crate::creation::Creations;
+use crate::producer_ids::ProducerIds;
+
+/// Who this node is.
+#[derive(Clone, Debug)]
+pub struct Identity {
+    /// `node.id`.
+    pub node_id: i32,
+    /// Id of the cluster, as in `meta.properties`.
+    pub cluster_id: Arc<str>,
+}
+
+/// This node's identity and configuration, the cluster metadata, and links to other nodes.
+#[derive(Debug)]
+pub struct ClusterState {
+    /// Who this node is.
+    pub identity: Identity,
+    /// The properties file and its overrides: what configs are when nothing dynamic is set.
+    pub properties: Arc<BTreeMap<String, String>>,
+    /// Bounds of single requests.
+    pub(crate) bounds: RequestBounds,
+    /// The metadata of the cluster, as of the last record that this broker has seen committed.
+    pub image: Arc<ArcSwap<Image>>,
+    /// The way to the active controller.
+    pub controller: ControllerHandle,
+    /// Opens connections to other brokers.
+    pub(crate) dialer: Arc<dyn Dialer>,
+    /// Opens connections to controllers.
+    pub controller_dialer: Arc<dyn Dialer>,
+    /// Connections to brokers, for what is asked of them now and then.
+    pub(crate) peers: Peers,
+    /// The epoch of this process's registration; -1 before that is in the image.
+    pub broker_epoch: watch::Sender<i64>,
+    /// The same epoch, but set as soon as the controller has responded to the registration.
+    pub registered_epoch: Arc<AtomicI64>,
+    /// Topics that clients need and that are being made.
+    pub(crate) creations: Creations,
+    /// Producer ids to give out.
+    pub(crate) producer_ids: ProducerIds,
+}
+
+impl ClusterState {
+    pub(super) fn new(
+        identity: Identity,
+        properties: Arc<BTreeMap<String, String>>,
+        dialer: Arc<dyn Dialer>,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        Self {
+            bounds: RequestBounds::new(&properties),
+            image: Arc::default(),
+            controller: ControllerHandle::default(),
+            controller_dialer: Arc::clone(&dialer),
+            peers: Peers::new(Arc::clone(&dialer), format!("broker-{}", identity.node_id)),
+            broker_epoch: watch::Sender::new(-1),
+            registered_epoch: Arc::new(AtomicI64::new(-1)),
+            creations: Creations::new(clock),
+            producer_ids: ProducerIds::default(),
+            identity,
+            properties,
+            dialer,
+        }
+    }
+
+    /// Whether a reassignment adds a replica of the partition to a broker, and has not ended.
+    pub(crate) fn is_being_added(&self, key: &PartitionKey, broker: i32) -> bool {
+        let image = self.image.load();
+        let topic = image.topics.by_id(key.topic);
+        let partition = topic.and_then(|topic| topic.partition(key.partition));
+        partition.is_some_and(|partition| partition.adding_replicas.contains(&broker))
+    }
+
+    /// Has internal topics made, which count for no quota. See [`Creations::create`].
+    pub(crate) async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) {
+        self.creations.create(&self.controller, topics, Duration::ZERO, received_ms, |_| ()).await;
+    }
+
+    /// A producer id that nobody had before.
+    ///
+    /// # Errors
+    /// See [`ProducerIds::next`].
+    pub(crate) async fn next_producer_id(&self) -> Result<i64, ErrorCode> {
+        self.producer_ids.next(self.identity.node_id, &self.image, &self.controller).await
+    }
+}

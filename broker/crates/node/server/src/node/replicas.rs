@@ -1,0 +1,41 @@
+//! A node's data plane.
+
+use std::sync::{Arc, Mutex};
+
+use barnabas_partitions::Partitions;
+use barnabas_partitions::follower::{Fetchers, ReplicaSettings, Throttles};
+use barnabas_runtime::{Clock, machine};
+
+use crate::fetch_sessions::FetchSessions;
+
+/// Local partition replicas and their replication state.
+#[derive(Debug)]
+pub struct ReplicaManager {
+    /// The partitions that this broker holds.
+    pub partitions: Arc<Partitions>,
+    /// Incremental fetch sessions.
+    pub sessions: Mutex<FetchSessions>,
+    /// Who follows whom.
+    pub fetchers: Fetchers,
+    /// The limits on replication that catches up.
+    pub throttles: Throttles,
+    /// How replication behaves.
+    pub replication: ReplicaSettings,
+}
+
+impl ReplicaManager {
+    pub(super) fn new(
+        partitions: Arc<Partitions>,
+        replication: ReplicaSettings,
+        fetch_session_slots: usize,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        Self {
+            partitions,
+            sessions: Mutex::new(FetchSessions::new(fetch_session_slots, machine::random())),
+            fetchers: Fetchers::new(&replication),
+            throttles: Throttles::new(clock),
+            replication,
+        }
+    }
+}
