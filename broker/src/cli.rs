@@ -170,7 +170,7 @@ pub(crate) struct LogArguments {
     /// `warn,barnabas_server=debug`.
     #[arg(long, global = true, env = "BARNABAS_LOG", value_name = "FILTER")]
     #[arg(default_value = "warn,barnabas_broker=info,barnabas_server::audit=info,\
-                           barnabas_server::tls=info")]
+                           barnabas_server::cluster_events=info,barnabas_server::tls=info")]
     pub(crate) log: String,
     /// How it is logged; text on a terminal, JSON otherwise.
     #[arg(long, global = true, env = "BARNABAS_LOG_FORMAT", value_name = "FORMAT")]

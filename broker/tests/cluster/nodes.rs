@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -144,7 +144,9 @@ impl Nodes {
             .args(arguments)
             .arg("--config")
             .arg(config)
-            .stderr(Stdio::null())
+            .env_remove("BARNABAS_LOG")
+            .env_remove("BARNABAS_LOG_FORMAT")
+            .stderr(fs::File::create(self.stderr_path(id)).expect("writable"))
             .spawn()
             .expect("starts");
         self.children[index(id)] = Some(child);
@@ -226,6 +228,15 @@ impl Nodes {
     /// Whether the node keeps the log of a partition, as `topic-0`.
     pub(crate) fn has_log(&self, id: i32, partition: &str) -> bool {
         self.data(id).join(partition).exists()
+    }
+
+    /// Returns everything that the node has logged since its last start.
+    pub(crate) fn stderr(&self, id: i32) -> String {
+        String::from_utf8_lossy(&fs::read(self.stderr_path(id)).expect("readable")).into_owned()
+    }
+
+    fn stderr_path(&self, id: i32) -> PathBuf {
+        self.dir.path().join(format!("{id}.stderr"))
     }
 
     fn data(&self, id: i32) -> PathBuf {

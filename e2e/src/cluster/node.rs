@@ -19,7 +19,7 @@ const STOP_MAX: Duration = Duration::from_secs(60);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// What is on by default, refused connections and new certificates.
 const LOG: &str = "warn,barnabas_broker=info,barnabas_server::audit=info,barnabas_net=info,\
-                   barnabas_server::tls=info";
+                   barnabas_server::cluster_events=info,barnabas_server::tls=info";
 const LOG_LINES_SHOWN: usize = 15;
 
 /// A node: broker, controller or both.

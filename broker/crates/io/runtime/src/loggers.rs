@@ -24,6 +24,7 @@ const PARTS: &[&str] = &[
     "barnabas_server",
     "barnabas_server::api",
     "barnabas_server::audit",
+    "barnabas_server::cluster_events",
     "barnabas_server::config",
     "barnabas_server::controller_link",
     "barnabas_server::creation",

@@ -123,7 +123,12 @@ impl MetadataLog {
     }
 
     pub(super) fn truncate(&self, end_offset: i64, now_ms: i64) -> Result<(), MetadataError> {
+        let before = self.log.end_offset();
         self.log.truncate_to(end_offset, now_ms)?;
+        let end = self.log.end_offset();
+        if end < before {
+            tracing::warn!(before, end, "truncated the metadata log to match the leader");
+        }
         Ok(())
     }
 

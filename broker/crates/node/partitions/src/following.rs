@@ -192,7 +192,7 @@ impl Replica {
         if cut? == before {
             return Ok(());
         }
-        tracing::info!(
+        tracing::warn!(
             topic = self.topic(),
             partition = self.key.partition,
             before,
@@ -213,7 +213,7 @@ impl Replica {
         core.log_start_moved(self.log.start_offset());
         drop(core);
         started?;
-        tracing::info!(
+        tracing::warn!(
             topic = self.topic(),
             partition = self.key.partition,
             before,

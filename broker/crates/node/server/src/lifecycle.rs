@@ -21,6 +21,7 @@ use barnabas_runtime::machine;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
 use tokio::sync::{oneshot, watch};
 
+use crate::cluster_events::ClusterEventLog;
 use crate::controller_link::ClusterController;
 use crate::http::{BrokerState, Health};
 use crate::node::Node;
@@ -70,6 +71,7 @@ pub enum LifecycleError {
 pub struct Lifecycle {
     node: Arc<Node>,
     link: MetadataLink,
+    events: Arc<ClusterEventLog>,
     /// Whether others may need this node to decide.
     is_controller: bool,
     applied: watch::Receiver<i64>,
@@ -117,7 +119,8 @@ pub async fn start(
     let _ = node.cluster.controller.set(Arc::new(controller));
     let MetadataThread { published, leadership, failure, .. } = thread;
     let (replace, replaced) = watch::channel(false);
-    publish::start(Arc::clone(&node), published, applied, replace);
+    let events = ClusterEventLog::start(leadership.clone());
+    publish::start(Arc::clone(&node), Arc::clone(&events), published, applied, replace);
     let is_controller = !controller_listeners.is_empty();
     if is_controller {
         let registered =
@@ -139,6 +142,7 @@ pub async fn start(
     let lifecycle = Lifecycle {
         node: Arc::clone(&node),
         link,
+        events,
         is_controller,
         applied: watcher.clone(),
         failure,
@@ -257,6 +261,7 @@ impl Lifecycle {
             tracing::info!("stops before other brokers that want to");
         }
         self.link.shut_down().await;
+        self.events.flush();
     }
 
     async fn others_left(&self) {

@@ -9,6 +9,7 @@ use barnabas_runtime::machine;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 
+use crate::cluster_events::ClusterEventLog;
 use crate::node::Node;
 
 /// Pause before partitions that could not be opened are tried again.
@@ -18,6 +19,7 @@ const REOPEN: Duration = Duration::from_secs(5);
 /// process has registered under this broker's id.
 pub(super) fn start(
     node: Arc<Node>,
+    events: Arc<ClusterEventLog>,
     mut published: mpsc::Receiver<Published>,
     applied: watch::Sender<i64>,
     replaced: watch::Sender<bool>,
@@ -33,6 +35,7 @@ pub(super) fn start(
             }
             let end_offset = image.provenance.end_offset();
             node.monitoring.health.set_fenced_in_image(is_fenced(&node, &image));
+            events.record(&node.cluster.image.load(), &image, &changes);
             node.apply(&image, &changes).await;
             applied.send_replace(end_offset);
         }
