@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use barnabas_client::{ConfiguredDialer, SaslDialer};
+use barnabas_client::{ConfiguredDialer, LoggingDialer, SaslDialer};
 use barnabas_net::{Bound, Encryption, ListenerConfig, ListenerRole, Listening, bind};
 use barnabas_oauth::own_token::OwnTokens;
 use barnabas_oauth::token_keys::TokenKeysReader;
@@ -311,9 +311,10 @@ fn node(
         return Err(StartError::NoLogDir);
     }
     let cluster_id = dirs.first().map(|dir| dir.meta.cluster_id.as_str()).unwrap_or_default();
+    let tcp = LoggingDialer::over(Arc::clone(&machine.dialer));
     // SASL is spoken inside of TLS.
     let dialer = |listener: &str, login| {
-        let dialer = SaslDialer::over(tls.dialer(listener, &machine.dialer), login);
+        let dialer = SaslDialer::over(tls.dialer(listener, &tcp), login);
         ConfiguredDialer::over(dialer, &config.file())
     };
     let mut node = Node::new(NodeParts {

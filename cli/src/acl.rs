@@ -11,7 +11,7 @@ use serde_json::json;
 use self::pattern::{ANY, OPERATIONS, Pattern, name_of};
 use crate::changes::Changes;
 use crate::cluster::Cluster;
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 
 /// `AclPermissionType`.
@@ -90,8 +90,8 @@ async fn list(cluster: &Cluster, of: Option<&str>, on: Option<&Pattern>) -> Resu
         operation: ANY,
         permission_type: ANY,
     };
-    let answer = cluster.ask_any(request).await?;
-    Refusal::unless_none("the rules", answer.error_code, answer.error_message)?;
+    let answer = cluster.admin(request).await?;
+    Rejection::check("the rules", answer.error_code, answer.error_message)?;
     let mut table = Table::new(&["principal", "permission", "operation", "resource", "host"]);
     for resource in answer.resources {
         let (kind, pattern_type) = (resource.resource_type, resource.pattern_type);
@@ -135,10 +135,10 @@ async fn create(cluster: &Cluster, rule: &Rule, deny: bool) -> Result<Report> {
         }
         return Ok(changes.report());
     }
-    let answer = cluster.ask_any(CreateAclsRequest { creations }).await?;
+    let answer = cluster.admin(CreateAclsRequest { creations }).await?;
     for (operation, result) in rule.operation.iter().zip(answer.results) {
         let title = title(rule, *operation);
-        let created = Refusal::unless_none(&title, result.error_code, result.error_message);
+        let created = Rejection::check(&title, result.error_code, result.error_message);
         changes.note(&title, created.map_err(Error::from));
     }
     Ok(changes.report())
@@ -173,8 +173,8 @@ async fn count(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usize> {
         operation,
         permission_type: ANY,
     };
-    let answer = cluster.ask_any(request).await?;
-    Refusal::unless_none("the rules", answer.error_code, answer.error_message)?;
+    let answer = cluster.admin(request).await?;
+    Rejection::check("the rules", answer.error_code, answer.error_message)?;
     Ok(answer.resources.iter().map(|resource| resource.acls.len()).sum())
 }
 
@@ -189,11 +189,10 @@ async fn delete_one(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usi
         permission_type: ANY,
     };
     let mut deleted = 0;
-    for result in cluster.ask_any(DeleteAclsRequest { filters: vec![filter] }).await?.filter_results
-    {
-        Refusal::unless_none("the rules", result.error_code, result.error_message)?;
+    for result in cluster.admin(DeleteAclsRequest { filters: vec![filter] }).await?.filter_results {
+        Rejection::check("the rules", result.error_code, result.error_message)?;
         for acl in result.matching_acls {
-            Refusal::unless_none("a rule", acl.error_code, acl.error_message)?;
+            Rejection::check("a rule", acl.error_code, acl.error_message)?;
             deleted += 1;
         }
     }

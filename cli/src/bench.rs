@@ -9,6 +9,7 @@ mod writer;
 use std::cell::RefCell;
 use std::time::Duration;
 
+use barnabas_client::cluster::Fetcher;
 use barnabas_runtime::machine;
 use clap::{Args, Subcommand, ValueEnum};
 use tokio::signal;
@@ -20,7 +21,6 @@ use self::tally::Tally;
 use self::writer::{Writer, value};
 use crate::cluster::{Cluster, Isolation, Metadata, Partition};
 use crate::connection::Reach;
-use crate::consume::Reader;
 use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::position::{Position, locate};
@@ -199,10 +199,10 @@ impl Bench<'_> {
         metadata: &Metadata,
         partitions: &[Partition],
         from: Position,
-    ) -> Result<Reader<'_>> {
+    ) -> Result<Fetcher<'_>> {
         let all = Isolation::Uncommitted;
         let places = locate(&self.reading, metadata, partitions, from, all).await?;
-        let mut reader = Reader::new(&self.reading, self.topic, metadata.clone(), all);
+        let mut reader = self.reading.fetcher(self.topic, metadata.clone(), all);
         for ((_, index), place) in places {
             reader.add(index, place.at, (from == Position::Start).then_some(place.end));
         }

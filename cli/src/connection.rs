@@ -62,7 +62,7 @@ impl Reach {
 
     /// The cluster, with connections of its own.
     pub(crate) fn cluster(&self) -> Result<Cluster> {
-        Ok(Cluster::new(Arc::clone(&self.dialer), &self.bootstrap)?.with_protocol(self.protocol))
+        Cluster::new(Arc::clone(&self.dialer), &self.bootstrap, self.protocol)
     }
 }
 

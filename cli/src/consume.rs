@@ -1,8 +1,6 @@
 //! `barnabas consume`.
 
-mod aborted;
 mod printer;
-mod reader;
 mod tail;
 mod template;
 
@@ -11,7 +9,6 @@ use std::io::{self, IsTerminal};
 use clap::Args;
 
 use self::printer::{Form, Printer};
-pub(crate) use self::reader::{Reader, Sink};
 use self::template::Template;
 use crate::cluster::{Cluster, Isolation, Partition};
 use crate::error::{Error, Result};
@@ -79,7 +76,7 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
         grep: consume.grep.clone(),
         left: consume.max,
     };
-    let mut reader = Reader::new(cluster, topic, metadata, isolation);
+    let mut reader = cluster.fetcher(topic, metadata, isolation);
     for ((_, index), place) in places {
         reader.add(index, place.at, consume.exit.then_some(place.end));
     }

@@ -1,10 +1,13 @@
 //! Why a command does not do what it was asked for, and what to do about it.
 
-use std::fmt::{self, Display, Formatter};
 use std::io;
 
+use barnabas_client::PeerError;
+pub(crate) use barnabas_client::cluster::Rejection;
+use barnabas_client::cluster::{ClientError, ConnectionError};
 use barnabas_wire::ErrorCode;
 
+use crate::advice::Cause;
 use crate::text::printable;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
@@ -31,8 +34,8 @@ pub(crate) enum Error {
     #[error("{0}")]
     Unsupported(String),
     /// The cluster does not want to.
-    #[error(transparent)]
-    Refused(#[from] Refusal),
+    #[error("{}", describe(.0))]
+    Refused(#[from] Rejection),
     /// Anything else.
     #[error("{0}")]
     Failed(String),
@@ -47,95 +50,65 @@ impl Error {
         match self {
             Self::Usage(_) => 2,
             Self::NotFound(_) | Self::Unhealthy(_) => 3,
-            Self::Refused(refusal) if refusal.is_absence() => 3,
+            Self::Refused(refusal) if refusal.is_not_found() => 3,
             _ => 1,
         }
     }
 
     /// Whether the same may succeed in a moment, as after an election.
     pub(crate) fn is_transient(&self) -> bool {
-        match self {
-            Self::Refused(Refusal { code, .. }) => {
-                // The first of these does not pass. After the others, records may be there already.
-                let lasts = [
-                    ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-                    ErrorCode::REQUEST_TIMED_OUT,
-                    ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND,
-                ];
-                code.is_retriable() && !lasts.contains(code)
+        matches!(self, Self::Refused(rejection) if rejection.is_transient())
+    }
+}
+
+impl From<ClientError> for Error {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::NoBootstrap => Self::Usage(format!("{error}: set --bootstrap")),
+            ClientError::Unreachable(error) => {
+                let mut advice = advice_for(&error, Cause::Network);
+                if matches!(error.kind, PeerError::Timeout(_)) {
+                    advice = format!("{advice} {}", advice_for(&error, Cause::Protocol));
+                }
+                Self::Unreachable { reason: error.reason(), address: error.address, advice }
             }
-            _ => false,
-        }
-    }
-}
-
-/// The refusal of a request, or of one thing in it.
-#[derive(Debug, thiserror::Error)]
-pub(crate) struct Refusal {
-    /// What was refused.
-    pub what: String,
-    /// Kafka's code.
-    pub code: ErrorCode,
-    /// The broker's words; empty if it had none.
-    pub message: String,
-}
-
-impl Refusal {
-    /// `Ok` for [`ErrorCode::NONE`].
-    pub(crate) fn unless_none(
-        what: impl Display,
-        code: ErrorCode,
-        message: Option<String>,
-    ) -> std::result::Result<(), Self> {
-        if code.is_none() {
-            return Ok(());
-        }
-        Err(Self { what: what.to_string(), code, message: message.unwrap_or_default() })
-    }
-
-    /// What the leader of a partition refuses. It may hear of a new partition later than the broker
-    /// that has named it: that passes.
-    pub(crate) fn by_leader(self) -> Self {
-        match self.code {
-            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
-                Self { code: ErrorCode::LEADER_NOT_AVAILABLE, ..self }
+            ClientError::NoResponse(error) => {
+                let mut reason = error.reason();
+                if matches!(error.kind, PeerError::Disconnected | PeerError::Frame(_)) {
+                    reason = format!("{reason}\n{}", advice_for(&error, Cause::Protocol));
+                }
+                Self::Unanswered { address: error.address, reason }
             }
-            _ => self,
+            ClientError::Unsupported { address, key } => Self::Unsupported(format!(
+                "{address} and this program have no version of {} in common: update the older one",
+                key.name()
+            )),
+            ClientError::Rejected(rejection) => rejection.into(),
+            ClientError::UnknownPartition { ref topic, .. } => {
+                Self::NotFound(format!("{error}: `barnabas topic describe {topic}` shows them"))
+            }
+            ClientError::UnknownBroker { .. } => Self::NotFound(error.to_string()),
+            ClientError::NoBrokers | ClientError::InvalidResponse(_) => {
+                Self::Failed(error.to_string())
+            }
         }
-    }
-
-    /// Whether another user may do it.
-    pub(crate) fn is_lack_of_rights(&self) -> bool {
-        let refusals = [
-            ErrorCode::TOPIC_AUTHORIZATION_FAILED,
-            ErrorCode::GROUP_AUTHORIZATION_FAILED,
-            ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
-        ];
-        refusals.contains(&self.code)
-    }
-
-    /// Whether there is nothing of that name.
-    pub(crate) fn is_absence(&self) -> bool {
-        let absences = [
-            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-            ErrorCode::UNKNOWN_TOPIC_ID,
-            ErrorCode::GROUP_ID_NOT_FOUND,
-            ErrorCode::RESOURCE_NOT_FOUND,
-        ];
-        absences.contains(&self.code)
     }
 }
 
-impl Display for Refusal {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", printable(&self.what), self.code)?;
-        if !self.message.is_empty() {
-            write!(f, ": {}", printable(self.message.trim_end()))?;
-        }
-        match next_step(self.code) {
-            Some(step) => write!(f, "\n{step}"),
-            None => Ok(()),
-        }
+/// Returns advice for the underlying I/O error, or for `fallback` if there is none.
+fn advice_for(error: &ConnectionError, fallback: Cause) -> String {
+    error.source.as_deref().map_or(fallback, Cause::of).advice(error.security_protocol)
+}
+
+/// Formats a rejection with its next step. Text from the broker is escaped for the terminal.
+fn describe(Rejection { resource, code, message }: &Rejection) -> String {
+    let mut text = format!("{}: {code}", printable(resource));
+    if !message.is_empty() {
+        text = format!("{text}: {}", printable(message.trim_end()));
+    }
+    match next_step(*code) {
+        Some(step) => format!("{text}\n{step}"),
+        None => text,
     }
 }
 
@@ -172,7 +145,7 @@ mod tests {
     use super::*;
 
     fn refused(code: ErrorCode) -> Error {
-        Refusal::unless_none("orders", code, Some("why".to_owned())).unwrap_err().into()
+        Rejection::check("orders", code, Some("why".to_owned())).unwrap_err().into()
     }
 
     #[test]
@@ -194,9 +167,9 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_has_not_heard_of_a_partition_is_asked_again() {
-        let refused = |code| Refusal::unless_none("orders-0", code, None).unwrap_err().by_leader();
-        assert!(Error::from(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)).is_transient());
-        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_ID).code, ErrorCode::UNKNOWN_TOPIC_ID);
+    fn unknown_partitions_and_brokers_exit_with_3() {
+        let partition = ClientError::UnknownPartition { topic: "t".to_owned(), partition: 2 };
+        let broker = ClientError::UnknownBroker { id: 3, known: String::new() };
+        assert_eq!([partition, broker].map(|error| Error::from(error).exit_code()), [3, 3]);
     }
 }

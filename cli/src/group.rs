@@ -19,8 +19,8 @@ use serde_json::json;
 
 use self::members::{Group, Reader};
 use crate::changes::Changes;
-use crate::cluster::{Cluster, Isolation, LATEST, Partition, settle};
-use crate::error::{Error, Refusal, Result};
+use crate::cluster::{Cluster, Isolation, LATEST, Partition, retry};
+use crate::error::{Error, Rejection, Result};
 use crate::output::{Format, Report, Table};
 use crate::position::{Position, locate};
 use crate::watch::Watch;
@@ -101,9 +101,9 @@ pub(crate) async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddre
 
 /// A broker that has just started reads its groups first.
 async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<ListedGroup>> {
-    settle(async || {
-        let answer = cluster.ask(broker, ListGroupsRequest::default()).await?;
-        Refusal::unless_none("the groups of a broker", answer.error_code, None)?;
+    retry(|| async {
+        let answer = cluster.send(broker, ListGroupsRequest::default()).await?;
+        Rejection::check("the groups of a broker", answer.error_code, None)?;
         Ok(answer.groups)
     })
     .await
@@ -201,7 +201,7 @@ pub(crate) async fn ends(
     let has_leader = |it: &&&Partition| metadata.leader(&it.0, it.1).is_ok();
     let present = partitions.iter().filter(has_leader);
     let wanted = present.map(|partition| ((*partition).clone(), LATEST)).collect();
-    cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await
+    Ok(cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await?)
 }
 
 fn topics<'a>(partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
@@ -274,9 +274,9 @@ async fn delete_one(cluster: &Cluster, name: &str, dry_run: bool) -> Result<()> 
         return idle(name, &cluster.group(&coordinator, name).await?);
     }
     let request = DeleteGroupsRequest { groups_names: vec![name.to_owned()] };
-    settle(async || {
-        for result in cluster.ask(&coordinator, request.clone()).await?.results {
-            Refusal::unless_none(name, result.error_code, None)?;
+    retry(|| async {
+        for result in cluster.send(&coordinator, request.clone()).await?.results {
+            Rejection::check(name, result.error_code, None)?;
         }
         Ok(())
     })

@@ -42,7 +42,6 @@ mod output;
 mod position;
 mod produce;
 mod properties;
-mod reasons;
 mod report;
 mod settings;
 mod status;

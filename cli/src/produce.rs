@@ -2,19 +2,15 @@
 
 mod encoding;
 mod lines;
-mod partitioner;
 mod rules;
 mod separator;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use barnabas_client::cluster::Partitioner;
 use barnabas_records::{BatchBuilder, BatchOptions, Codec};
 use barnabas_runtime::machine;
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::ProduceRequest;
-use barnabas_wire::api::produce::{PartitionProduceData, TopicProduceData};
-use bytes::Bytes;
 use clap::Args;
 use futures::future::try_join_all;
 use jiff::Timestamp;
@@ -22,13 +18,12 @@ use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 
 use self::lines::Line;
-use self::partitioner::Partitioner;
 use self::rules::{Partitions, Rules};
 use self::separator::Separator;
 use crate::assignment;
-use crate::cluster::{CHANGE_MS, Cluster, Metadata, settle};
+use crate::cluster::Cluster;
 use crate::envelope::Entry;
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::text::records;
 
@@ -198,7 +193,7 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
         });
         let (content, is_single) = (batches.content, batches.by_partition.len() == 1);
         if !produce.dry_run
-            && let Err(error) = send(cluster, &metadata, topic, batches).await
+            && let Err(error) = send(cluster, topic, batches).await
         {
             let in_flight = (!is_single || may_be_stored(&error)).then_some(content.last_line);
             return Err(sent.explain(&error, in_flight));
@@ -215,9 +210,8 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
 
 /// Whether the leader may have appended a batch that failed with this error.
 fn may_be_stored(error: &Error) -> bool {
-    let after_append = [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND];
     match error {
-        Error::Refused(refusal) => after_append.contains(&refusal.code),
+        Error::Refused(refusal) => refusal.may_be_appended(),
         _ => true,
     }
 }
@@ -240,61 +234,12 @@ fn fill(
     }
 }
 
-async fn send(cluster: &Cluster, known: &Metadata, topic: &str, batches: Batches) -> Result<()> {
+async fn send(cluster: &Cluster, topic: &str, batches: Batches) -> Result<()> {
     let stores = batches.by_partition.into_iter().map(|(partition, batch)| {
-        store(cluster, known, topic, partition, batch.build().to_bytes(), ALL_IN_SYNC)
+        cluster.produce(topic, partition, batch.build().to_bytes(), ALL_IN_SYNC)
     });
-    try_join_all(stores).await.map(|_| ())
-}
-
-/// Sends a batch and waits for its acknowledgement. It is sent again only when it surely was not
-/// stored.
-pub(crate) async fn store(
-    cluster: &Cluster,
-    known: &Metadata,
-    topic: &str,
-    index: i32,
-    batch: Bytes,
-    acks: i16,
-) -> Result<()> {
-    let data = PartitionProduceData { index, records: Some(batch) };
-    let request = ProduceRequest {
-        transactional_id: None,
-        acks,
-        timeout_ms: CHANGE_MS,
-        topic_data: vec![TopicProduceData {
-            name: topic.to_owned(),
-            partition_data: vec![data],
-            ..TopicProduceData::default()
-        }],
-    };
-    let mut is_first = true;
-    settle(async || {
-        let leader = if std::mem::take(&mut is_first) {
-            known.leader(topic, index)?.clone()
-        } else {
-            let metadata = cluster.metadata(Some(&[topic.to_owned()])).await?;
-            metadata.leader(topic, index)?.clone()
-        };
-        // Later versions name topics by their ids.
-        let response = cluster.ask_in(&leader, 3, 12, request.clone()).await;
-        let response = response.map_err(|error| may_pass(topic, index, error))?;
-        for partition in response.responses.into_iter().flat_map(|it| it.partition_responses) {
-            let (code, message) = (partition.error_code, partition.error_message);
-            let stored = Refusal::unless_none(format!("{topic}-{index}"), code, message);
-            stored.map_err(Refusal::by_leader)?;
-        }
-        Ok(())
-    })
-    .await
-}
-
-/// A leader that cannot be reached was not asked anything, and another one follows it soon.
-fn may_pass(topic: &str, partition: i32, error: Error) -> Error {
-    let Error::Unreachable { address, reason, .. } = error else { return error };
-    let what = format!("{topic}-{partition}");
-    let message = format!("cannot connect to {address}: {reason}");
-    Refusal { what, code: ErrorCode::LEADER_NOT_AVAILABLE, message }.into()
+    try_join_all(stores).await?;
+    Ok(())
 }
 
 #[cfg(test)]
@@ -344,15 +289,6 @@ mod tests {
         let left = fill(&mut batches, entry("a"), &mut entries, |_| 1);
         assert_eq!(left.unwrap().unwrap_err().to_string(), "line 3");
         assert_eq!((batches.content.records, batches.by_partition[&1].count()), (2, 2));
-    }
-
-    #[test]
-    fn records_wait_for_a_leader_but_are_not_sent_twice() {
-        let (address, reason) = ("b:1".to_owned(), "refused".to_owned());
-        let lost = Error::Unanswered { address: address.clone(), reason: reason.clone() };
-        assert!(!may_pass("t", 0, lost).is_transient());
-        let error = may_pass("t", 0, Error::Unreachable { address, reason, advice: String::new() });
-        assert!(error.is_transient() && error.to_string().contains("b:1: refused"), "{error}");
     }
 
     #[test]

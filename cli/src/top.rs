@@ -173,7 +173,7 @@ async fn committed<'a>(
 async fn of_group(cluster: &Cluster, listed: &Listed, name: &str) -> Result<Option<Offsets>> {
     let (coordinator, group) = listed;
     match cluster.progress(coordinator, name, &group.group_type).await {
-        Err(Error::Refused(refusal)) if refusal.is_lack_of_rights() => Ok(None),
+        Err(Error::Refused(refusal)) if refusal.is_unauthorized() => Ok(None),
         Err(error) if error.exit_code() == 3 => Ok(Some(Offsets::new())),
         found => found.map(Some),
     }

@@ -21,7 +21,7 @@ use crate::cluster::{
     CHANGE_MS, Change, Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition, Resource,
     ResourceKind,
 };
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
@@ -171,7 +171,7 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let topic = Resource { kind: ResourceKind::Topic, name: name.clone() };
         let all = match cluster.configs(&topic).await {
             // Whoever may read a topic need not be allowed to see its configs.
-            Err(Error::Refused(refusal)) if refusal.is_lack_of_rights() => Vec::new(),
+            Err(Error::Refused(refusal)) if refusal.is_unauthorized() => Vec::new(),
             found => found?,
         };
         for config in all.into_iter().filter(|config| config.config_source == SET_ON_TOPIC) {
@@ -234,9 +234,8 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
     };
     let mut changes = Changes::new("created", create.dry_run);
     let mut new = Vec::new();
-    let controller = cluster.controller().await?;
-    for topic in cluster.ask(&controller, request).await?.topics {
-        let created = Refusal::unless_none(&topic.name, topic.error_code, topic.error_message);
+    for topic in cluster.admin(request).await?.topics {
+        let created = Rejection::check(&topic.name, topic.error_code, topic.error_message);
         changes.note(&topic.name, created.map_err(Error::from));
         if topic.error_code.is_none() && !create.dry_run {
             new.push(topic.name);
@@ -266,7 +265,7 @@ async fn delete(
     let mut changes = Changes::new("deleted", dry_run);
     if dry_run {
         for name in names {
-            changes.note(name, metadata.topic(name).map(|_| ()));
+            changes.note(name, metadata.topic(name).map(|_| ()).map_err(Error::from));
         }
         return Ok(changes.report());
     }
@@ -277,9 +276,9 @@ async fn delete(
     };
     let controller = cluster.controller().await?;
     // Later versions name topics in another way.
-    for topic in cluster.ask_in(&controller, 1, 5, request).await?.responses {
+    for topic in cluster.send_in(&controller, 1, 5, request).await?.responses {
         let name = topic.name.unwrap_or_default();
-        let deleted = Refusal::unless_none(&name, topic.error_code, topic.error_message);
+        let deleted = Rejection::check(&name, topic.error_code, topic.error_message);
         changes.note(&name, deleted.map_err(Error::from));
     }
     Ok(changes.report())
@@ -314,9 +313,8 @@ async fn add_partitions(cluster: &Cluster, name: &str, count: i32, is_check: boo
         timeout_ms: CHANGE_MS,
         validate_only: is_check,
     };
-    let controller = cluster.controller().await?;
-    for result in cluster.ask(&controller, request).await?.results {
-        Refusal::unless_none(name, result.error_code, result.error_message)?;
+    for result in cluster.admin(request).await?.results {
+        Rejection::check(name, result.error_code, result.error_message)?;
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Rejection, Result};
 use crate::manifest::{Home, document};
 use crate::output::{Report, Table};
 use crate::properties::{Properties, of_password};
@@ -149,8 +149,8 @@ fn absent(user: &str) -> Error {
 }
 
 async fn list(cluster: &Cluster) -> Result<Report> {
-    let answer = cluster.ask_any(DescribeUserScramCredentialsRequest { users: None }).await?;
-    Refusal::unless_none("the users", answer.error_code, answer.error_message)?;
+    let answer = cluster.admin(DescribeUserScramCredentialsRequest { users: None }).await?;
+    Rejection::check("the users", answer.error_code, answer.error_message)?;
     let mut table = Table::new(&["name", "mechanisms"]);
     for user in answer.results {
         let mechanisms = user.credential_infos.iter();
@@ -164,13 +164,13 @@ async fn list(cluster: &Cluster) -> Result<Report> {
 /// What the brokers have of a user; nothing if there is none.
 async fn credentials(cluster: &Cluster, user: &str) -> Result<Vec<CredentialInfo>> {
     let users = Some(vec![UserName { name: user.to_owned() }]);
-    let answer = cluster.ask_any(DescribeUserScramCredentialsRequest { users }).await?;
-    Refusal::unless_none(user, answer.error_code, answer.error_message)?;
+    let answer = cluster.admin(DescribeUserScramCredentialsRequest { users }).await?;
+    Rejection::check(user, answer.error_code, answer.error_message)?;
     let mut found = Vec::new();
     for result in answer.results {
-        match Refusal::unless_none(user, result.error_code, result.error_message) {
+        match Rejection::check(user, result.error_code, result.error_message) {
             Ok(()) => found.extend(result.credential_infos),
-            Err(refusal) if refusal.is_absence() => {}
+            Err(refusal) if refusal.is_not_found() => {}
             Err(refusal) => return Err(refusal.into()),
         }
     }
@@ -242,9 +242,8 @@ async fn alter(
     user: &str,
     request: AlterUserScramCredentialsRequest,
 ) -> Result<()> {
-    let controller = cluster.controller().await?;
-    for result in cluster.ask(&controller, request).await?.results {
-        Refusal::unless_none(user, result.error_code, result.error_message)?;
+    for result in cluster.admin(request).await?.results {
+        Rejection::check(user, result.error_code, result.error_message)?;
     }
     Ok(())
 }

@@ -55,7 +55,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
     let mut partitions = blocked(&Metadata::default());
     if kind == KAFKA_CLUSTER && lacks_replicas(&object.data) {
         let found = match connection.kafka_cluster(&name).await {
-            Ok(cluster) => cluster.metadata(None).await,
+            Ok(cluster) => cluster.metadata(None).await.map_err(Into::into),
             Err(error) => Err(error),
         };
         match found {

@@ -43,7 +43,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-controller", &["wire", "metadata", "bugs", "security"]),
     ("barnabas-runtime", &["bugs", "disk"]),
     ("barnabas-metrics", &["bugs", "metadata", "wire"]),
-    ("barnabas-client", &["bugs", "runtime", "security", "wire"]),
+    ("barnabas-client", &["bugs", "records", "runtime", "security", "wire"]),
     ("barnabas-tls", &["runtime", "security"]),
     ("barnabas-net", &["bugs", "quotas", "runtime", "security", "tls", "wire"]),
     (
@@ -170,7 +170,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ),
     ("barnabas-cli", &["client", "properties", "records", "runtime", "security", "tls", "wire"]),
     ("barnabas-crds", &[]),
-    ("barnabas-operator", &["wire", "crds", "http", "security"]),
+    ("barnabas-operator", &["wire", "client", "runtime", "crds", "http", "security"]),
     ("barnabas-e2e", &["wire", "records", "crds", "client", "runtime", "security", "tls"]),
 ];
 

@@ -3,7 +3,7 @@
 
 mod admin;
 mod cluster;
-mod connection;
+mod config;
 mod cordon;
 mod default_quotas;
 mod defaults;
@@ -18,7 +18,6 @@ mod users;
 
 pub(crate) use admin::{Admin, Answers, ConfigChange, Configs, Metadata, NewTopic, TopicState};
 pub(crate) use cluster::{Broker, Quorum};
-pub(crate) use connection::Connection;
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
 pub(crate) use error::{Error, Refusal};
 pub(crate) use partition::Partition;

@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::io;
 use std::ops::ControlFlow;
 
+use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 use tokio::time::Instant;
 
 use super::tally::Tally;
 use super::writer::{due_us, since};
-use crate::consume::Sink;
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 /// The consumer of a benchmark.
 pub(super) struct Arrivals<'a> {
@@ -25,6 +25,8 @@ pub(super) struct Arrivals<'a> {
 }
 
 impl Sink for Arrivals<'_> {
+    type Error = Error;
+
     fn take(
         &mut self,
         _: &str,

@@ -14,7 +14,6 @@ use super::schedule::Schedule;
 use super::tally::Tally;
 use crate::cluster::{Cluster, Metadata};
 use crate::error::Result;
-use crate::produce::store;
 
 /// Bytes that go out together, if so many are due.
 const BATCH_BYTES: usize = 64 << 10;
@@ -85,7 +84,7 @@ impl Writer<'_> {
                 starts.push(start(due_us));
             }
             let batch = self.batch(&starts);
-            store(self.cluster, self.metadata, self.topic, partition, batch, self.acks).await?;
+            self.cluster.produce(self.topic, partition, batch, self.acks).await?;
             let now_us = since(self.begun);
             let mut tally = self.tally.borrow_mut();
             for start_us in starts {

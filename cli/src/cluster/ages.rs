@@ -99,7 +99,7 @@ impl Cluster {
         while has_advanced && !unread.is_empty() {
             // With a limit of its own, a request that is late does not hold up the next ones.
             let left = deadline.duration_since(Instant::now());
-            let answer = self.peers.call_in(&leader, VERSIONS, request(&unread), left);
+            let answer = self.send_with_timeout(&leader, VERSIONS, request(&unread), left);
             let Ok(Ok(answer)) = tokio::time::timeout_at(deadline, answer).await else {
                 return (ages, Some(leader.id));
             };
@@ -191,7 +191,7 @@ mod tests {
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-    use super::super::metadata::tests::response;
+    use super::super::tests::response;
     use super::*;
 
     /// The first offset that is left.
@@ -314,7 +314,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_leader_that_hangs_is_waited_for_once_and_hides_no_other() {
-        let cluster = Cluster::new(Arc::new(Brokers), &["b1:9092".to_owned()]).unwrap();
+        let cluster = Cluster::plaintext(Arc::new(Brokers), &["b1:9092".to_owned()]).unwrap();
         let unread: Numbers = (0..3).map(|index| (("t".to_owned(), index), 2)).collect();
         let expected = Numbers::from([(("t".to_owned(), 0), 8), (("t".to_owned(), 2), 8)]);
         let mut slow = BTreeSet::new();

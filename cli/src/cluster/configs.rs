@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use barnabas_client::PeerAddress;
+use barnabas_client::cluster::config_operation;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
 };
@@ -11,10 +11,7 @@ use barnabas_wire::api::{DescribeConfigsRequest, IncrementalAlterConfigsRequest}
 use clap::ValueEnum;
 
 use super::Cluster;
-use crate::error::{Error, Refusal, Result};
-
-const SET: i8 = 0;
-const DELETE: i8 = 1;
+use crate::error::{Error, Rejection, Result};
 
 /// What can have configs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -55,8 +52,8 @@ impl ResourceKind {
 }
 
 impl Resource {
-    /// The broker that alone can describe and change the configs, if there is one.
-    fn broker(&self) -> Result<Option<i32>> {
+    /// Returns the ID if the resource is a single broker. Fails if the ID is malformed.
+    fn validate_broker_id(&self) -> Result<Option<i32>> {
         if self.kind != ResourceKind::Broker || self.name == "default" {
             return Ok(None);
         }
@@ -89,15 +86,8 @@ impl Change {
     }
 
     fn operations(&self) -> Vec<AlterableConfig> {
-        let set = self.set.iter().map(|(name, value)| (name, SET, Some(value.clone())));
-        let unset = self.unset.iter().map(|name| (name, DELETE, None));
-        set.chain(unset)
-            .map(|(name, config_operation, value)| AlterableConfig {
-                name: name.clone(),
-                config_operation,
-                value,
-            })
-            .collect()
+        let set = self.set.iter().map(|(name, value)| config_operation(name, Some(value)));
+        set.chain(self.unset.iter().map(|name| config_operation(name, None))).collect()
     }
 }
 
@@ -116,13 +106,11 @@ impl Cluster {
             resources: vec![resource],
             ..DescribeConfigsRequest::default()
         };
-        let answer = match self.responsible(of).await? {
-            Some(broker) => self.ask(&broker, request).await?,
-            None => self.ask_any(request).await?,
-        };
+        of.validate_broker_id()?;
+        let answer = self.admin(request).await?;
         let mut configs = Vec::new();
         for result in answer.results {
-            Refusal::unless_none(of, result.error_code, result.error_message)?;
+            Rejection::check(of, result.error_code, result.error_message)?;
             configs.extend(result.configs);
         }
         configs.sort_by(|a, b| a.name.cmp(&b.name));
@@ -143,21 +131,12 @@ impl Cluster {
         };
         let request =
             IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: dry_run };
-        let answer = match self.responsible(of).await? {
-            Some(broker) => self.ask(&broker, request).await?,
-            None => self.ask_any(request).await?,
-        };
+        of.validate_broker_id()?;
+        let answer = self.admin(request).await?;
         for result in answer.responses {
-            Refusal::unless_none(of, result.error_code, result.error_message)?;
+            Rejection::check(of, result.error_code, result.error_message)?;
         }
         Ok(())
-    }
-
-    async fn responsible(&self, of: &Resource) -> Result<Option<PeerAddress>> {
-        match of.broker()? {
-            Some(id) => Ok(Some(self.metadata(Some(&[])).await?.broker(id)?.clone())),
-            None => Ok(None),
-        }
     }
 }
 
@@ -165,13 +144,16 @@ impl Cluster {
 mod tests {
     use super::*;
 
+    const SET: i8 = 0;
+    const DELETE: i8 = 1;
+
     #[test]
     fn brokers_are_ids_or_all_of_them() {
         let broker = |name: &str| Resource { kind: ResourceKind::Broker, name: name.to_owned() };
-        assert_eq!(broker("2").broker().unwrap(), Some(2));
-        assert_eq!(broker("default").broker().unwrap(), None);
+        assert_eq!(broker("2").validate_broker_id().unwrap(), Some(2));
+        assert_eq!(broker("default").validate_broker_id().unwrap(), None);
         assert_eq!(broker("default").wire_name(), "");
-        assert_eq!(broker("b-2").broker().unwrap_err().exit_code(), 2);
+        assert_eq!(broker("b-2").validate_broker_id().unwrap_err().exit_code(), 2);
     }
 
     #[test]

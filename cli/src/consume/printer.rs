@@ -3,13 +3,13 @@
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
+use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 use serde_json::Value;
 
-use super::reader::Sink;
 use super::template::Template;
 use crate::envelope;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::text::printable_json;
 use crate::yaml;
 
@@ -35,6 +35,8 @@ pub(super) struct Printer {
 }
 
 impl Sink for Printer {
+    type Error = Error;
+
     /// Prints a record, if it is wanted. Breaks after the last one.
     fn take(
         &mut self,

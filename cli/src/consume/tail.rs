@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::ops::{ControlFlow, Range};
 
+use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 
-use super::reader::{Reader, Sink};
 use crate::cluster::{Cluster, Isolation, Metadata, Partition};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::position::{Place, Position, locate};
 
 /// Most records per partition that are counted, which reads them twice. Larger counts are offsets.
@@ -44,7 +44,7 @@ pub(super) async fn locate_last(
     let all = places.iter().map(|((_, index), place)| (*index, Search::new(*place, count)));
     let mut searches = Searches(all.collect());
     while !searches.0.is_empty() {
-        let mut reader = Reader::new(cluster, topic, metadata.clone(), isolation);
+        let mut reader = cluster.fetcher(topic, metadata.clone(), isolation);
         for (index, search) in &searches.0 {
             reader.add(*index, search.window.start, Some(search.window.end));
         }
@@ -94,6 +94,8 @@ impl Search {
 }
 
 impl Sink for Searches {
+    type Error = Error;
+
     fn take(
         &mut self,
         _: &str,

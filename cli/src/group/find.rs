@@ -4,13 +4,13 @@ use barnabas_client::PeerAddress;
 use barnabas_wire::ErrorCode;
 
 use super::members::Group;
-use crate::cluster::{Cluster, settle};
+use crate::cluster::{Cluster, retry};
 use crate::error::{Error, Result};
 
 impl Cluster {
     /// Asks the coordinator for a group.
     pub(crate) async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
-        settle(async || {
+        retry(|| async {
             let consumer = self.consumer_group(coordinator, name).await;
             if !is_missing(&consumer) {
                 return consumer;
@@ -56,7 +56,7 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
     use super::*;
-    use crate::error::Refusal;
+    use crate::error::Rejection;
 
     /// Brokers from the time when all groups were classic. There is only the group `old`.
     #[derive(Debug)]
@@ -94,7 +94,7 @@ mod tests {
 
     #[tokio::test]
     async fn old_brokers_have_classic_groups_only() {
-        let cluster = Cluster::new(Arc::new(OldBrokers), &["b:9092".to_owned()]).unwrap();
+        let cluster = Cluster::plaintext(Arc::new(OldBrokers), &["b:9092".to_owned()]).unwrap();
         let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
         let found = cluster.group(&broker, "old").await.unwrap();
         assert_eq!((found.kind, found.state.as_str()), ("classic", "Empty"));
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_lack_of_rights_is_an_answer() {
-        let refused = |code| Err(Refusal::unless_none("g", code, None).unwrap_err().into());
+        let refused = |code| Err(Rejection::check("g", code, None).unwrap_err().into());
         assert!(is_missing(&refused(ErrorCode::UNSUPPORTED_VERSION)));
         assert!(is_missing(&refused(ErrorCode::GROUP_ID_NOT_FOUND)));
         assert!(!is_missing(&refused(ErrorCode::GROUP_AUTHORIZATION_FAILED)));

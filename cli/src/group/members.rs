@@ -11,7 +11,7 @@ use barnabas_wire::{Decoder, ErrorCode, Message};
 use bytes::Bytes;
 
 use crate::cluster::{Cluster, Partition};
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Rejection, Result};
 
 /// A group as its coordinator has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,9 +44,9 @@ impl Cluster {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
         };
-        let answer = self.ask(coordinator, request).await?;
+        let answer = self.send(coordinator, request).await?;
         let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
-        Refusal::unless_none(name, group.error_code, group.error_message.clone())?;
+        Rejection::check(name, group.error_code, group.error_message.clone())?;
         Ok(of_consumers(group))
     }
 
@@ -57,9 +57,9 @@ impl Cluster {
     ) -> Result<Group> {
         let groups = vec![name.to_owned()];
         let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
-        let answer = self.ask(coordinator, request).await?;
+        let answer = self.send(coordinator, request).await?;
         let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
-        Refusal::unless_none(name, group.error_code, group.error_message.clone())?;
+        Rejection::check(name, group.error_code, group.error_message.clone())?;
         // So older brokers say that there is none.
         if group.group_state == "Dead" { Err(absent(name)) } else { Ok(of_classic(group)) }
     }
@@ -68,7 +68,7 @@ impl Cluster {
 /// There is no group of that name.
 pub(super) fn absent(name: &str) -> Error {
     let code = ErrorCode::GROUP_ID_NOT_FOUND;
-    Refusal { what: name.to_owned(), code, message: String::new() }.into()
+    Rejection { resource: name.to_owned(), code, message: String::new() }.into()
 }
 
 fn of_consumers(group: consumer::DescribedGroup) -> Group {

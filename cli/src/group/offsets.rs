@@ -7,8 +7,8 @@ use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetComm
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
 use barnabas_wire::api::{OffsetCommitRequest, OffsetFetchRequest};
 
-use crate::cluster::{Cluster, Partition, settle};
-use crate::error::{Refusal, Result};
+use crate::cluster::{Cluster, Partition, retry};
+use crate::error::{Rejection, Result};
 
 impl Cluster {
     /// Where the group goes on, by partition.
@@ -23,16 +23,16 @@ impl Cluster {
             ..OffsetFetchRequestGroup::default()
         };
         let request = OffsetFetchRequest { groups: vec![of], ..OffsetFetchRequest::default() };
-        settle(async || {
+        retry(|| async {
             // Later versions name topics by their ids.
-            let answer = self.ask_in(coordinator, 8, 9, request.clone()).await?;
+            let answer = self.send_in(coordinator, 8, 9, request.clone()).await?;
             let mut committed = BTreeMap::new();
             for answer in answer.groups {
-                Refusal::unless_none(group, answer.error_code, None)?;
+                Rejection::check(group, answer.error_code, None)?;
                 for topic in answer.topics {
                     for partition in topic.partitions {
                         let what = format!("{}-{}", topic.name, partition.partition_index);
-                        Refusal::unless_none(what, partition.error_code, None)?;
+                        Rejection::check(what, partition.error_code, None)?;
                         let key = (topic.name.clone(), partition.partition_index);
                         committed.insert(key, partition.committed_offset);
                     }
@@ -57,10 +57,10 @@ impl Cluster {
             ..OffsetCommitRequest::default()
         };
         // Later versions name topics by their ids.
-        for topic in self.ask_in(coordinator, 2, 9, request).await?.topics {
+        for topic in self.send_in(coordinator, 2, 9, request).await?.topics {
             for partition in topic.partitions {
                 let what = format!("{}-{}", topic.name, partition.partition_index);
-                Refusal::unless_none(what, partition.error_code, None)?;
+                Rejection::check(what, partition.error_code, None)?;
             }
         }
         Ok(())

@@ -11,8 +11,8 @@ use barnabas_wire::api::share_group_describe::{DescribedGroup, ShareGroupDescrib
 
 use super::ends;
 use super::members::{Group, Reader, absent};
-use crate::cluster::{Cluster, Partition, settle};
-use crate::error::{Refusal, Result};
+use crate::cluster::{Cluster, Partition, retry};
+use crate::error::{Rejection, Result};
 
 /// This type of groups, as brokers list it.
 pub(super) const KIND: &str = "share";
@@ -26,9 +26,9 @@ impl Cluster {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
         };
-        let answer = self.ask(coordinator, request).await?;
+        let answer = self.send(coordinator, request).await?;
         let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
-        Refusal::unless_none(name, group.error_code, group.error_message.clone())?;
+        Rejection::check(name, group.error_code, group.error_message.clone())?;
         Ok(found(group))
     }
 
@@ -60,11 +60,11 @@ impl Cluster {
     ) -> Result<BTreeMap<Partition, Place>> {
         let of = DescribeShareGroupOffsetsRequestGroup { group_id: name.to_owned(), topics: None };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![of] };
-        settle(async || {
-            let answer = self.ask(coordinator, request.clone()).await?;
+        retry(|| async {
+            let answer = self.send(coordinator, request.clone()).await?;
             let mut places = BTreeMap::new();
             for group in answer.groups {
-                Refusal::unless_none(name, group.error_code, group.error_message)?;
+                Rejection::check(name, group.error_code, group.error_message)?;
                 for topic in group.topics {
                     let known = topic.partitions.iter();
                     let known = known.filter(|it| it.error_code.is_none() && it.start_offset >= 0);

@@ -11,7 +11,7 @@ use barnabas_wire::api::streams_group_describe::{
 use super::members::{Group, Reader, absent};
 use super::topics;
 use crate::cluster::Cluster;
-use crate::error::{Refusal, Result};
+use crate::error::{Rejection, Result};
 
 impl Cluster {
     pub(super) async fn streams_group(
@@ -23,14 +23,14 @@ impl Cluster {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
         };
-        let answer = self.ask(coordinator, request).await?;
+        let answer = self.send(coordinator, request).await?;
         let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
-        Refusal::unless_none(name, group.error_code, group.error_message.clone())?;
+        Rejection::check(name, group.error_code, group.error_message.clone())?;
         let mut found = found(group);
         // There are as many tasks as the largest topic has partitions: others have fewer.
         let metadata = self.metadata(Some(&topics(found.readers.keys()))).await?;
         found.readers.retain(|(topic, number), _| {
-            !metadata.leader(topic, *number).is_err_and(|error| error.exit_code() == 3)
+            !metadata.leader(topic, *number).is_err_and(|error| error.is_not_found())
         });
         Ok(found)
     }

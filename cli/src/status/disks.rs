@@ -27,7 +27,7 @@ impl Free {
 pub(super) async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, Free)> {
     // The directories alone, without what is in them.
     let request = DescribeLogDirsRequest { topics: Some(Vec::new()) };
-    let answers = cluster.directories(metadata, &request).await;
+    let answers = cluster.describe_log_dirs(metadata, &request).await;
     answers.iter().filter_map(|(id, answer)| Some((*id, fullest(answer)?))).collect()
 }
 

@@ -18,7 +18,7 @@ const TOPIC: &str = "__cluster_metadata";
 pub(super) async fn quorum(cluster: &Cluster) -> Table {
     let partitions = vec![RequestPartitionData { partition_index: 0 }];
     let topics = vec![RequestTopicData { topic_name: TOPIC.to_owned(), partitions }];
-    let asked = cluster.ask_any(DescribeQuorumRequest { topics });
+    let asked = cluster.admin(DescribeQuorumRequest { topics });
     let answer = timeout(DETAILS_MAX, asked).await.ok().and_then(Result::ok);
     voters(&answer.unwrap_or_default())
 }

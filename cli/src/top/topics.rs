@@ -34,7 +34,7 @@ async fn extent(cluster: &Cluster) -> Result<Extent> {
     let wanted = led(&metadata).map(|partition| (partition, LATEST)).collect();
     let ends = cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await?;
     let request = DescribeLogDirsRequest { topics: None };
-    let bytes = bytes(&metadata, cluster.directories(&metadata, &request).await);
+    let bytes = bytes(&metadata, cluster.describe_log_dirs(&metadata, &request).await);
     Ok(Extent { ends, bytes })
 }
 

@@ -4,6 +4,7 @@ mod writer;
 
 use std::path::PathBuf;
 
+use barnabas_client::cluster::Sink;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::Args;
@@ -14,7 +15,6 @@ use self::writer::Writer;
 use super::{Create, SET_ON_TOPIC, create_topics, replicas};
 use crate::cluster::{Cluster, Isolation, Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
-use crate::consume::{Reader, Sink};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::position::{Position, locate};
@@ -83,9 +83,9 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     if copy.dry_run {
         return Ok(report(to, most, &format!("up to {} would be copied to {to}\n", records(most))));
     }
-    let known = target.metadata(Some(std::slice::from_ref(to))).await?;
-    let mut writer = Writer::new(target, to, known, batch_bytes(&configs), most);
-    let mut reader = Reader::new(cluster, from, metadata, Isolation::Committed);
+    target.metadata(Some(std::slice::from_ref(to))).await?;
+    let mut writer = Writer::new(target, to, batch_bytes(&configs), most);
+    let mut reader = cluster.fetcher(from, metadata, Isolation::Committed);
     for ((_, index), place) in places {
         reader.add(index, place.at, Some(place.end));
     }
@@ -132,7 +132,7 @@ async fn is_there(
 ) -> Result<bool> {
     let (from, to) = (&copy.from, &copy.to);
     let metadata = target.metadata(Some(std::slice::from_ref(to))).await?;
-    let found = match metadata.topic(to) {
+    let found = match metadata.topic(to).map_err(Error::from) {
         Err(error) if error.exit_code() == 3 => return Ok(false),
         found => found?,
     };

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use crate::cluster::{CHANGE_MS, Cluster, EARLIEST, Isolation, Metadata, Partition};
-use crate::error::{Error, Refusal, Result};
+use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 use crate::position::{Place, Position, locate};
 
@@ -57,17 +57,17 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
         return Ok(Report::of("offsets", table));
     }
     for (leader, request) in requests(&metadata, topic, &places)? {
-        let answer = match cluster.ask(leader, request).await {
+        let answer = match cluster.send(leader, request).await {
             Ok(answer) => answer,
             // Other leaders may have deleted records already, and the report must show that.
             Err(error) => {
-                failures.push(error);
+                failures.push(error.into());
                 continue;
             }
         };
         for result in answer.topics.into_iter().flat_map(|topic| topic.partitions) {
             let index = result.partition_index;
-            match Refusal::unless_none(format!("{topic}-{index}"), result.error_code, None) {
+            match Rejection::check(format!("{topic}-{index}"), result.error_code, None) {
                 Ok(()) => note(index, result.low_watermark),
                 Err(refusal) => failures.push(refusal.into()),
             }

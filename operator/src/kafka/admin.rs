@@ -2,10 +2,10 @@
 //! answers for each topic by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex as StdMutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use barnabas_client::cluster::{AdminRequest, Client, config_operation, metadata_request};
 use barnabas_wire::api::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
 };
@@ -17,35 +17,22 @@ use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfi
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
-use barnabas_wire::{ApiKey, ErrorCode, Request, Uuid};
-use tokio::sync::Mutex;
+use barnabas_wire::api::metadata::MetadataResponseTopic;
+use barnabas_wire::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
+use super::config::client_config;
 use super::partition::partitions_of;
-use super::{Connection, Error, Partition, Refusal, Transport};
+use super::transport::ClusterDialer;
+use super::{Error, Partition, Refusal, Transport};
 use crate::poison::Unpoisoned;
 
 /// The time-out inside requests that change something.
 const CHANGE_MAX: Duration = Duration::from_secs(15);
-/// Requests that change nothing.
-const QUESTIONS: &[ApiKey] = &[
-    ApiKey::Metadata,
-    ApiKey::ApiVersions,
-    ApiKey::DescribeAcls,
-    ApiKey::DescribeClientQuotas,
-    ApiKey::DescribeCluster,
-    ApiKey::DescribeConfigs,
-    ApiKey::DescribeQuorum,
-    ApiKey::DescribeUserScramCredentials,
-    ApiKey::ListPartitionReassignments,
-];
 /// `ConfigResource.Type` of a topic.
 pub(super) const TOPIC: i8 = 2;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
 const SET_ON_TOPIC: i8 = 1;
-const SET: i8 = 0;
-const DELETE: i8 = 1;
 
 /// The answer for each item, by topic name.
 pub(crate) type Answers<T> = BTreeMap<String, Result<T, Refusal>>;
@@ -113,26 +100,19 @@ pub(crate) type ConfigChange = BTreeMap<String, Option<String>>;
 /// and again after a failure.
 #[derive(Debug)]
 pub(crate) struct Admin {
-    bootstrap: String,
-    transport: Transport,
-    connection: Mutex<Option<Connection>>,
-    /// Which of the brokers is asked first.
-    turn: AtomicUsize,
+    client: Client,
+    dialer: Arc<ClusterDialer>,
     /// Since when questions have come to nothing, if the last one did.
-    silent_since: StdMutex<Option<Instant>>,
+    silent_since: Mutex<Option<Instant>>,
 }
 
 impl Admin {
     /// A client of the cluster behind `bootstrap` (`host:port`). Connects later, as `transport`
     /// says then.
     pub(crate) fn new(bootstrap: impl Into<String>, transport: Transport) -> Self {
-        Self {
-            bootstrap: bootstrap.into(),
-            transport,
-            connection: Mutex::new(None),
-            turn: AtomicUsize::new(0),
-            silent_since: StdMutex::default(),
-        }
+        let dialer = Arc::new(ClusterDialer::new(transport));
+        let client = Client::new(dialer.clone(), client_config(&bootstrap.into()));
+        Self { client, dialer, silent_since: Mutex::default() }
     }
 
     /// Notes whether the cluster has answered a question that may take several requests.
@@ -149,8 +129,8 @@ impl Admin {
 
     /// Asks another broker from now on: what one says may be old.
     pub(crate) async fn ask_another(&self) {
-        self.turn.fetch_add(1, Ordering::Relaxed);
-        self.connection.lock().await.take();
+        self.dialer.rotate();
+        self.client.rebootstrap().await;
     }
 
     /// The topics of these names, and the brokers that serve.
@@ -158,16 +138,8 @@ impl Admin {
     /// # Errors
     /// When the cluster does not answer.
     pub(crate) async fn metadata(&self, names: &[String]) -> Result<Metadata, Error> {
-        let by_name = |name: &String| MetadataRequestTopic {
-            name: Some(name.clone()),
-            ..MetadataRequestTopic::default()
-        };
-        let request = MetadataRequest {
-            topics: Some(names.iter().map(by_name).collect()),
-            allow_auto_topic_creation: false,
-            ..MetadataRequest::default()
-        };
-        let response = self.send(&request).await?;
+        let request = metadata_request(Some(names));
+        let response = self.send(request).await?;
         let brokers = response.brokers.into_iter().map(|broker| (broker.node_id, broker.rack));
         let topics = response.topics.into_iter().filter_map(topic_state);
         Ok(Metadata { topics: only(names, topics).collect(), brokers: brokers.collect() })
@@ -178,12 +150,8 @@ impl Admin {
     /// # Errors
     /// When the cluster does not answer.
     pub(crate) async fn topics(&self) -> Result<Answers<TopicState>, Error> {
-        let request = MetadataRequest {
-            topics: None,
-            allow_auto_topic_creation: false,
-            ..MetadataRequest::default()
-        };
-        let response = self.send(&request).await?;
+        let request = metadata_request(None);
+        let response = self.send(request).await?;
         Ok(response.topics.into_iter().filter_map(topic_state).collect())
     }
 
@@ -210,7 +178,7 @@ impl Admin {
             resources: names.iter().map(resource).collect(),
             ..DescribeConfigsRequest::default()
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let answer = response.results.into_iter().map(|result| {
             let refused = Refusal::unless_none(result.error_code, result.error_message);
             let configs = result.configs.into_iter().filter(|c| c.config_source == source);
@@ -230,7 +198,7 @@ impl Admin {
             timeout_ms: change_ms(),
             ..CreateTopicsRequest::default()
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let answer = response.topics.into_iter().map(|topic| {
             let refused = Refusal::unless_none(topic.error_code, topic.error_message);
             (topic.name, refused.map(|()| topic.topic_id))
@@ -253,7 +221,7 @@ impl Admin {
             ..DeleteTopicsRequest::default()
         };
         let names: BTreeMap<Uuid, &String> = topics.iter().map(|(name, id)| (*id, name)).collect();
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let answer = response.responses.into_iter().filter_map(|result| {
             let name = names.get(&result.topic_id)?;
             let refused = Refusal::unless_none(result.error_code, result.error_message);
@@ -284,7 +252,7 @@ impl Admin {
             timeout_ms: change_ms(),
             ..CreatePartitionsRequest::default()
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let answer = response.results.into_iter().map(|result| {
             (result.name, Refusal::unless_none(result.error_code, result.error_message))
         });
@@ -317,7 +285,7 @@ impl Admin {
             resources: changes.iter().map(resource).collect(),
             validate_only: false,
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let answer = response.responses.into_iter().map(|result| {
             let refused = Refusal::unless_none(result.error_code, result.error_message);
             (result.resource_name, refused)
@@ -325,25 +293,8 @@ impl Admin {
         Ok(answer.collect())
     }
 
-    pub(super) async fn send<R: Request>(&self, request: &R) -> Result<R::Response, Error> {
-        let mut held = self.connection.lock().await;
-        // Taken out: a future that is dropped half-way leaves no connection in an unknown state.
-        if let Some(mut connection) = held.take() {
-            match connection.send(request).await {
-                Ok(response) => {
-                    *held = Some(connection);
-                    return Ok(response);
-                }
-                // The broker went since the last request. What changes nothing is asked of another.
-                Err(Error::Io { .. }) if QUESTIONS.contains(&R::KEY) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        let turn = self.turn.load(Ordering::Relaxed);
-        let mut connection = Connection::open(&self.bootstrap, turn, &self.transport).await?;
-        let response = connection.send(request).await?;
-        *held = Some(connection);
-        Ok(response)
+    pub(super) async fn send<R: AdminRequest>(&self, request: R) -> Result<R::Response, Error> {
+        Ok(Box::pin(self.client.admin(request)).await?)
     }
 }
 
@@ -394,11 +345,7 @@ fn assigned(replicas: &[i32]) -> CreatePartitionsAssignment {
 }
 
 pub(super) fn alterable((name, value): (&String, &Option<String>)) -> AlterableConfig {
-    AlterableConfig {
-        name: name.clone(),
-        config_operation: if value.is_some() { SET } else { DELETE },
-        value: value.clone(),
-    }
+    config_operation(name, value.as_deref())
 }
 
 /// The time-out inside requests that change something, as they carry it.

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_client::cluster::metadata_request;
 use barnabas_wire::api::describe_cluster::DescribeClusterRequest;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestPartitionData, RequestTopicData,
 };
 use barnabas_wire::api::elect_leaders::{ElectLeadersRequest, TopicPartitions};
-use barnabas_wire::api::metadata::MetadataRequest;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
 use barnabas_wire::{ApiKey, Uuid};
 
 use super::admin::{TOPIC, change_ms, only};
-use super::connection::introduction;
+use super::config::api_versions_request;
 use super::partition::partitions_of;
 use super::{Admin, Error, Partition, Refusal};
 
@@ -68,7 +68,7 @@ impl Admin {
     /// # Errors
     /// When the cluster does not answer.
     pub(crate) async fn knows_tls(&self) -> Result<bool, Error> {
-        let response = self.send(&introduction()).await?;
+        let response = self.send(api_versions_request()).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
     }
@@ -82,7 +82,7 @@ impl Admin {
             include_fenced_brokers: true,
             ..DescribeClusterRequest::default()
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let brokers = response.brokers.into_iter();
         Ok(brokers.map(|b| (b.broker_id, Broker { rack: b.rack, fenced: b.is_fenced })).collect())
@@ -93,12 +93,8 @@ impl Admin {
     /// # Errors
     /// When the cluster does not answer.
     pub(crate) async fn partitions(&self) -> Result<Vec<Partition>, Error> {
-        let request = MetadataRequest {
-            topics: None,
-            allow_auto_topic_creation: false,
-            ..MetadataRequest::default()
-        };
-        let response = self.send(&request).await?;
+        let request = metadata_request(None);
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let topics = response.topics.into_iter().filter_map(|t| Some((t.name?, t.partitions)));
         Ok(topics.flat_map(|(name, partitions)| partitions_of(&name, partitions)).collect())
@@ -123,7 +119,7 @@ impl Admin {
                 resources: names.iter().map(resource).collect(),
                 ..DescribeConfigsRequest::default()
             };
-            let results = self.send(&request).await?.results.into_iter();
+            let results = self.send(request).await?.results.into_iter();
             let minimum = results.filter_map(|result| {
                 let value = result.configs.into_iter().next()?.value?;
                 Some((result.resource_name, value.parse().ok()?))
@@ -141,7 +137,7 @@ impl Admin {
         let partition = RequestPartitionData { partition_index: 0 };
         let topic =
             RequestTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
-        let response = self.send(&DescribeQuorumRequest { topics: vec![topic] }).await?;
+        let response = self.send(DescribeQuorumRequest { topics: vec![topic] }).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let topic = response.topics.into_iter().next();
         let Some(partition) = topic.and_then(|topic| topic.partitions.into_iter().next()) else {
@@ -170,7 +166,7 @@ impl Admin {
             topic_partitions: Some(topics.into_iter().map(topic).collect()),
             timeout_ms: change_ms(),
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)
     }
 
@@ -184,7 +180,7 @@ impl Admin {
         voter_directory_id: Uuid,
     ) -> Result<Result<(), Refusal>, Error> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         Ok(Refusal::unless_none(response.error_code, response.error_message))
     }
 
@@ -197,7 +193,7 @@ impl Admin {
         if let Err(refusal) = self.cordon(&[broker_id], false).await? {
             return Ok(Err(refusal));
         }
-        let response = self.send(&UnregisterBrokerRequest { broker_id }).await?;
+        let response = self.send(UnregisterBrokerRequest { broker_id }).await?;
         Ok(Refusal::unless_none(response.error_code, response.error_message))
     }
 }

@@ -4,7 +4,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreateTopicsRequest;
 
 use super::admin::{change_ms, creatable};
-use super::connection::introduction;
+use super::config::api_versions_request;
 use super::{Admin, ConfigChange, Configs, Error, NewTopic, Refusal};
 
 /// Names the log directories of a broker that get no new replicas.
@@ -43,7 +43,7 @@ impl Admin {
     /// # Errors
     /// When the cluster does not answer.
     pub(crate) async fn places_on_at_most(&self, brokers: usize) -> Result<bool, Error> {
-        let features = self.send(&introduction()).await?.finalized_features;
+        let features = self.send(api_versions_request()).await?.finalized_features;
         let version = features.iter().find(|feature| feature.name == METADATA_VERSION);
         if version.is_none_or(|version| version.max_version_level < CORDONS_FROM) {
             return Ok(true);
@@ -60,7 +60,7 @@ impl Admin {
             timeout_ms: change_ms(),
             validate_only: true,
         };
-        let answers = self.send(&request).await?.topics;
+        let answers = self.send(request).await?.topics;
         Ok(answers.iter().any(|topic| topic.error_code == ErrorCode::INVALID_REPLICATION_FACTOR))
     }
 }

@@ -29,7 +29,7 @@ impl Admin {
         let component =
             ComponentData { entity_type: USER.to_owned(), match_type: DEFAULT, r#match: None };
         let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-        let response = match self.send(&request).await {
+        let response = match self.send(request).await {
             Err(Error::Unsupported(_)) => return Ok(None),
             other => other?,
         };
@@ -77,7 +77,7 @@ impl Admin {
 
     async fn alter_entries(&self, entries: Vec<EntryData>) -> Result<Result<(), Refusal>, Error> {
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let mut results = self.send(&request).await?.entries.into_iter();
+        let mut results = self.send(request).await?.entries.into_iter();
         Ok(results.try_for_each(|it| Refusal::unless_none(it.error_code, it.error_message)))
     }
 }

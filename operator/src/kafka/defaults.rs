@@ -31,7 +31,7 @@ impl Admin {
             ..DescribeConfigsRequest::default()
         };
         let mut found = BTreeMap::new();
-        for result in self.send(&request).await?.results {
+        for result in self.send(request).await?.results {
             result.error_code.ok().map_err(Error::Refused)?;
             let set = result.configs.into_iter().filter(|c| c.config_source == SET_FOR_ALL);
             found.extend(set.filter_map(|config| Some((config.name, config.value?))));
@@ -63,7 +63,7 @@ impl Admin {
         };
         let resources = brokers.map(resource).collect();
         let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let refused = response
             .responses
             .into_iter()

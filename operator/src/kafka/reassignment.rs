@@ -33,7 +33,7 @@ impl Admin {
             timeout_ms: change_ms(),
             topics: Some(partitions.iter().map(topic).collect()),
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         Ok(response.topics.into_iter().map(|topic| (topic.name.clone(), targets(topic))).collect())
     }
@@ -44,7 +44,7 @@ impl Admin {
     /// When the cluster does not answer.
     pub(crate) async fn note_moves(&self, partitions: &mut [Partition]) -> Result<(), Error> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: change_ms(), topics: None };
-        let response = match self.send(&request).await {
+        let response = match self.send(request).await {
             // Brokers that cannot move replicas are not moving any.
             Err(Error::Unsupported(_)) => return Ok(()),
             other => other?,
@@ -84,7 +84,7 @@ impl Admin {
             allow_replication_factor_change: true,
             topics: topics.iter().map(topic).collect(),
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         let whole = Refusal::unless_none(response.error_code, response.error_message);
         if let Err(refusal) = whole {
             return Ok(topics.keys().map(|name| (name.clone(), Err(refusal.clone()))).collect());

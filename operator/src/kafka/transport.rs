@@ -2,22 +2,22 @@
 
 use std::fmt;
 use std::io;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
 
+use barnabas_client::RotatingDialer;
+use barnabas_runtime::network::{Dialer, PeerStream};
+use futures::future::BoxFuture;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, InvalidDnsNameError, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 
 use crate::pki::Identity;
 use crate::poison::Unpoisoned;
-
-/// A connection, encrypted or not.
-pub(super) trait Stream: AsyncRead + AsyncWrite + fmt::Debug + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + fmt::Debug + Send + Unpin> Stream for T {}
 
 /// How a cluster is talked to from now on. It changes while the cluster runs, for all who have a
 /// clone of it.
@@ -79,21 +79,73 @@ impl Transport {
     pub(crate) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.0) > 1
     }
-
-    /// Makes the connection on a stream what it has to be.
-    pub(super) async fn secure(&self, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
-        let tls = self.0.lock().unpoisoned().clone();
-        match tls {
-            None => Ok(Box::new(stream)),
-            Some(Tls { connector, server }) => {
-                Ok(Box::new(connector.connect(server, stream).await?))
-            }
-        }
-    }
 }
 
 impl fmt::Debug for Transport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Transport").finish_non_exhaustive()
+    }
+}
+
+/// Connects to one of the brokers behind a Service, using the current [`Transport`].
+#[derive(Debug)]
+pub(super) struct ClusterDialer {
+    tcp: RotatingDialer,
+    transport: Transport,
+}
+
+impl ClusterDialer {
+    pub(super) fn new(transport: Transport) -> Self {
+        Self { tcp: RotatingDialer::default(), transport }
+    }
+
+    /// Prefers the next broker for new connections.
+    pub(super) fn rotate(&self) {
+        self.tcp.rotate();
+    }
+}
+
+impl Dialer for ClusterDialer {
+    fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        let connecting = self.tcp.dial(host, port);
+        Box::pin(async move {
+            let stream = connecting.await?;
+            let tls = self.transport.0.lock().unpoisoned().clone();
+            let Some(Tls { connector, server }) = tls else { return Ok(stream) };
+            let stream = EncryptedStream(connector.connect(server, stream).await?);
+            Ok(Box::new(stream) as Box<dyn PeerStream>)
+        })
+    }
+}
+
+struct EncryptedStream(TlsStream<Box<dyn PeerStream>>);
+
+impl PeerStream for EncryptedStream {}
+
+impl AsyncRead for EncryptedStream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_read(cx, buf)
+    }
+}
+
+impl AsyncWrite for EncryptedStream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.0).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(cx)
     }
 }

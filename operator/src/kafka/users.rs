@@ -73,7 +73,7 @@ impl Admin {
             operation: ANY,
             permission_type: ANY,
         };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let mut found: BTreeMap<String, BTreeSet<AclEntry>> = BTreeMap::new();
         for resource in response.resources {
@@ -111,7 +111,7 @@ impl Admin {
             permission_type: acl.permission_type,
         };
         let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
-        let results = self.send(&request).await?.results.into_iter();
+        let results = self.send(request).await?.results.into_iter();
         let results = results.map(|it| Refusal::unless_none(it.error_code, it.error_message));
         Ok(by_user(acls, results))
     }
@@ -134,7 +134,7 @@ impl Admin {
             permission_type: acl.permission_type,
         };
         let request = DeleteAclsRequest { filters: acls.iter().map(filter).collect() };
-        let results = self.send(&request).await?.filter_results.into_iter();
+        let results = self.send(request).await?.filter_results.into_iter();
         let results = results.map(|it| Refusal::unless_none(it.error_code, it.error_message));
         Ok(by_user(acls, results))
     }
@@ -153,7 +153,7 @@ impl Admin {
         }
         let users = users.iter().map(|name| UserName { name: name.clone() }).collect();
         let request = DescribeUserScramCredentialsRequest { users: Some(users) };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let mut found = BTreeMap::new();
         for result in response.results {
@@ -209,7 +209,7 @@ impl Admin {
         &self,
         request: AlterUserScramCredentialsRequest,
     ) -> Result<Answers<()>, Error> {
-        let results = self.send(&request).await?.results.into_iter();
+        let results = self.send(request).await?.results.into_iter();
         let answer =
             results.map(|it| (it.user, Refusal::unless_none(it.error_code, it.error_message)));
         Ok(answer.collect())
@@ -229,7 +229,7 @@ impl Admin {
             r#match: user.map(str::to_owned),
         };
         let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-        let response = self.send(&request).await?;
+        let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         let entries = response.entries.unwrap_or_default().into_iter();
         let quotas = entries.filter_map(|entry| {
@@ -253,7 +253,7 @@ impl Admin {
             |(user, change): (&String, &QuotaChange)| quota_entry(Some(user.clone()), change);
         let entries = changes.iter().map(entry).collect();
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let answer = self.send(&request).await?.entries.into_iter().filter_map(|entry| {
+        let answer = self.send(request).await?.entries.into_iter().filter_map(|entry| {
             let name = entry.entity.into_iter().next()?.entity_name?;
             Some((name, Refusal::unless_none(entry.error_code, entry.error_message)))
         });

@@ -77,7 +77,7 @@ impl Broker {
 
     /// Copies a topic, and returns what the table says.
     async fn copies(&self, from: &str, to: &str, append: bool) -> Result<Report> {
-        let cluster = Cluster::new(Arc::new(self.clone()), &["b".to_owned()]).unwrap();
+        let cluster = Cluster::plaintext(Arc::new(self.clone()), &["b".to_owned()]).unwrap();
         let (from, to) = (from.to_owned(), to.to_owned());
         let (to_profile, to_properties, dry_run) = (None, None, false);
         let copy = CopyTopic { from, to, append, to_profile, to_properties, dry_run };

@@ -6,15 +6,15 @@ use std::mem::take;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use barnabas_client::cluster::Sink;
 use barnabas_records::{BatchBuilder, BatchOptions, Codec, Record};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use tokio::time::Instant;
 
-use crate::cluster::{Cluster, Metadata};
-use crate::consume::Sink;
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
-use crate::produce::{ALL_IN_SYNC, store};
+use crate::produce::ALL_IN_SYNC;
 use crate::text::{records, remark};
 
 /// Most bytes that a record and a header need beside their keys and values.
@@ -27,7 +27,6 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 pub(super) struct Writer<'a> {
     cluster: &'a Cluster,
     topic: &'a str,
-    metadata: Metadata,
     /// Records go out together up to so many bytes. A larger one goes alone.
     batch_bytes: usize,
     /// Records that are not sent yet, by partition: those of one answer of a broker.
@@ -40,25 +39,9 @@ pub(super) struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(
-        cluster: &'a Cluster,
-        topic: &'a str,
-        metadata: Metadata,
-        batch_bytes: usize,
-        most: i64,
-    ) -> Self {
+    pub(super) fn new(cluster: &'a Cluster, topic: &'a str, batch_bytes: usize, most: i64) -> Self {
         let (waiting, printed_at) = (BTreeMap::new(), Instant::now());
-        Self {
-            cluster,
-            topic,
-            metadata,
-            batch_bytes,
-            waiting,
-            taken: 0,
-            copied: 0,
-            most,
-            printed_at,
-        }
+        Self { cluster, topic, batch_bytes, waiting, taken: 0, copied: 0, most, printed_at }
     }
 
     /// How many records the topic surely has.
@@ -69,14 +52,15 @@ impl<'a> Writer<'a> {
     /// One batch after the other: the order stays.
     async fn send(&self, partition: i32, queue: Queue) -> Result<()> {
         for batch in queue.batches() {
-            let (known, topic) = (&self.metadata, self.topic);
-            store(self.cluster, known, topic, partition, batch, ALL_IN_SYNC).await?;
+            self.cluster.produce(self.topic, partition, batch, ALL_IN_SYNC).await?;
         }
         Ok(())
     }
 }
 
 impl Sink for Writer<'_> {
+    type Error = Error;
+
     fn take(
         &mut self,
         _: &str,
@@ -102,12 +86,8 @@ impl Sink for Writer<'_> {
             remark(&format!("{} of at most {} copied", self.copied, records(self.most)));
             self.printed_at = Instant::now();
         }
-        // Others may lead by now.
-        if let Ok(metadata) = self.cluster.metadata(Some(&[self.topic.to_owned()])).await
-            && metadata.topic(self.topic).is_ok()
-        {
-            self.metadata = metadata;
-        }
+        // Refreshes the leader cache. After a failure, the cached leaders remain in use.
+        let _ = self.cluster.metadata(Some(&[self.topic.to_owned()])).await;
         Ok(())
     }
 }

@@ -3,20 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder, ExponentialBuilder};
 use barnabas_runtime::machine;
 use barnabas_runtime::network::Dialer;
-use barnabas_wire::{Decoder, Message, Request, ResponseHeader, VersionRange};
+use barnabas_wire::{Request, VersionRange};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use crate::backoff::Backoff;
-use crate::job::{Job, ResponseFrame};
+use crate::job::Job;
+use crate::link::LinkOptions;
 use crate::progress::{Progress, Timeout};
 use crate::setup::{SETUP, Setup};
+use crate::versions::stable_versions;
 use crate::{PeerAddress, PeerError};
 
 /// Requests that may wait to be sent; senders wait beyond.
 const QUEUE: usize = 64;
+/// The reconnect backoff is shorter than Kafka's 50 ms to 1 s, because failover waits for nodes
+/// that restart.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_millis(200);
 
 /// A pipelined connection to one peer. Its task ends when this is dropped.
 #[derive(Debug)]
@@ -36,21 +42,13 @@ impl PeerConnection {
         max_frame: usize,
     ) -> Self {
         let setup = dialer.timeouts().setup.unwrap_or(SETUP);
-        Self::with_setup_limit(dialer, to, client_id, max_frame, setup)
+        Self::spawn(Setup::new(dialer, to, LinkOptions::new(max_frame), setup), client_id)
     }
 
-    /// The same with another limit on the time that a connection takes to come about.
-    #[must_use]
-    pub fn with_setup_limit(
-        dialer: Arc<dyn Dialer>,
-        to: PeerAddress,
-        client_id: String,
-        max_frame: usize,
-        setup: Duration,
-    ) -> Self {
+    pub(crate) fn spawn(setup: Setup, client_id: String) -> Self {
         let (jobs, queue) = mpsc::channel(QUEUE);
         let progress = Arc::default();
-        machine::spawn(run(Setup::new(dialer, to, max_frame, setup), queue, Arc::clone(&progress)));
+        machine::spawn(run(setup, queue, Arc::clone(&progress)));
         Self { jobs, client_id, progress }
     }
 
@@ -72,9 +70,7 @@ impl PeerConnection {
         request: R,
         limit: Duration,
     ) -> Result<R::Response, PeerError> {
-        let VersionRange { min, .. } = R::KEY.versions();
-        let versions = VersionRange { min, max: R::KEY.latest_stable_version() };
-        self.call_in(versions, request, limit).await
+        self.call_in(stable_versions(R::KEY), request, limit).await
     }
 
     /// As [`PeerConnection::call`], in a version of the range.
@@ -94,26 +90,37 @@ impl PeerConnection {
             self.jobs.send(job).await.map_err(|_| PeerError::Disconnected)?;
             answer.await.map_err(|_| PeerError::Disconnected)?
         };
-        let ResponseFrame { version, frame } = tokio::select! {
+        let frame = tokio::select! {
             biased;
             answer = answered => answer?,
             () = self.progress.expired(timeout) => return Err(PeerError::Timeout(limit)),
         };
-        let mut body = Decoder::new(frame);
-        ResponseHeader::decode(&mut body, R::KEY, version)?;
-        Ok(R::Response::decode(&mut body, version)?)
+        frame.decode::<R>()
     }
 }
 
+/// Exponential delays without jitter, which keeps simulations deterministic.
+pub(crate) fn reconnect_backoff() -> impl Iterator<Item = Duration> {
+    ExponentialBuilder::new()
+        .with_min_delay(BACKOFF_MIN)
+        .with_max_delay(BACKOFF_MAX)
+        .without_max_times()
+        .build()
+        // Removes the rounding error of backon's `f32` arithmetic.
+        .map(|delay| Duration::from_millis((delay.as_secs_f64() * 1e3).round() as u64))
+}
+
 async fn run(mut setup: Setup, mut jobs: mpsc::Receiver<Job>, progress: Arc<Progress>) {
-    let mut backoff = Backoff::default();
+    let mut backoff = reconnect_backoff();
+    // The last connect error, and the earliest time for another attempt.
+    let mut failure: Option<(PeerError, Instant)> = None;
     loop {
         let (link, first) = tokio::select! {
             biased;
             link = setup.opened_late() => (link, None),
             job = jobs.recv() => {
                 let Some(job) = job else { return };
-                if let Some(error) = backoff.refusal() {
+                if let Some((error, retry_at)) = failure && Instant::now() < retry_at {
                     job.fail(error);
                     continue;
                 }
@@ -121,14 +128,14 @@ async fn run(mut setup: Setup, mut jobs: mpsc::Receiver<Job>, progress: Arc<Prog
                     Ok(link) => (link, Some(job)),
                     Err(error) => {
                         tracing::debug!(peer = %setup.peer(), %error, "cannot connect");
-                        backoff.failed(error);
+                        failure = backoff.next().map(|delay| (error, Instant::now() + delay));
                         job.fail(error);
                         continue;
                     }
                 }
             }
         };
-        backoff.succeeded();
+        (backoff, failure) = (reconnect_backoff(), None);
         progress.record();
         let Some(error) = link.serve(first, &mut jobs, &progress).await else { return };
         progress.set_receiving(false);

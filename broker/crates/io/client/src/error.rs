@@ -19,6 +19,9 @@ pub enum PeerError {
     /// No progress for this long; the connection is closed with all that waits on it.
     #[error("no answer within {0:?}")]
     Timeout(Duration),
+    /// A response exceeded the receive timeout of its [`ResponseBudget`](crate::ResponseBudget).
+    #[error("the response was still incomplete after {0:?}")]
+    Stalled(Duration),
     /// The peer does not know the API, or no version of it that this node knows too.
     #[error("the peer does not serve {} in a usable version", .0.name())]
     Unsupported(ApiKey),

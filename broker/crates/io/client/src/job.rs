@@ -2,11 +2,14 @@
 
 use std::fmt;
 
-use barnabas_wire::{ApiKey, EncodeError, Request, VersionRange, encode_request};
+use barnabas_wire::{
+    ApiKey, Decoder, EncodeError, Message, Request, ResponseHeader, VersionRange, encode_request,
+};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use crate::PeerError;
+use crate::budget::Reservation;
 use crate::progress::Timeout;
 
 /// Encodes the request for a version and correlation id.
@@ -17,6 +20,17 @@ type Encode = Box<dyn Fn(i16, i32) -> Result<Bytes, EncodeError> + Send>;
 pub(super) struct ResponseFrame {
     pub(super) version: i16,
     pub(super) frame: Bytes,
+    pub(super) reservation: Reservation,
+}
+
+impl ResponseFrame {
+    pub(super) fn decode<R: Request>(self) -> Result<R::Response, PeerError> {
+        let mut body = Decoder::new(self.frame);
+        ResponseHeader::decode(&mut body, R::KEY, self.version)?;
+        let response = R::Response::decode(&mut body, self.version)?;
+        drop(self.reservation);
+        Ok(response)
+    }
 }
 
 pub(super) struct Job {

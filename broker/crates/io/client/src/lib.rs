@@ -1,23 +1,29 @@
-//! Connections to other nodes: requests of this one, answered by brokers and controllers.
+//! The Kafka client of the broker, the CLI and the operator, in three layers:
 //!
-//! Sockets come through [`barnabas_runtime::network::Dialer`]. [`Peers`] keeps one pipelined
-//! connection per peer; what must not wait behind something else (a Fetch that the leader holds
-//! back) uses a `Peers` of its own.
+//! * A [`Dialer`](barnabas_runtime::network::Dialer) opens streams. Dialers stack: [`SaslDialer`]
+//!   over the `TlsDialer` of `barnabas-tls` over TCP or a simulated network.
+//! * [`Peers`] keeps one pipelined connection per node. Responses arrive in order, so long polls
+//!   such as Fetch need a separate `Peers`.
+//! * [`cluster::Client`] adds bootstrap, routing, retries, admin requests, produce and fetch.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
 
 mod address;
 mod authentication;
-mod backoff;
+mod budget;
+pub mod cluster;
 mod connection;
 mod credentials;
 mod error;
 mod job;
 mod link;
+mod logging;
 mod login_failure;
 mod peers;
 mod probe;
 mod progress;
+mod reader;
+mod rotating;
 mod setup;
 mod timeouts;
 mod versions;
@@ -27,10 +33,13 @@ mod tests;
 
 pub use address::PeerAddress;
 pub use authentication::SaslDialer;
+pub use budget::ResponseBudget;
 pub use connection::PeerConnection;
 pub use credentials::{Credentials, IssuedToken, read_token};
 pub use error::PeerError;
+pub use logging::LoggingDialer;
 pub use login_failure::LoginFailure;
 pub use peers::Peers;
 pub use probe::Probe;
+pub use rotating::RotatingDialer;
 pub use timeouts::ConfiguredDialer;

@@ -4,16 +4,17 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use barnabas_runtime::network::{PeerStream, Renewal};
-use barnabas_wire::FrameBuffer;
+use barnabas_wire::{Request, VersionRange, encode_request};
 use bytes::{Bytes, BytesMut};
-use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
+use tokio::io::{AsyncWriteExt, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
-use crate::PeerError;
 use crate::job::{Job, ResponseFrame};
 use crate::progress::{Progress, Timeout};
+use crate::reader::FrameReader;
 use crate::versions::{self, Advertised, Versions};
+use crate::{PeerError, ResponseBudget};
 
 /// Requests without an answer; further ones wait in the queue.
 const IN_FLIGHT_MAX: usize = 64;
@@ -29,10 +30,25 @@ struct Sent {
     reply: Option<oneshot::Sender<Result<ResponseFrame, PeerError>>>,
 }
 
+#[derive(Clone, Debug)]
+pub(super) struct LinkOptions {
+    /// The client software name in ApiVersions requests (KIP-511).
+    pub(super) software: &'static str,
+    /// The maximum response size, in bytes.
+    pub(super) max_frame: usize,
+    pub(super) budget: Option<ResponseBudget>,
+}
+
+impl LinkOptions {
+    pub(super) fn new(max_frame: usize) -> Self {
+        Self { software: "barnabas", max_frame, budget: None }
+    }
+}
+
 pub(super) struct Link {
-    reader: ReadHalf<Box<dyn PeerStream>>,
+    software: &'static str,
+    reader: FrameReader,
     writer: WriteHalf<Box<dyn PeerStream>>,
-    input: FrameBuffer,
     output: BytesMut,
     in_flight: VecDeque<Sent>,
     next_correlation_id: i32,
@@ -58,14 +74,14 @@ impl Link {
     /// Asks a new connection for its versions.
     pub(super) async fn negotiate(
         mut stream: Box<dyn PeerStream>,
-        max_frame: usize,
+        options: LinkOptions,
     ) -> Result<Self, PeerError> {
         let renewal = stream.renewal();
         let (reader, writer) = tokio::io::split(stream);
         let mut link = Self {
-            reader,
+            software: options.software,
+            reader: FrameReader::new(reader, options.max_frame, options.budget.clone()),
             writer,
-            input: FrameBuffer::of_responses(max_frame),
             output: BytesMut::new(),
             in_flight: VecDeque::new(),
             next_correlation_id: 0,
@@ -83,7 +99,30 @@ impl Link {
                 }
             },
         };
+        if options.budget.is_some() {
+            // The peer controls the size of this list, which would outlive its reservation.
+            link.versions.clear_features();
+        }
         Ok(link)
+    }
+
+    /// Sends one request and reads its response. The link is unusable after an error or a
+    /// cancellation.
+    pub(super) async fn call<R: Request>(
+        &mut self,
+        versions: VersionRange,
+        request: &R,
+    ) -> Result<R::Response, PeerError> {
+        self.keep_session().await?;
+        let version =
+            self.versions.common(R::KEY, versions).ok_or(PeerError::Unsupported(R::KEY))?;
+        let id = self.correlation_id();
+        let request = encode_request(version, id, Some(self.software), request)?.bytes;
+        let response = self.exchange(&request, version).await?;
+        if correlation_id(&response.frame) != Some(id) {
+            return Err(PeerError::Correlation);
+        }
+        response.decode::<R>()
     }
 
     /// The versions that the peer has advertised.
@@ -92,21 +131,23 @@ impl Link {
     }
 
     pub(super) async fn ask_versions(&mut self, version: i16) -> Result<Advertised, PeerError> {
-        let question = versions::question(version)?;
-        self.writer.write_all(&question).await.map_err(|_| PeerError::Disconnected)?;
+        let response = self.exchange(&versions::question(self.software, version)?, version).await?;
+        versions::decode_answer(response.frame, version)
+    }
+
+    async fn exchange(&mut self, request: &[u8], version: i16) -> Result<ResponseFrame, PeerError> {
+        self.writer.write_all(request).await.map_err(|_| PeerError::Disconnected)?;
+        self.writer.flush().await.map_err(|_| PeerError::Disconnected)?;
         loop {
-            if let Some(frame) = self.input.next_frame()? {
-                return versions::decode_answer(frame, version);
+            if let Some((frame, reservation)) = self.reader.next_frame()? {
+                return Ok(ResponseFrame { version, frame, reservation });
             }
             self.fill().await?;
         }
     }
 
     pub(super) async fn fill(&mut self) -> Result<(), PeerError> {
-        match self.reader.read_buf(&mut self.input.room()).await {
-            Ok(count) if count > 0 => Ok(()),
-            Ok(_) | Err(_) => Err(PeerError::Disconnected),
-        }
+        self.reader.fill().await
     }
 
     /// When the next renewal has to begin, if there is one.
@@ -158,10 +199,10 @@ impl Link {
                 Turn::Read => {
                     progress.record();
                     let answered = self.answer();
-                    progress.set_receiving(self.input.is_partial());
+                    progress.set_receiving(self.reader.is_partial());
                     match answered {
                         // Nobody waits for the rest of this response.
-                        Ok(()) if jobs.is_closed() && self.input.is_partial() => return None,
+                        Ok(()) if jobs.is_closed() && self.reader.is_partial() => return None,
                         Ok(()) => continue,
                         Err(error) => error,
                     }
@@ -201,14 +242,10 @@ impl Link {
         };
         let renewal = self.renewal.as_ref().filter(|_| !self.is_renewing);
         let due = renewal.and_then(|renewal| renewal.due());
-        let Self { reader, writer, input, output, .. } = self;
-        let mut room = input.room();
+        let Self { reader, writer, output, .. } = self;
         tokio::select! {
             biased;
-            read = reader.read_buf(&mut room) => match read {
-                Ok(count) if count > 0 => Turn::Read,
-                Ok(_) | Err(_) => Turn::Broken(PeerError::Disconnected),
-            },
+            read = reader.fill() => read.map_or_else(Turn::Broken, |()| Turn::Read),
             written = writer.write_buf(output), if !output.is_empty() => match written {
                 Ok(count) if count > 0 => Turn::Written,
                 Ok(_) | Err(_) => Turn::Broken(PeerError::Disconnected),
@@ -261,14 +298,15 @@ impl Link {
 
     /// Hands out the answers that have come whole.
     fn answer(&mut self) -> Result<(), PeerError> {
-        while let Some(frame) = self.input.next_frame()? {
+        while let Some((frame, reservation)) = self.reader.next_frame()? {
             let Some(sent) = self.in_flight.pop_front() else {
                 return Err(PeerError::Correlation);
             };
             let fits = correlation_id(&frame) == Some(sent.correlation_id);
             match sent.reply {
                 Some(reply) if fits => {
-                    let _ = reply.send(Ok(ResponseFrame { version: sent.version, frame }));
+                    let _ =
+                        reply.send(Ok(ResponseFrame { version: sent.version, frame, reservation }));
                 }
                 None if fits => self.renew(Some(frame))?,
                 reply => {

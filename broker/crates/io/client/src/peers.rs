@@ -8,12 +8,13 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::{Request, VersionRange};
 
-use crate::setup::SETUP;
+use crate::link::LinkOptions;
+use crate::setup::{SETUP, Setup};
 use crate::{PeerAddress, PeerConnection, PeerError};
 
 /// Largest response that a peer may send: more than `replica.fetch.response.max.bytes` and
 /// `controller.quorum.fetch.max.bytes` ask for, with a batch of `message.max.bytes` above them.
-const FRAME_MAX: usize = 100 << 20;
+pub(crate) const FRAME_MAX: usize = 100 << 20;
 
 /// Connections to any number of peers, for one purpose.
 #[derive(Debug)]
@@ -21,6 +22,7 @@ pub struct Peers {
     dialer: Arc<dyn Dialer>,
     client_id: String,
     setup: Duration,
+    options: LinkOptions,
     /// By node id: a node that moved is known by its newest address only.
     open: Mutex<BTreeMap<i32, (PeerAddress, Arc<PeerConnection>)>>,
     /// The highest broker epoch seen, by node id.
@@ -32,7 +34,14 @@ impl Peers {
     #[must_use]
     pub fn new(dialer: Arc<dyn Dialer>, client_id: String) -> Self {
         let setup = dialer.timeouts().setup.unwrap_or(SETUP);
-        Self { dialer, client_id, setup, open: Mutex::default(), epochs: Mutex::default() }
+        Self {
+            dialer,
+            client_id,
+            setup,
+            options: LinkOptions::new(FRAME_MAX),
+            open: Mutex::default(),
+            epochs: Mutex::default(),
+        }
     }
 
     /// `request.timeout.ms` if it is set, else `default`.
@@ -46,6 +55,10 @@ impl Peers {
     #[must_use]
     pub fn with_setup_limit(self, setup: Duration) -> Self {
         Self { setup, ..self }
+    }
+
+    pub(crate) fn with_options(self, options: LinkOptions) -> Self {
+        Self { options, ..self }
     }
 
     /// Asks a peer, in the highest version that both sides know.
@@ -101,9 +114,8 @@ impl Peers {
             return Arc::clone(connection);
         }
         let (dialer, client_id) = (Arc::clone(&self.dialer), self.client_id.clone());
-        let connection =
-            PeerConnection::with_setup_limit(dialer, to.clone(), client_id, FRAME_MAX, self.setup);
-        let connection = Arc::new(connection);
+        let setup = Setup::new(dialer, to.clone(), self.options.clone(), self.setup);
+        let connection = Arc::new(PeerConnection::spawn(setup, client_id));
         open.insert(to.id, (to.clone(), Arc::clone(&connection)));
         connection
     }

@@ -8,7 +8,7 @@ use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::{ApiKey, VersionRange};
 use tokio::time::{Instant, timeout_at};
 
-use crate::link::Link;
+use crate::link::{Link, LinkOptions};
 use crate::versions::Advertised;
 use crate::{PeerAddress, PeerError};
 
@@ -54,7 +54,7 @@ impl Probe {
         dialed: impl Future<Output = io::Result<Box<dyn PeerStream>>>,
     ) -> Result<Self, PeerError> {
         let stream = dialed.await.map_err(|error| PeerError::Unreachable(error.kind()))?;
-        Ok(Self { link: Link::negotiate(stream, FRAME_MAX).await? })
+        Ok(Self { link: Link::negotiate(stream, LinkOptions::new(FRAME_MAX)).await? })
     }
 
     /// The levels of a feature that the peer supports, if it names the feature.

@@ -12,7 +12,7 @@ use barnabas_runtime::network::Dialer;
 use futures::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 
-use crate::link::Link;
+use crate::link::{Link, LinkOptions};
 use crate::{PeerAddress, PeerError};
 
 /// How long a request waits for a connection unless `socket.connection.setup.timeout.ms` is set.
@@ -27,7 +27,7 @@ type Attempt = BoxFuture<'static, Result<Link, PeerError>>;
 pub(crate) struct Setup {
     dialer: Arc<dyn Dialer>,
     to: PeerAddress,
-    max_frame: usize,
+    options: LinkOptions,
     limit: Duration,
     /// An attempt that has outlived its request.
     slow: Option<Attempt>,
@@ -37,10 +37,10 @@ impl Setup {
     pub(crate) fn new(
         dialer: Arc<dyn Dialer>,
         to: PeerAddress,
-        max_frame: usize,
+        options: LinkOptions,
         limit: Duration,
     ) -> Self {
-        Self { dialer, to, max_frame, limit, slow: None }
+        Self { dialer, to, options, limit, slow: None }
     }
 
     pub(crate) fn peer(&self) -> &PeerAddress {
@@ -79,12 +79,13 @@ impl Setup {
     }
 
     fn attempt(&self) -> Attempt {
-        let (dialer, to, max_frame) = (Arc::clone(&self.dialer), self.to.clone(), self.max_frame);
+        let (dialer, to, options) =
+            (Arc::clone(&self.dialer), self.to.clone(), self.options.clone());
         let longest = self.limit.max(dialer.timeouts().setup_max.unwrap_or(SETUP_MAX));
         let open = async move {
             let dialed = dialer.dial(&to.host, to.port).await;
             let stream = dialed.map_err(|error| PeerError::Unreachable(error.kind()))?;
-            Link::negotiate(stream, max_frame).await
+            Link::negotiate(stream, options).await
         };
         Box::pin(
             async move { timeout(longest, open).await.unwrap_or(Err(PeerError::Timeout(longest))) },

@@ -493,3 +493,9 @@ async fn a_renewal_shows_the_token_that_is_in_the_file_by_then() {
     std::fs::remove_file(&path).unwrap();
     answer.unwrap();
 }
+
+#[test]
+fn reconnect_backoff_doubles_up_to_its_maximum() {
+    let delays: Vec<_> = crate::connection::reconnect_backoff().take(6).collect();
+    assert_eq!(delays, [20, 40, 80, 160, 200, 200].map(Duration::from_millis));
+}

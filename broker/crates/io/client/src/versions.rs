@@ -10,8 +10,10 @@ use bytes::Bytes;
 
 use crate::PeerError;
 
-/// What this node calls itself.
-const SOFTWARE: &str = "barnabas";
+/// The stable versions of an API that this client implements.
+pub(super) fn stable_versions(key: ApiKey) -> VersionRange {
+    VersionRange { min: key.versions().min, max: key.latest_stable_version() }
+}
 
 /// The versions that a peer advertised.
 #[derive(Debug, Default)]
@@ -40,21 +42,27 @@ impl Versions {
     pub(super) fn feature(&self, name: &str) -> Option<VersionRange> {
         self.features.get(name).copied()
     }
+
+    pub(super) fn clear_features(&mut self) {
+        self.features.clear();
+    }
 }
 
 /// The frame that asks.
-pub(super) fn question(version: i16) -> Result<Bytes, PeerError> {
+pub(super) fn question(software: &str, version: i16) -> Result<Bytes, PeerError> {
     let request = ApiVersionsRequest {
-        client_software_name: SOFTWARE.to_owned(),
+        client_software_name: software.to_owned(),
         client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
     };
-    Ok(encode_request(version, 0, Some(SOFTWARE), &request)?.bytes)
+    Ok(encode_request(version, 0, Some(software), &request)?.bytes)
 }
 
 /// Reads the answer to a question in a version.
 pub(super) fn decode_answer(frame: Bytes, version: i16) -> Result<Advertised, PeerError> {
     let mut body = Decoder::new(frame);
-    ResponseHeader::decode(&mut body, ApiKey::ApiVersions, version)?;
+    if ResponseHeader::decode(&mut body, ApiKey::ApiVersions, version)?.correlation_id != 0 {
+        return Err(PeerError::Correlation);
+    }
     // A peer that does not know the version says so in version 0 (KIP-511).
     let code = ErrorCode(i16::from_be_bytes(body.clone().array()?));
     let version = if code == ErrorCode::UNSUPPORTED_VERSION { 0 } else { version };

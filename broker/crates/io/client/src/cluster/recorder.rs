@@ -11,43 +11,34 @@ use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::advice::Cause;
-
 type Address = (String, u16);
-type Failures = Arc<Mutex<BTreeMap<Address, Reason>>>;
-
-/// A connection's error.
-#[derive(Clone, Debug)]
-pub(crate) struct Reason {
-    pub text: String,
-    pub cause: Cause,
-}
+type Failures = Arc<Mutex<BTreeMap<Address, Arc<io::Error>>>>;
 
 /// A dialer that remembers its last failure for each address. The connections above it pass on
 /// only what kind of failure it was.
 #[derive(Debug)]
-pub(crate) struct Reasons {
+pub(super) struct ErrorRecorder {
     inner: Arc<dyn Dialer>,
     failed: Failures,
 }
 
-impl Reasons {
-    pub(crate) fn new(inner: Arc<dyn Dialer>) -> Self {
+impl ErrorRecorder {
+    pub(super) fn new(inner: Arc<dyn Dialer>) -> Self {
         Self { inner, failed: Failures::default() }
     }
 
     /// Why the last connection to an address failed, if it had an error.
-    pub(crate) fn of(&self, host: &str, port: u16) -> Option<Reason> {
+    pub(super) fn last(&self, host: &str, port: u16) -> Option<Arc<io::Error>> {
         self.failed.lock().unpoisoned().get(&(host.to_owned(), port)).cloned()
     }
 }
 
-impl Dialer for Reasons {
+impl Dialer for ErrorRecorder {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let address = (host.to_owned(), port);
         Box::pin(async move {
             let dialed = self.inner.dial(&address.0, port).await;
-            let stream = dialed.inspect_err(|error| record(&self.failed, &address, error))?;
+            let stream = dialed.map_err(|error| record(&self.failed, &address, error))?;
             self.failed.lock().unpoisoned().remove(&address);
             let failed = Arc::clone(&self.failed);
             Ok(Box::new(Watched { stream, address, failed }) as Box<dyn PeerStream>)
@@ -55,9 +46,11 @@ impl Dialer for Reasons {
     }
 }
 
-fn record(failed: &Failures, address: &Address, error: &io::Error) {
-    let reason = Reason { text: error.to_string(), cause: Cause::of(error) };
-    failed.lock().unpoisoned().insert(address.clone(), reason);
+/// Stores `error` and returns a wrapper of the same kind.
+fn record(failed: &Failures, address: &Address, error: io::Error) -> io::Error {
+    let error = Arc::new(error);
+    failed.lock().unpoisoned().insert(address.clone(), Arc::clone(&error));
+    io::Error::new(error.kind(), error)
 }
 
 /// Records read errors. With TLS 1.3, a broker rejects a client certificate only after the client
@@ -81,10 +74,7 @@ impl AsyncRead for Watched {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
-        if let Poll::Ready(Err(error)) = &read {
-            record(&self.failed, &self.address, error);
-        }
-        read
+        read.map_err(|error| record(&self.failed, &self.address, error))
     }
 }
 

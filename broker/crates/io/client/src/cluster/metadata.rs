@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::MetadataResponse;
 use barnabas_wire::api::metadata::{MetadataRequestTopic, MetadataResponseTopic};
+use barnabas_wire::api::{MetadataRequest, MetadataResponse};
 
-use crate::error::{Error, Refusal, Result};
+use super::error::{ClientError, Rejection, Result};
+use crate::PeerAddress;
+
+/// A topic name and a partition index.
+pub type Partition = (String, i32);
 
 /// What a broker says about its cluster.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Metadata {
+pub struct Metadata {
     /// The brokers that serve, by id.
     pub brokers: BTreeMap<i32, PeerAddress>,
     /// The one that changes topics and users.
@@ -22,8 +25,9 @@ pub(crate) struct Metadata {
 
 impl From<MetadataResponse> for Metadata {
     fn from(response: MetadataResponse) -> Self {
-        let broker =
-            |id, host, number| Some((id, PeerAddress { id, host, port: port(number).ok()? }));
+        let broker = |id, host, number: i32| {
+            Some((id, PeerAddress { id, host, port: u16::try_from(number).ok()? }))
+        };
         let brokers = response.brokers.into_iter();
         let brokers: BTreeMap<i32, PeerAddress> =
             brokers.filter_map(|it| broker(it.node_id, it.host, it.port)).collect();
@@ -39,55 +43,83 @@ impl From<MetadataResponse> for Metadata {
 
 impl Metadata {
     /// A topic that has to exist.
-    pub(crate) fn topic(&self, name: &str) -> Result<&MetadataResponseTopic> {
+    pub fn topic(&self, name: &str) -> Result<&MetadataResponseTopic> {
         let Some(topic) = self.topics.get(name) else {
             let code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-            return Err(Refusal { what: name.to_owned(), code, message: String::new() }.into());
+            return Err(
+                Rejection { resource: name.to_owned(), code, message: String::new() }.into()
+            );
         };
-        Refusal::unless_none(name, topic.error_code, None)?;
+        Rejection::check(name, topic.error_code, None)?;
         Ok(topic)
     }
 
     /// All partitions of a topic that has to exist.
-    pub(crate) fn partitions(&self, topic: &str) -> Result<Vec<(String, i32)>> {
+    pub fn partitions(&self, topic: &str) -> Result<Vec<Partition>> {
         let partitions = self.topic(topic)?.partitions.iter();
         Ok(partitions.map(|it| (topic.to_owned(), it.partition_index)).collect())
     }
 
     /// The broker that leads a partition.
-    pub(crate) fn leader(&self, topic: &str, partition: i32) -> Result<&PeerAddress> {
+    pub fn leader(&self, topic: &str, partition: i32) -> Result<&PeerAddress> {
         let partitions = &self.topic(topic)?.partitions;
         let at = partitions.binary_search_by_key(&partition, |it| it.partition_index);
-        let found = at.ok().and_then(|at| partitions.get(at)).ok_or_else(|| {
-            Error::NotFound(format!(
-                "{topic} has no partition {partition}: `barnabas topic describe {topic}` shows them"
-            ))
-        })?;
+        let found = at
+            .ok()
+            .and_then(|at| partitions.get(at))
+            .ok_or_else(|| ClientError::UnknownPartition { topic: topic.to_owned(), partition })?;
         let leader = self.brokers.get(&found.leader_id);
-        leader.ok_or_else(|| super::leaderless(topic, partition))
+        leader.ok_or_else(|| ClientError::no_leader(topic, partition))
     }
 
     /// A broker that serves.
-    pub(crate) fn broker(&self, id: i32) -> Result<&PeerAddress> {
+    pub fn broker(&self, id: i32) -> Result<&PeerAddress> {
         let known = || self.brokers.keys().map(i32::to_string).collect::<Vec<_>>().join(", ");
-        let missing =
-            || Error::NotFound(format!("there is no broker {id}: the ids are {}", known()));
-        self.brokers.get(&id).ok_or_else(missing)
+        self.brokers.get(&id).ok_or_else(|| ClientError::UnknownBroker { id, known: known() })
     }
 }
 
-/// Asks for topics by their names.
-pub(super) fn by_name(names: &[String]) -> Vec<MetadataRequestTopic> {
+/// Builds a request for `topics`, or for all topics if `None`, that never creates a topic.
+pub fn metadata_request(topics: Option<&[String]>) -> MetadataRequest {
     let topic = |name: &String| MetadataRequestTopic {
         name: Some(name.clone()),
         ..MetadataRequestTopic::default()
     };
-    names.iter().map(topic).collect()
+    MetadataRequest {
+        topics: topics.map(|names| names.iter().map(topic).collect()),
+        allow_auto_topic_creation: false,
+        ..MetadataRequest::default()
+    }
 }
 
-/// A port as the protocol has it.
-pub(super) fn port(number: i32) -> Result<u16> {
-    u16::try_from(number).map_err(|_| Error::Failed(format!("a broker names the port {number}")))
+/// The last known partition leaders. Entries are invalidated when a request fails.
+#[derive(Debug, Default)]
+pub(super) struct LeaderCache {
+    brokers: BTreeMap<i32, PeerAddress>,
+    /// Leader IDs by topic and partition index.
+    topics: BTreeMap<String, BTreeMap<i32, i32>>,
+}
+
+impl LeaderCache {
+    pub(super) fn update(&mut self, metadata: &Metadata) {
+        self.brokers.clone_from(&metadata.brokers);
+        for (name, topic) in &metadata.topics {
+            if topic.error_code.is_none() {
+                let leaders = topic.partitions.iter().map(|it| (it.partition_index, it.leader_id));
+                self.topics.insert(name.clone(), leaders.collect());
+            }
+        }
+    }
+
+    pub(super) fn get(&self, topic: &str, partition: i32) -> Option<PeerAddress> {
+        self.brokers.get(self.topics.get(topic)?.get(&partition)?).cloned()
+    }
+
+    pub(super) fn invalidate(&mut self, topic: &str, partition: i32) {
+        if let Some(leaders) = self.topics.get_mut(topic) {
+            leaders.remove(&partition);
+        }
+    }
 }
 
 #[cfg(test)]
@@ -142,8 +174,8 @@ pub(super) mod tests {
         assert_eq!(metadata.leader("t", 0).unwrap().host, "b2");
         let error = |found: Result<&PeerAddress>| found.unwrap_err();
         assert!(error(metadata.leader("t", 1)).is_transient());
-        assert_eq!(error(metadata.leader("t", 2)).exit_code(), 3);
-        assert_eq!(error(metadata.leader("u", 0)).exit_code(), 3);
+        assert!(error(metadata.leader("t", 2)).is_not_found());
+        assert!(error(metadata.leader("u", 0)).is_not_found());
         assert!(error(metadata.broker(3)).to_string().ends_with("the ids are 1, 2"));
     }
 }

@@ -2,25 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::api::ListOffsetsRequest;
 use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use futures::future::try_join_all;
 
-use super::{Cluster, Metadata, settle};
-use crate::error::{Refusal, Result};
-
-/// A partition, by its topic and number.
-pub(crate) type Partition = (String, i32);
+use super::error::{ClientError, Rejection, Result};
+use super::{Client, Metadata, Partition, retry};
+use crate::PeerAddress;
 
 /// The timestamp that stands for the end of a log.
-pub(crate) const LATEST: i64 = -1;
+pub const LATEST: i64 = -1;
 /// The timestamp that stands for the beginning of a log.
-pub(crate) const EARLIEST: i64 = -2;
+pub const EARLIEST: i64 = -2;
 
 /// Which records of transactions a reader gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Isolation {
+pub enum Isolation {
     /// All.
     Uncommitted,
     /// Those of committed transactions.
@@ -29,7 +26,7 @@ pub(crate) enum Isolation {
 
 impl Isolation {
     /// The number in requests.
-    pub(crate) fn code(self) -> i8 {
+    pub fn code(self) -> i8 {
         match self {
             Self::Uncommitted => 0,
             Self::Committed => 1,
@@ -37,10 +34,10 @@ impl Isolation {
     }
 }
 
-impl Cluster {
+impl Client {
     /// The offsets of timestamps, ms, or of [`LATEST`] and [`EARLIEST`]. A time after the last
     /// record has the offset -1.
-    pub(crate) async fn offsets(
+    pub async fn offsets(
         &self,
         metadata: &Metadata,
         wanted: &BTreeMap<Partition, i64>,
@@ -49,13 +46,16 @@ impl Cluster {
         let topics: BTreeSet<&String> = wanted.keys().map(|(topic, _)| topic).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let mut is_first = true;
-        settle(async || {
-            if std::mem::take(&mut is_first) {
-                return self.offsets_at_leaders(metadata, wanted, isolation).await;
+        retry(ClientError::is_transient, || {
+            let (is_first, topics) = (std::mem::take(&mut is_first), &topics);
+            async move {
+                if is_first {
+                    return self.offsets_at_leaders(metadata, wanted, isolation).await;
+                }
+                // Others may lead by now.
+                let metadata = self.metadata(Some(topics)).await?;
+                self.offsets_at_leaders(&metadata, wanted, isolation).await
             }
-            // Others may lead by now.
-            let metadata = self.metadata(Some(&topics)).await?;
-            self.offsets_at_leaders(&metadata, wanted, isolation).await
         })
         .await
     }
@@ -66,15 +66,15 @@ impl Cluster {
         wanted: &BTreeMap<Partition, i64>,
         isolation: Isolation,
     ) -> Result<BTreeMap<Partition, i64>> {
-        let questions = questions(metadata, wanted, isolation)?;
-        let answers = questions.into_iter().map(|(to, request)| self.ask(to, request));
+        let questions = questions(metadata, wanted, isolation, self.config.operation_timeout_ms)?;
+        let answers = questions.into_iter().map(|(to, request)| self.send(to, request));
         let mut found = BTreeMap::new();
         for topic in try_join_all(answers).await?.into_iter().flat_map(|answer| answer.topics) {
             for partition in topic.partitions {
                 let index = partition.partition_index;
                 let what = format!("{}-{index}", topic.name);
-                let checked = Refusal::unless_none(what, partition.error_code, None);
-                checked.map_err(Refusal::by_leader)?;
+                let checked = Rejection::check(what, partition.error_code, None);
+                checked.map_err(Rejection::by_leader)?;
                 found.insert((topic.name.clone(), index), partition.offset);
             }
         }
@@ -87,6 +87,7 @@ fn questions<'a>(
     metadata: &'a Metadata,
     wanted: &BTreeMap<Partition, i64>,
     isolation: Isolation,
+    timeout_ms: i32,
 ) -> Result<Vec<(&'a PeerAddress, ListOffsetsRequest)>> {
     let mut leaders: BTreeMap<&PeerAddress, BTreeMap<&str, Vec<ListOffsetsPartition>>> =
         BTreeMap::new();
@@ -106,7 +107,7 @@ fn questions<'a>(
             .into_iter()
             .map(|(name, partitions)| ListOffsetsTopic { name: name.to_owned(), partitions })
             .collect(),
-        timeout_ms: super::CHANGE_MS,
+        timeout_ms,
     };
     Ok(leaders.into_iter().map(|(leader, topics)| (leader, request(topics))).collect())
 }
@@ -120,7 +121,7 @@ mod tests {
     fn each_leader_is_asked_once_for_all_that_it_leads() {
         let metadata = led_by(&[1, 2, 1]);
         let wanted = (0..3).map(|index| (("t".to_owned(), index), LATEST)).collect();
-        let questions = questions(&metadata, &wanted, Isolation::Committed).unwrap();
+        let questions = questions(&metadata, &wanted, Isolation::Committed, 0).unwrap();
         let asked: Vec<(i32, Vec<i32>)> = questions
             .iter()
             .map(|(to, request)| {

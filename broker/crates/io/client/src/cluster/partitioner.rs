@@ -2,7 +2,7 @@
 
 /// Chooses partitions.
 #[derive(Debug)]
-pub(super) struct Partitioner {
+pub struct Partitioner {
     partitions: u32,
     /// Where records without a key go, until the next batch.
     current: u32,
@@ -10,18 +10,18 @@ pub(super) struct Partitioner {
 
 impl Partitioner {
     /// `random` decides where records without a key begin.
-    pub(super) fn new(partitions: i32, random: u32) -> Self {
+    pub fn new(partitions: i32, random: u32) -> Self {
         Self { partitions: partitions.unsigned_abs().max(1), current: random >> 1 }
     }
 
     /// The partition of a record.
-    pub(super) fn choose(&self, key: Option<&[u8]>) -> i32 {
+    pub fn choose(&self, key: Option<&[u8]>) -> i32 {
         let hash = key.map_or(self.current, |key| murmur2(key) & 0x7fff_ffff);
         i32::try_from(hash % self.partitions).unwrap_or_default()
     }
 
     /// Records without a key go on elsewhere.
-    pub(super) fn next_batch(&mut self) {
+    pub fn next_batch(&mut self) {
         self.current = self.current.wrapping_add(1);
     }
 }

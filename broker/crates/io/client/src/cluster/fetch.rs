@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
-use barnabas_client::PeerAddress;
 use barnabas_records::{BatchError, Batches, Codec, Record, RecordBatch};
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
 use barnabas_wire::api::{FetchRequest, FetchResponse};
@@ -15,9 +14,9 @@ use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
 use super::aborted::Aborted;
-use crate::cluster::{Cluster, EARLIEST, Isolation, Metadata};
-use crate::error::{Error, Refusal, Result};
-use crate::text::remark;
+use super::error::{ClientError, Rejection, Result};
+use super::{Client, EARLIEST, Isolation, Metadata};
+use crate::PeerAddress;
 
 /// How long a broker waits for new records, ms.
 const WAIT_MS: i32 = 500;
@@ -44,7 +43,10 @@ impl Progress {
 }
 
 /// Where records go.
-pub(crate) trait Sink {
+pub trait Sink {
+    /// The error type of the sink and of [`Fetcher::run`].
+    type Error: From<ClientError> + From<io::Error>;
+
     /// Takes a record of a batch with this codec. Breaks when no more are wanted.
     fn take(
         &mut self,
@@ -56,12 +58,24 @@ pub(crate) trait Sink {
 
     /// Is done when what was taken is where it belongs. The reader asks for no more until then. A
     /// failure that may pass would let it go on without these records: it has to be another one.
-    async fn flush(&mut self) -> Result<()>;
+    fn flush(&mut self) -> impl Future<Output = Result<(), Self::Error>>;
+}
+
+/// Separates sink errors, which are never retried, from client errors.
+enum FetchError<E> {
+    Client(ClientError),
+    Sink(E),
+}
+
+impl<E, C: Into<ClientError>> From<C> for FetchError<E> {
+    fn from(error: C) -> Self {
+        Self::Client(error.into())
+    }
 }
 
 /// Reads partitions of one topic.
-pub(crate) struct Reader<'a> {
-    cluster: &'a Cluster,
+pub struct Fetcher<'a> {
+    client: &'a Client,
     topic: &'a str,
     metadata: Metadata,
     isolation: Isolation,
@@ -70,42 +84,62 @@ pub(crate) struct Reader<'a> {
     turn: usize,
     /// When a broker answered last.
     answered: Instant,
+    on_skip: fn(&str, i32, Range<i64>),
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) fn new(
-        cluster: &'a Cluster,
+impl<'a> Fetcher<'a> {
+    /// Creates a fetcher without partitions. `metadata` provides the initial leaders.
+    pub fn new(
+        client: &'a Client,
         topic: &'a str,
         metadata: Metadata,
         isolation: Isolation,
     ) -> Self {
         let (partitions, answered) = (BTreeMap::new(), Instant::now());
-        Self { cluster, topic, metadata, isolation, partitions, turn: 0, answered }
+        Self {
+            client,
+            topic,
+            metadata,
+            isolation,
+            partitions,
+            turn: 0,
+            answered,
+            on_skip: |_, _, _| {},
+        }
+    }
+
+    /// Sets a callback for offsets of a topic partition that were deleted before they were read.
+    #[must_use]
+    pub fn on_skip(self, on_skip: fn(&str, i32, Range<i64>)) -> Self {
+        Self { on_skip, ..self }
     }
 
     /// Reads a partition from an offset on, up to another one if there is one.
-    pub(crate) fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
+    pub fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
         self.partitions.insert(partition, Progress { next, until });
     }
 
     /// Passes records on until no more are wanted, or all partitions are read to their ends.
-    pub(crate) async fn run(&mut self, sink: &mut impl Sink) -> Result<()> {
+    pub async fn run<S: Sink>(&mut self, sink: &mut S) -> Result<(), S::Error> {
         loop {
             let error = match self.read(sink).await {
-                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE => {
+                Err(FetchError::Client(ClientError::Rejected(refusal)))
+                    if refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE =>
+                {
                     self.skip_deleted(refusal).await?;
                     continue;
                 }
-                Err(error) if may_pass(&error) => error,
-                outcome => return outcome,
+                Err(FetchError::Client(error)) => error,
+                Err(FetchError::Sink(error)) => return Err(error),
+                Ok(()) => return Ok(()),
             };
-            if self.answered.elapsed() > SILENCE_MAX {
-                return Err(error);
+            if !may_pass(&error) || self.answered.elapsed() > SILENCE_MAX {
+                return Err(error.into());
             }
             sleep(PAUSE).await;
             // The brokers that are left know the new leaders.
             let topic = [self.topic.to_owned()];
-            if let Ok(metadata) = self.cluster.metadata(Some(&topic)).await {
+            if let Ok(metadata) = self.client.metadata(Some(&topic)).await {
                 self.metadata = metadata;
             }
         }
@@ -113,17 +147,16 @@ impl<'a> Reader<'a> {
 
     /// Goes on with the first records that are left: a large topic loses its oldest ones while it
     /// is read.
-    async fn skip_deleted(&mut self, refusal: Refusal) -> Result<()> {
+    async fn skip_deleted(&mut self, refusal: Rejection) -> Result<()> {
         let left = self.partitions.iter().filter(|(_, progress)| !progress.is_done());
         let wanted = left.map(|(index, _)| ((self.topic.to_owned(), *index), EARLIEST)).collect();
-        let starts = self.cluster.offsets(&self.metadata, &wanted, self.isolation).await?;
+        let starts = self.client.offsets(&self.metadata, &wanted, self.isolation).await?;
         let mut has_skipped = false;
         for ((topic, index), start) in starts {
             if let Some(progress) = self.partitions.get_mut(&index)
                 && progress.next < start
             {
-                let next = progress.next;
-                remark(&format!("{topic}-{index} was deleted from {next} to {start} meanwhile"));
+                (self.on_skip)(&topic, index, progress.next..start);
                 progress.next = start;
                 has_skipped = true;
             }
@@ -131,7 +164,7 @@ impl<'a> Reader<'a> {
         if has_skipped { Ok(()) } else { Err(refusal.into()) }
     }
 
-    async fn read(&mut self, sink: &mut impl Sink) -> Result<()> {
+    async fn read<S: Sink>(&mut self, sink: &mut S) -> Result<(), FetchError<S::Error>> {
         let mut waiting = FuturesUnordered::new();
         let mut leaders = BTreeMap::new();
         for (partition, _) in self.partitions.iter().filter(|(_, progress)| !progress.is_done()) {
@@ -140,19 +173,19 @@ impl<'a> Reader<'a> {
         }
         for leader in leaders.into_values() {
             if let Some(request) = self.request(leader.id) {
-                waiting.push(fetch(self.cluster, leader, request));
+                waiting.push(fetch(self.client, leader, request));
             }
         }
         while let Some((leader, response)) = waiting.next().await {
             let is_enough = self.take(response?, sink)?.is_break();
-            sink.flush().await?;
+            sink.flush().await.map_err(FetchError::Sink)?;
             // Brokers were not silent while that took its time.
             self.answered = Instant::now();
             if is_enough {
                 return Ok(());
             }
             if let Some(request) = self.request(leader.id) {
-                waiting.push(fetch(self.cluster, leader, request));
+                waiting.push(fetch(self.client, leader, request));
             }
         }
         Ok(())
@@ -189,8 +222,12 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn take(&mut self, response: FetchResponse, sink: &mut impl Sink) -> Result<ControlFlow<()>> {
-        Refusal::unless_none(self.topic, response.error_code, None)?;
+    fn take<S: Sink>(
+        &mut self,
+        response: FetchResponse,
+        sink: &mut S,
+    ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
+        Rejection::check(self.topic, response.error_code, None)?;
         self.answered = Instant::now();
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             if self.take_partition(partition, sink)?.is_break() {
@@ -200,13 +237,13 @@ impl<'a> Reader<'a> {
         Ok(ControlFlow::Continue(()))
     }
 
-    fn take_partition(
+    fn take_partition<S: Sink>(
         &mut self,
         data: PartitionData,
-        sink: &mut impl Sink,
-    ) -> Result<ControlFlow<()>> {
+        sink: &mut S,
+    ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
         let (topic, index) = (self.topic, data.partition_index);
-        Refusal::unless_none(format!("{topic}-{index}"), data.error_code, None)?;
+        Rejection::check(format!("{topic}-{index}"), data.error_code, None)?;
         let Some(progress) = self.partitions.get_mut(&index) else {
             return Ok(ControlFlow::Continue(()));
         };
@@ -214,7 +251,7 @@ impl<'a> Reader<'a> {
         let records = data.records.as_ref().and_then(Records::bytes).cloned();
         for batch in Batches::new(records.unwrap_or_default()) {
             let corrupt = |error: BatchError| {
-                Error::Failed(format!("{topic}-{index} has a batch that cannot be read: {error}"))
+                ClientError::InvalidResponse(format!("invalid batch in {topic}-{index}: {error}"))
             };
             let batch = batch.map_err(corrupt)?;
             if !aborted.hides(&batch.header) {
@@ -226,7 +263,8 @@ impl<'a> Reader<'a> {
                     if record.offset < progress.next || is_past {
                         continue;
                     }
-                    if sink.take(topic, index, codec, &record)?.is_break() {
+                    let flow = sink.take(topic, index, codec, &record);
+                    if flow.map_err(|error| FetchError::Sink(S::Error::from(error)))?.is_break() {
                         return Ok(ControlFlow::Break(()));
                     }
                 }
@@ -238,24 +276,24 @@ impl<'a> Reader<'a> {
 }
 
 /// The records of a batch that arrived whole.
-fn open(batch: &RecordBatch) -> std::result::Result<bytes::Bytes, BatchError> {
+fn open(batch: &RecordBatch) -> Result<bytes::Bytes, BatchError> {
     batch.verify()?;
     batch.decompress(BATCH_MAX)
 }
 
 /// Whether other leaders, or the same ones in a moment, may answer.
-fn may_pass(error: &Error) -> bool {
-    let is_broken = matches!(error, Error::Unreachable { .. } | Error::Unanswered { .. });
+fn may_pass(error: &ClientError) -> bool {
+    let is_broken = matches!(error, ClientError::Unreachable(_) | ClientError::NoResponse(_));
     is_broken || error.is_transient()
 }
 
 /// Later versions name topics by their ids.
 async fn fetch(
-    cluster: &Cluster,
+    client: &Client,
     leader: PeerAddress,
     request: FetchRequest,
 ) -> (PeerAddress, Result<FetchResponse>) {
-    let response = cluster.ask_in(&leader, 4, 12, request).await;
+    let response = client.send_in(&leader, 4, 12, request).await;
     (leader, response)
 }
 
@@ -276,9 +314,27 @@ mod tests {
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-    use super::super::printer::{Form, Printer};
-    use super::super::template::Template;
     use super::*;
+    use crate::cluster::ClientConfig;
+
+    impl Sink for String {
+        type Error = Box<dyn std::error::Error>;
+
+        fn take(
+            &mut self,
+            _: &str,
+            _: i32,
+            _: Codec,
+            record: &Record<'_>,
+        ) -> io::Result<ControlFlow<()>> {
+            self.push_str(&format!("{}={} ", record.offset, record.value.unwrap().escape_ascii()));
+            Ok(ControlFlow::Continue(()))
+        }
+
+        async fn flush(&mut self) -> Result<(), Self::Error> {
+            Ok(())
+        }
+    }
 
     /// The first offset that is left.
     const START: i64 = 5;
@@ -367,25 +423,18 @@ mod tests {
 
     #[tokio::test]
     async fn records_that_were_deleted_meanwhile_are_skipped() {
-        let cluster = Cluster::new(Arc::new(Broker), &["b".to_owned()]).unwrap();
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let mut printer = Printer {
-            out: Box::new(file.reopen().unwrap()),
-            is_terminal: false,
-            form: Form::Template(Template::parse("%o=%s ").unwrap()),
-            grep: None,
-            left: None,
-        };
-        let mut reader = Reader::new(&cluster, "t", metadata(1), Isolation::Committed);
+        let client = Client::new(Arc::new(Broker), ClientConfig::new("test", Vec::new()));
+        let mut output = String::new();
+        let mut reader = Fetcher::new(&client, "t", metadata(1), Isolation::Committed);
         reader.add(0, 2, Some(START + 2));
-        reader.run(&mut printer).await.unwrap();
-        assert_eq!(std::fs::read_to_string(file.path()).unwrap(), "5=a 6=b ");
+        reader.run(&mut output).await.unwrap();
+        assert_eq!(output, "5=a 6=b ");
     }
 
     #[tokio::test]
     async fn each_partition_has_its_turn() {
-        let cluster = Cluster::new(Arc::new(Broker), &["b".to_owned()]).unwrap();
-        let mut reader = Reader::new(&cluster, "t", metadata(3), Isolation::Committed);
+        let client = Client::new(Arc::new(Broker), ClientConfig::new("test", Vec::new()));
+        let mut reader = Fetcher::new(&client, "t", metadata(3), Isolation::Committed);
         for index in 0..3 {
             reader.add(index, 0, None);
         }

@@ -1,0 +1,31 @@
+//! A client for a whole Kafka cluster.
+//!
+//! [`Client`] bootstraps, caches partition leaders and routes requests. Admin requests, produce
+//! and [`Fetcher`] build on that. Requests and responses are the types of `barnabas-wire`.
+
+mod aborted;
+mod admin;
+mod client;
+mod config;
+mod error;
+mod fetch;
+mod metadata;
+mod offsets;
+mod partitioner;
+mod produce;
+mod recorder;
+mod retry;
+mod routing;
+mod serial;
+#[cfg(test)]
+mod tests;
+
+pub use admin::{AdminRequest, Route, config_operation};
+pub use client::Client;
+pub use config::{ClientConfig, ConnectionMode};
+pub use error::{ClientError, ConnectionError, Rejection};
+pub use fetch::{Fetcher, Sink};
+pub use metadata::{Metadata, Partition, metadata_request};
+pub use offsets::{EARLIEST, Isolation, LATEST};
+pub use partitioner::Partitioner;
+pub use retry::retry;

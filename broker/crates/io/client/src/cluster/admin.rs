@@ -1,0 +1,142 @@
+//! Admin requests, routed by their type.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
+use barnabas_wire::{Request, api};
+use futures::future::join_all;
+use tokio::time::timeout;
+
+use super::error::{ClientError, Result};
+use super::{Client, ConnectionMode, Isolation, LATEST, Metadata, retry};
+use crate::PeerAddress;
+use crate::versions::stable_versions;
+
+/// `ConfigResource.Type` of a broker.
+const BROKER: i8 = 4;
+/// Values of `AlterConfigOp.OpType`.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+/// Short, so that a hung broker does not delay the results from the others.
+const LOG_DIRS_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The destination of an admin request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Route {
+    /// The first reachable bootstrap broker.
+    Any,
+    /// The result of [`Client::controller`].
+    Controller,
+    /// The broker with this ID.
+    Broker(i32),
+}
+
+/// A request that [`Client::admin`] can route.
+pub trait AdminRequest: Request + Clone + Send + Sync + 'static {
+    /// Returns the destination of this request.
+    fn route(&self) -> Route;
+}
+
+macro_rules! route {
+    ($route:ident: $($request:ident),+) => {
+        $(impl AdminRequest for api::$request {
+            fn route(&self) -> Route {
+                Route::$route
+            }
+        })+
+    };
+}
+
+route!(Any:
+    AlterClientQuotasRequest, ApiVersionsRequest, CreateAclsRequest, DeleteAclsRequest,
+    DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest, DescribeQuorumRequest,
+    DescribeUserScramCredentialsRequest, MetadataRequest, RemoveRaftVoterRequest,
+    UnregisterBrokerRequest
+);
+route!(Controller:
+    AlterPartitionReassignmentsRequest, AlterUserScramCredentialsRequest, CreatePartitionsRequest,
+    CreateTopicsRequest, DeleteTopicsRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest
+);
+
+impl AdminRequest for api::DescribeConfigsRequest {
+    fn route(&self) -> Route {
+        config_route(self.resources.iter().map(|it| (it.resource_type, &it.resource_name)))
+    }
+}
+
+impl AdminRequest for api::IncrementalAlterConfigsRequest {
+    fn route(&self) -> Route {
+        config_route(self.resources.iter().map(|it| (it.resource_type, &it.resource_name)))
+    }
+}
+
+/// Per-broker configs go to that broker. Requests are not split: the first broker is used.
+fn config_route<'a>(resources: impl Iterator<Item = (i8, &'a String)>) -> Route {
+    let mut brokers = resources.filter(|(resource_type, _)| *resource_type == BROKER);
+    brokers.find_map(|(_, name)| name.parse().ok()).map_or(Route::Any, Route::Broker)
+}
+
+/// Builds the operation that sets a config, or resets it to its default if `value` is `None`.
+#[must_use]
+pub fn config_operation(name: &str, value: Option<&str>) -> AlterableConfig {
+    AlterableConfig {
+        name: name.to_owned(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.map(str::to_owned),
+    }
+}
+
+impl Client {
+    /// Routes and sends an admin request. The caller checks the error codes in the response.
+    pub async fn admin<R: AdminRequest>(&self, request: R) -> Result<R::Response> {
+        match Box::pin(self.resolve(request.route())).await? {
+            Some(broker) => self.send(&broker, request).await,
+            None => self.send_to_any(stable_versions(R::KEY), request).await,
+        }
+    }
+
+    /// Returns `None` if the request goes to a bootstrap broker.
+    async fn resolve(&self, route: Route) -> Result<Option<PeerAddress>> {
+        match (self.config.mode, route) {
+            (ConnectionMode::BootstrapOnly, _) | (_, Route::Any) => Ok(None),
+            (_, Route::Controller) => self.controller().await.map(Some),
+            (_, Route::Broker(id)) => self.metadata(Some(&[])).await?.broker(id).cloned().map(Some),
+        }
+    }
+
+    /// Waits until newly created topics appear in the metadata and their leaders serve requests.
+    pub async fn await_topics(&self, names: &[String]) -> Result<()> {
+        let metadata = retry(ClientError::is_transient, || async {
+            let metadata = self.metadata(Some(names)).await?;
+            let is_absent =
+                |name: &&String| metadata.topic(name).is_err_and(|error| error.is_not_found());
+            match names.iter().find(is_absent) {
+                Some(name) => Err(ClientError::no_leader(name, 0)),
+                None => Ok(metadata),
+            }
+        })
+        .await?;
+        let mut timestamps = BTreeMap::new();
+        for name in names {
+            // A principal may be allowed to create a topic but not to describe it.
+            let partitions = metadata.partitions(name).unwrap_or_default();
+            timestamps.extend(partitions.into_iter().map(|partition| (partition, LATEST)));
+        }
+        self.offsets(&metadata, &timestamps, Isolation::Uncommitted).await.map(|_| ())
+    }
+
+    /// Queries all brokers concurrently and returns each response with its broker's ID. Brokers
+    /// that fail, time out or do not support the request are omitted.
+    pub async fn describe_log_dirs(
+        &self,
+        metadata: &Metadata,
+        request: &api::DescribeLogDirsRequest,
+    ) -> Vec<(i32, api::DescribeLogDirsResponse)> {
+        let responses = metadata.brokers.values().map(|broker| async {
+            let response = timeout(LOG_DIRS_TIMEOUT, self.send(broker, request.clone())).await;
+            Some((broker.id, response.ok()?.ok()?))
+        });
+        join_all(responses).await.into_iter().flatten().collect()
+    }
+}

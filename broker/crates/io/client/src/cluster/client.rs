@@ -1,0 +1,149 @@
+//! Sends requests to a given broker or to any bootstrap broker.
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use barnabas_runtime::network::Dialer;
+use barnabas_wire::{Request, VersionRange};
+
+use super::config::{ClientConfig, ConnectionMode};
+use super::error::{ClientError, ConnectionError, Result};
+use super::metadata::LeaderCache;
+use super::recorder::ErrorRecorder;
+use super::serial::SerialConnection;
+use crate::link::LinkOptions;
+use crate::peers::FRAME_MAX;
+use crate::versions::stable_versions;
+use crate::{PeerAddress, PeerError, Peers};
+
+/// A client for one Kafka cluster. Connections are opened on first use.
+pub struct Client {
+    pub(super) config: ClientConfig,
+    pub(super) leaders: Mutex<LeaderCache>,
+    bootstrap: Vec<PeerAddress>,
+    connections: Connections,
+    errors: Arc<ErrorRecorder>,
+}
+
+enum Connections {
+    PerBroker(Peers),
+    BootstrapOnly(SerialConnection),
+}
+
+impl Client {
+    /// Creates a client. `dialer` provides TLS and SASL, if the listener requires them.
+    #[must_use]
+    pub fn new(dialer: Arc<dyn Dialer>, config: ClientConfig) -> Self {
+        let errors = Arc::new(ErrorRecorder::new(dialer));
+        let dialer: Arc<dyn Dialer> = errors.clone();
+        let (software, budget) = (config.client_id, config.budget.clone());
+        let options = LinkOptions { software, max_frame: FRAME_MAX, budget };
+        let connections = match config.mode {
+            ConnectionMode::PerBroker => {
+                let peers = Peers::new(dialer, config.client_id.to_owned()).with_options(options);
+                Connections::PerBroker(peers.with_setup_limit(config.connect_timeout))
+            }
+            ConnectionMode::BootstrapOnly => {
+                let connection = SerialConnection::new(dialer, options, config.connect_timeout);
+                Connections::BootstrapOnly(connection)
+            }
+        };
+        let bootstrap = (1_i32..)
+            .zip(config.bootstrap.clone())
+            .map(|(number, (host, port))| PeerAddress { id: -number, host, port })
+            .collect();
+        Self { config, leaders: Mutex::default(), bootstrap, connections, errors }
+    }
+
+    /// Sends a request to a broker, using the highest common version.
+    pub async fn send<R: Request + Send + 'static>(
+        &self,
+        to: &PeerAddress,
+        request: R,
+    ) -> Result<R::Response> {
+        let VersionRange { min, max } = stable_versions(R::KEY);
+        self.send_in(to, min, max, request).await
+    }
+
+    /// Sends a request to a broker, using a version from `min` to `max`.
+    pub async fn send_in<R: Request + Send + 'static>(
+        &self,
+        to: &PeerAddress,
+        min: i16,
+        max: i16,
+        request: R,
+    ) -> Result<R::Response> {
+        let versions = VersionRange { min, max };
+        self.send_with_timeout(to, versions, request, self.config.request_timeout).await
+    }
+
+    /// Like [`Client::send_in`], but overrides the request timeout.
+    pub async fn send_with_timeout<R: Request + Send + 'static>(
+        &self,
+        to: &PeerAddress,
+        versions: VersionRange,
+        request: R,
+        timeout: Duration,
+    ) -> Result<R::Response> {
+        let response = match &self.connections {
+            Connections::PerBroker(peers) => peers.call_in(to, versions, request, timeout).await,
+            Connections::BootstrapOnly(connection) => {
+                let to = self.bootstrap.first().ok_or(ClientError::NoBootstrap)?;
+                let response = Box::pin(connection.call(to, versions, &request, timeout)).await;
+                return response.map_err(|error| self.classify(to, error, timeout));
+            }
+        };
+        response.map_err(|error| self.classify(to, error, timeout))
+    }
+
+    /// Sends a request to the first reachable bootstrap broker.
+    pub(super) async fn send_to_any<R: Request + Clone + Send + 'static>(
+        &self,
+        versions: VersionRange,
+        request: R,
+    ) -> Result<R::Response> {
+        let mut last_error = ClientError::NoBootstrap;
+        for to in &self.bootstrap {
+            match self.send_in(to, versions.min, versions.max, request.clone()).await {
+                Err(error @ ClientError::Unreachable(_)) => last_error = error,
+                response => return response,
+            }
+        }
+        Err(last_error)
+    }
+
+    /// Closes the bootstrap connections once they are idle, so that the next request dials again.
+    pub async fn rebootstrap(&self) {
+        match &self.connections {
+            Connections::PerBroker(peers) => {
+                self.bootstrap.iter().for_each(|broker| peers.close(broker.id));
+            }
+            Connections::BootstrapOnly(connection) => connection.close().await,
+        }
+    }
+
+    fn classify(&self, to: &PeerAddress, kind: PeerError, timeout: Duration) -> ClientError {
+        let address = || format!("{}:{}", to.host, to.port);
+        let security_protocol = self.config.security_protocol;
+        let error =
+            |source| ConnectionError { address: address(), security_protocol, kind, source };
+        let recorded = self.errors.last(&to.host, to.port);
+        match kind {
+            PeerError::Unsupported(key) => ClientError::Unsupported { address: address(), key },
+            PeerError::Unreachable(_) => ClientError::Unreachable(error(recorded)),
+            // Any timeout other than the request's own expired during connection setup.
+            PeerError::Timeout(limit) if limit != timeout => ClientError::Unreachable(error(None)),
+            PeerError::Disconnected | PeerError::Frame(_) => {
+                ClientError::NoResponse(error(recorded))
+            }
+            _ => ClientError::NoResponse(error(None)),
+        }
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client").field("config", &self.config).finish_non_exhaustive()
+    }
+}
