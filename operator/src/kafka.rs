@@ -1,5 +1,6 @@
-//! The operator's Kafka client: what it administers topics and users with, many in one request, and
-//! asks how a cluster stands with.
+//! The operator's batched admin operations and cluster queries, built on `barnabas-client`.
+//!
+//! Every operation returns [`Error`] if the request as a whole fails.
 
 mod admin;
 mod cluster;

@@ -42,8 +42,12 @@ const OPEN: &Protocols = &[("PLAINTEXT", "PLAINTEXT"), ("CONTROLLER", "PLAINTEXT
 const SECURE: &Protocols = &[("PLAINTEXT", "SASL_SSL"), ("CONTROLLER", "SSL")];
 
 /// What a node logs when one does not let another in, or a client.
-const FAILURES: &[&str] =
-    &["no TLS with", "a TLS handshake took too long", "not let in", "does not renew"];
+const FAILURES: &[&str] = &[
+    "no TLS with",
+    "a TLS handshake took too long",
+    "failed to authenticate to peer",
+    "failed to re-authenticate to peer",
+];
 /// Whom a node was talking to when that one was stopped: nobody was refused.
 const CUT_OFF: &[&str] = &["Connection reset by peer", "Broken pipe", "tls handshake eof"];
 /// What a node logs when it has joined the cluster.

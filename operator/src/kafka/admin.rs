@@ -1,5 +1,4 @@
-//! What the operator asks of a cluster. Each call is one request however many topics it names, and
-//! answers for each topic by itself.
+//! Topic operations. Each call sends one request for all topics and returns a result per topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -27,56 +26,56 @@ use super::transport::ClusterDialer;
 use super::{Error, Partition, Refusal, Transport};
 use crate::poison::Unpoisoned;
 
-/// The time-out inside requests that change something.
-const CHANGE_MAX: Duration = Duration::from_secs(15);
+/// The broker-side timeout of requests that change the cluster.
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(15);
 /// `ConfigResource.Type` of a topic.
 pub(super) const TOPIC: i8 = 2;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
 const SET_ON_TOPIC: i8 = 1;
 
-/// The answer for each item, by topic name.
+/// A result for each resource, by name.
 pub(crate) type Answers<T> = BTreeMap<String, Result<T, Refusal>>;
-/// The configs that are set on a topic or a group itself.
+/// The config overrides of a topic or a group.
 pub(crate) type Configs = BTreeMap<String, String>;
 
-/// A topic as the cluster has it.
+/// The observed state of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TopicState {
-    /// Its id; another one under the same name is another topic.
+    /// Distinguishes a recreated topic from an earlier one with the same name.
     pub id: Uuid,
-    /// Its partitions, by number.
+    /// Sorted by index.
     pub partitions: Vec<Partition>,
-    /// A topic of Kafka's own.
+    /// Whether this is an internal Kafka topic.
     pub internal: bool,
 }
 
 impl TopicState {
-    /// How many partitions it has.
+    /// The partition count.
     #[must_use]
     pub(crate) fn count(&self) -> i32 {
         i32::try_from(self.partitions.len()).unwrap_or(i32::MAX)
     }
 
-    /// How many replicas its first partition has.
+    /// The replication factor of the first partition.
     #[must_use]
     pub(crate) fn replicas(&self) -> i32 {
         let first = self.partitions.first().map_or(0, |first| first.replicas.len());
         i32::try_from(first).unwrap_or(i32::MAX)
     }
 
-    /// How many partitions match.
+    /// The number of matching partitions.
     pub(crate) fn count_of(&self, matches: impl Fn(&Partition) -> bool) -> i32 {
         let found = self.partitions.iter().filter(|partition| matches(partition)).count();
         i32::try_from(found).unwrap_or(i32::MAX)
     }
 }
 
-/// What a broker knows of topics.
+/// One broker's view of topics and brokers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Metadata {
-    /// Those that were asked for; absent is what does not exist.
+    /// The requested topics. Unknown topics are omitted.
     pub topics: Answers<TopicState>,
-    /// The brokers that serve, with their racks.
+    /// The rack of each live broker.
     pub brokers: BTreeMap<i32, Option<String>>,
 }
 
@@ -84,86 +83,77 @@ pub(crate) struct Metadata {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NewTopic {
     pub name: String,
-    /// How many partitions; -1 for the cluster's default.
+    /// The partition count, or -1 for the cluster default.
     pub partitions: i32,
-    /// How many replicas; -1 for the cluster's default.
+    /// The replication factor, or -1 for the cluster default.
     pub replicas: i16,
     pub configs: Configs,
-    /// The replicas of its partitions, by number; empty where the controllers place them.
+    /// Replicas by partition index. If empty, the controller assigns them.
     pub assignment: Vec<Vec<i32>>,
 }
 
 /// Configs to set (`Some`) or to leave to their defaults (`None`).
 pub(crate) type ConfigChange = BTreeMap<String, Option<String>>;
 
-/// A client of one cluster. Calls take turns on one connection, which is made when it is needed
-/// and again after a failure.
+/// An admin client for one cluster. Requests are serialized on one connection, which is opened on
+/// demand.
 #[derive(Debug)]
 pub(crate) struct Admin {
     client: Client,
     dialer: Arc<ClusterDialer>,
-    /// Since when questions have come to nothing, if the last one did.
-    silent_since: Mutex<Option<Instant>>,
+    /// The start of the current series of failed observations.
+    failing_since: Mutex<Option<Instant>>,
 }
 
 impl Admin {
-    /// A client of the cluster behind `bootstrap` (`host:port`). Connects later, as `transport`
-    /// says then.
+    /// Creates a client for `bootstrap` (`host:port`). Each connection uses the current
+    /// `transport`.
     pub(crate) fn new(bootstrap: impl Into<String>, transport: Transport) -> Self {
         let dialer = Arc::new(ClusterDialer::new(transport));
         let client = Client::new(dialer.clone(), client_config(&bootstrap.into()));
-        Self { client, dialer, silent_since: Mutex::default() }
+        Self { client, dialer, failing_since: Mutex::default() }
     }
 
-    /// Notes whether the cluster has answered a question that may take several requests.
-    pub(crate) fn note_answer(&self, answered: bool) {
-        let mut since = self.silent_since.lock().unpoisoned();
-        *since = if answered { None } else { since.or_else(|| Some(Instant::now())) };
+    /// Records whether an observation of the cluster, which may span several requests, succeeded.
+    pub(crate) fn note_answer(&self, succeeded: bool) {
+        let mut since = self.failing_since.lock().unpoisoned();
+        *since = if succeeded { None } else { since.or_else(|| Some(Instant::now())) };
     }
 
-    /// For how long no such question has been answered.
+    /// The time for which observations have been failing.
     pub(crate) fn silence(&self) -> Duration {
-        let since = self.silent_since.lock().unpoisoned();
+        let since = self.failing_since.lock().unpoisoned();
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Asks another broker from now on: what one says may be old.
+    /// Switches to another broker, because the current one may have stale metadata.
     pub(crate) async fn ask_another(&self) {
         self.dialer.rotate();
         self.client.rebootstrap().await;
     }
 
-    /// The topics of these names, and the brokers that serve.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the named topics and the live brokers.
     pub(crate) async fn metadata(&self, names: &[String]) -> Result<Metadata, Error> {
         let request = metadata_request(Some(names));
         let response = self.send(request).await?;
         let brokers = response.brokers.into_iter().map(|broker| (broker.node_id, broker.rack));
         let topics = response.topics.into_iter().filter_map(topic_state);
-        Ok(Metadata { topics: only(names, topics).collect(), brokers: brokers.collect() })
+        Ok(Metadata { topics: only_requested(names, topics).collect(), brokers: brokers.collect() })
     }
 
-    /// All topics that there are.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns all topics.
     pub(crate) async fn topics(&self) -> Result<Answers<TopicState>, Error> {
         let request = metadata_request(None);
         let response = self.send(request).await?;
         Ok(response.topics.into_iter().filter_map(topic_state).collect())
     }
 
-    /// The configs that are set on these topics themselves.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the config overrides of the named topics.
     pub(crate) async fn configs(&self, names: &[String]) -> Result<Answers<Configs>, Error> {
         self.configs_of((TOPIC, SET_ON_TOPIC), names).await
     }
 
-    /// The configs that are set on resources of a type themselves, which is what `source` says.
+    /// Returns the configs of the named resources whose `ConfigSource` is `source`.
     pub(super) async fn configs_of(
         &self,
         (resource_type, source): (i8, i8),
@@ -179,37 +169,31 @@ impl Admin {
             ..DescribeConfigsRequest::default()
         };
         let response = self.send(request).await?;
-        let answer = response.results.into_iter().map(|result| {
-            let refused = Refusal::unless_none(result.error_code, result.error_message);
+        let results = response.results.into_iter().map(|result| {
+            let status = Refusal::unless_none(result.error_code, result.error_message);
             let configs = result.configs.into_iter().filter(|c| c.config_source == source);
             let configs = configs.map(|config| (config.name, config.value.unwrap_or_default()));
-            (result.resource_name, refused.map(|()| configs.collect()))
+            (result.resource_name, status.map(|()| configs.collect()))
         });
-        Ok(only(names, answer).collect())
+        Ok(only_requested(names, results).collect())
     }
 
-    /// Creates topics. Answers with their ids.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Creates topics and returns their IDs.
     pub(crate) async fn create_topics(&self, topics: &[NewTopic]) -> Result<Answers<Uuid>, Error> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             ..CreateTopicsRequest::default()
         };
         let response = self.send(request).await?;
-        let answer = response.topics.into_iter().map(|topic| {
-            let refused = Refusal::unless_none(topic.error_code, topic.error_message);
-            (topic.name, refused.map(|()| topic.topic_id))
+        let results = response.topics.into_iter().map(|topic| {
+            let status = Refusal::unless_none(topic.error_code, topic.error_message);
+            (topic.name, status.map(|()| topic.topic_id))
         });
-        Ok(answer.collect())
+        Ok(results.collect())
     }
 
-    /// Deletes topics, by name and id: one that was created again in the meantime stays.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Deletes topics by ID, so that a recreated topic with the same name is kept.
     pub(crate) async fn delete_topics(
         &self,
         topics: &[(String, Uuid)],
@@ -217,24 +201,21 @@ impl Admin {
         let state = |(_, id): &(String, Uuid)| DeleteTopicState { name: None, topic_id: *id };
         let request = DeleteTopicsRequest {
             topics: topics.iter().map(state).collect(),
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             ..DeleteTopicsRequest::default()
         };
         let names: BTreeMap<Uuid, &String> = topics.iter().map(|(name, id)| (*id, name)).collect();
         let response = self.send(request).await?;
-        let answer = response.responses.into_iter().filter_map(|result| {
+        let results = response.responses.into_iter().filter_map(|result| {
             let name = names.get(&result.topic_id)?;
-            let refused = Refusal::unless_none(result.error_code, result.error_message);
-            Some(((*name).clone(), refused))
+            let status = Refusal::unless_none(result.error_code, result.error_message);
+            Some(((*name).clone(), status))
         });
-        Ok(answer.collect())
+        Ok(results.collect())
     }
 
-    /// Gives topics more partitions: the new totals, and the replicas of the new ones of those
-    /// topics that the controllers do not place.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Increases partition counts to `totals`. `placed` has explicit replicas for the new
+    /// partitions of some topics. The controller assigns the others.
     pub(crate) async fn create_partitions(
         &self,
         totals: &BTreeMap<String, i32>,
@@ -249,20 +230,17 @@ impl Admin {
         };
         let request = CreatePartitionsRequest {
             topics: totals.iter().map(topic).collect(),
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             ..CreatePartitionsRequest::default()
         };
         let response = self.send(request).await?;
-        let answer = response.results.into_iter().map(|result| {
+        let results = response.results.into_iter().map(|result| {
             (result.name, Refusal::unless_none(result.error_code, result.error_message))
         });
-        Ok(answer.collect())
+        Ok(results.collect())
     }
 
-    /// Changes configs of topics; configs that are not named stay.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Alters topic configs incrementally.
     pub(crate) async fn alter_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,
@@ -270,7 +248,7 @@ impl Admin {
         self.alter_configs_of(TOPIC, changes).await
     }
 
-    /// The same for resources of a type.
+    /// Alters configs of `resource_type` incrementally.
     pub(super) async fn alter_configs_of(
         &self,
         resource_type: i8,
@@ -286,11 +264,11 @@ impl Admin {
             validate_only: false,
         };
         let response = self.send(request).await?;
-        let answer = response.responses.into_iter().map(|result| {
-            let refused = Refusal::unless_none(result.error_code, result.error_message);
-            (result.resource_name, refused)
+        let results = response.responses.into_iter().map(|result| {
+            let status = Refusal::unless_none(result.error_code, result.error_message);
+            (result.resource_name, status)
         });
-        Ok(answer.collect())
+        Ok(results.collect())
     }
 
     pub(super) async fn send<R: AdminRequest>(&self, request: R) -> Result<R::Response, Error> {
@@ -298,20 +276,20 @@ impl Admin {
     }
 }
 
-/// What was asked for, of what a broker answers: nothing else is kept.
-pub(super) fn only<T>(
-    asked: &[String],
-    answers: impl Iterator<Item = (String, T)>,
+/// Drops results for resources that were not requested.
+pub(super) fn only_requested<T>(
+    requested: &[String],
+    results: impl Iterator<Item = (String, T)>,
 ) -> impl Iterator<Item = (String, T)> {
-    let asked: BTreeSet<&String> = asked.iter().collect();
-    answers.filter(move |(name, _)| asked.contains(name))
+    let requested: BTreeSet<&String> = requested.iter().collect();
+    results.filter(move |(name, _)| requested.contains(name))
 }
 
 fn topic_state(topic: MetadataResponseTopic) -> Option<(String, Result<TopicState, Refusal>)> {
     let name = topic.name?;
     match topic.error_code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => return None,
-        // Partitions without a leader make an error of the topic; they are counted below.
+        // Leaderless partitions cause a topic-level error, but the topic is still described.
         ErrorCode::NONE | ErrorCode::LEADER_NOT_AVAILABLE => {}
         code => return Some((name, Err(Refusal { code, message: String::new() }))),
     }
@@ -332,7 +310,7 @@ pub(super) fn creatable(topic: &NewTopic) -> CreatableTopic {
     };
     CreatableTopic {
         name: topic.name.clone(),
-        // Where each partition goes says how many there are.
+        // An explicit assignment implies both counts.
         num_partitions: if topic.assignment.is_empty() { topic.partitions } else { -1 },
         replication_factor: if topic.assignment.is_empty() { topic.replicas } else { -1 },
         assignments: (0..).zip(&topic.assignment).map(replicas).collect(),
@@ -348,7 +326,6 @@ pub(super) fn alterable((name, value): (&String, &Option<String>)) -> AlterableC
     config_operation(name, value.as_deref())
 }
 
-/// The time-out inside requests that change something, as they carry it.
-pub(super) fn change_ms() -> i32 {
-    i32::try_from(CHANGE_MAX.as_millis()).unwrap_or(i32::MAX)
+pub(super) fn operation_timeout_ms() -> i32 {
+    i32::try_from(OPERATION_TIMEOUT.as_millis()).unwrap_or(i32::MAX)
 }

@@ -1,4 +1,4 @@
-//! What the operator asks about a cluster as a whole, and does to it.
+//! Cluster-wide queries and operations.
 
 use std::collections::BTreeMap;
 
@@ -13,48 +13,48 @@ use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
 use barnabas_wire::{ApiKey, Uuid};
 
-use super::admin::{TOPIC, change_ms, only};
+use super::admin::{TOPIC, only_requested, operation_timeout_ms};
 use super::config::api_versions_request;
 use super::partition::partitions_of;
 use super::{Admin, Error, Partition, Refusal};
 
-/// The topic of the metadata, which the voters are of.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// `ElectionType.PREFERRED`.
 const PREFERRED: i8 = 0;
-/// Most topics whose configs are asked for in one request, which bounds its answer.
+/// The maximum number of topics per DescribeConfigs request, which bounds the response size.
 const CONFIGS_MAX: usize = 500;
-/// A node that had all metadata this long ago, in ms, is behind: it fetches several times a second.
+/// A node lags if it last caught up more than this many milliseconds ago. Healthy nodes fetch
+/// several times a second.
 const LAG_MAX: i64 = 4_000;
 
-/// A broker that the controllers know.
+/// A registered broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Broker {
     pub rack: Option<String>,
-    /// Whether it is kept from serving: it is away, or has not caught up with the metadata.
+    /// Whether the broker is fenced, because it is down or has not caught up with the metadata log.
     pub fenced: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Quorum {
-    /// Who is active, if anybody is.
+    /// The active controller, if any.
     pub leader: Option<i32>,
-    /// The voters, and whether each has the newest metadata.
+    /// Whether each voter is caught up.
     pub voters: BTreeMap<i32, bool>,
-    /// The disks of the voters.
+    /// The directory ID of each voter.
     pub directories: BTreeMap<i32, Uuid>,
-    /// The brokers that are no voters, and whether each has the newest metadata.
+    /// Whether each observer is caught up.
     pub observers: BTreeMap<i32, bool>,
 }
 
 impl Quorum {
-    /// Whether a node is a voter that has the newest metadata.
+    /// Whether a node is a caught-up voter.
     #[must_use]
     pub(crate) fn votes(&self, id: i32) -> bool {
         self.voters.get(&id) == Some(&true)
     }
 
-    /// Whether a node has the newest metadata.
+    /// Whether a node is caught up with the metadata log.
     #[must_use]
     pub(crate) fn is_current(&self, id: i32) -> bool {
         self.voters.get(&id).or_else(|| self.observers.get(&id)).copied().unwrap_or(false)
@@ -62,21 +62,15 @@ impl Quorum {
 }
 
 impl Admin {
-    /// Whether the brokers know TLS. Those of the first release do not; all that do know SASL, too,
-    /// which shows in their APIs.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Whether the brokers support TLS, which the first release does not. Inferred from the
+    /// SaslHandshake API, because every release with TLS also supports SASL.
     pub(crate) async fn knows_tls(&self) -> Result<bool, Error> {
         let response = self.send(api_versions_request()).await?;
         response.error_code.ok().map_err(Error::Refused)?;
         Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
     }
 
-    /// Every registered broker by id.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns all registered brokers, by ID.
     pub(crate) async fn registered(&self) -> Result<BTreeMap<i32, Broker>, Error> {
         let request = DescribeClusterRequest {
             include_fenced_brokers: true,
@@ -88,10 +82,7 @@ impl Admin {
         Ok(brokers.map(|b| (b.broker_id, Broker { rack: b.rack, fenced: b.is_fenced })).collect())
     }
 
-    /// Every partition of every topic.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns all partitions of all topics.
     pub(crate) async fn partitions(&self) -> Result<Vec<Partition>, Error> {
         let request = metadata_request(None);
         let response = self.send(request).await?;
@@ -100,10 +91,7 @@ impl Admin {
         Ok(topics.flat_map(|(name, partitions)| partitions_of(&name, partitions)).collect())
     }
 
-    /// `min.insync.replicas` of topics, as it is in effect.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the effective `min.insync.replicas` of each topic.
     pub(crate) async fn min_isr(
         &self,
         topics: &[String],
@@ -124,15 +112,12 @@ impl Admin {
                 let value = result.configs.into_iter().next()?.value?;
                 Some((result.resource_name, value.parse().ok()?))
             });
-            found.extend(only(names, minimum));
+            found.extend(only_requested(names, minimum));
         }
         Ok(found)
     }
 
-    /// The controllers as the active one sees them.
-    ///
-    /// # Errors
-    /// When the cluster does not answer, or no controller is active.
+    /// Describes the controller quorum. Fails if no controller is active.
     pub(crate) async fn quorum(&self) -> Result<Quorum, Error> {
         let partition = RequestPartitionData { partition_index: 0 };
         let topic =
@@ -147,11 +132,8 @@ impl Admin {
         Ok(quorum_of(partition.leader_id, &partition.current_voters, &partition.observers))
     }
 
-    /// Lets the first replica of each partition lead it again. What is refused (it is not in sync,
-    /// or leads already) is left as it is.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Triggers preferred leader elections. Ignores per-partition errors, such as a preferred
+    /// replica that is out of sync or already the leader.
     pub(crate) async fn elect_preferred(&self, partitions: &[(String, i32)]) -> Result<(), Error> {
         let mut topics: BTreeMap<&String, Vec<i32>> = BTreeMap::new();
         for (topic, index) in partitions {
@@ -164,16 +146,13 @@ impl Admin {
         let request = ElectLeadersRequest {
             election_type: PREFERRED,
             topic_partitions: Some(topics.into_iter().map(topic).collect()),
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
         };
         let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Refused)
     }
 
-    /// Takes a voter out of the quorum; with another disk, it is another voter.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Removes a voter, identified by node ID and directory ID, from the quorum.
     pub(crate) async fn remove_voter(
         &self,
         voter_id: i32,
@@ -184,14 +163,12 @@ impl Admin {
         Ok(Refusal::unless_none(response.error_code, response.error_message))
     }
 
-    /// Forgets a broker that is gone for good.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Unregisters a permanently removed broker.
     pub(crate) async fn unregister(&self, broker_id: i32) -> Result<Result<(), Refusal>, Error> {
-        // It would count for the next broker with this id, and cannot be taken back afterwards.
-        if let Err(refusal) = self.cordon(&[broker_id], false).await? {
-            return Ok(Err(refusal));
+        // Uncordon first: the config cannot be removed later and would affect a broker that reuses
+        // the ID.
+        if let Err(rejection) = self.cordon(&[broker_id], false).await? {
+            return Ok(Err(rejection));
         }
         let response = self.send(UnregisterBrokerRequest { broker_id }).await?;
         Ok(Refusal::unless_none(response.error_code, response.error_message))
@@ -223,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_that_was_never_or_long_ago_caught_up_is_behind() {
+    fn detects_lagging_voters() {
         let voters = [voter(0, 99_000), voter(1, 100_000), voter(2, 90_000), voter(3, -1)];
         let quorum = quorum_of(1, &voters, &[voter(4, 99_500)]);
         assert!(quorum.is_current(0) && quorum.is_current(4));
@@ -234,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_of_a_quorum_of_one_has_everything() {
+    fn single_voter_leader_is_caught_up() {
         assert_eq!(quorum_of(5, &[voter(5, -1)], &[]).voters, BTreeMap::from([(5, true)]));
         assert_eq!(quorum_of(-1, &[], &[]).leader, None);
     }

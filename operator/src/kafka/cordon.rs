@@ -1,29 +1,24 @@
-//! Keeping new replicas away from brokers (KIP-1066).
+//! Cordons brokers, which excludes them from new replica assignments (KIP-1066).
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreateTopicsRequest;
 
-use super::admin::{change_ms, creatable};
+use super::admin::{creatable, operation_timeout_ms};
 use super::config::api_versions_request;
 use super::{Admin, ConfigChange, Configs, Error, NewTopic, Refusal};
 
-/// Names the log directories of a broker that get no new replicas.
+/// The config that lists a broker's cordoned log directories.
 const CORDONED: &str = "cordoned.log.dirs";
-/// All of them.
+/// Matches all log directories.
 const ALL: &str = "*";
-/// The feature whose level says what the metadata can hold.
 const METADATA_VERSION: &str = "metadata.version";
-/// Its first level, 4.3-IV0, that can hold who is cordoned. Before, the config has no effect.
+/// The first `metadata.version` with cordons, 4.3-IV0. Earlier levels ignore the config.
 const CORDONS_FROM: i16 = 30;
-/// A topic that is asked for and never made.
+/// A topic name used only in validate-only requests.
 const PROBE: &str = "barnabas-operator.probe";
 
 impl Admin {
-    /// Keeps new replicas away from brokers, or lets them have some again. Takes effect with the
-    /// next heartbeat of each.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Cordons or uncordons brokers. Takes effect with each broker's next heartbeat.
     pub(crate) async fn cordon(
         &self,
         brokers: &[i32],
@@ -34,14 +29,12 @@ impl Admin {
         self.set_on_brokers(brokers.iter().map(i32::to_string), &change).await
     }
 
-    /// Whether the controllers place new replicas on no more than so many brokers, as far as they
-    /// can be kept from it. The broker that was asked then knows of all replicas placed before.
+    /// Whether at most `brokers` brokers are eligible for new replicas. If so, the connected
+    /// broker's metadata includes all earlier assignments. Always true if cordons are not
+    /// supported.
     ///
-    /// Only the broker itself reports that it is cordoned, and it learns that before the
-    /// controllers do. So this asks them to validate a topic with one replica more.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// A broker reports its cordon before the controller has applied it. This method therefore
+    /// checks the controller, by validating a topic with one more replica.
     pub(crate) async fn places_on_at_most(&self, brokers: usize) -> Result<bool, Error> {
         let features = self.send(api_versions_request()).await?.finalized_features;
         let version = features.iter().find(|feature| feature.name == METADATA_VERSION);
@@ -57,10 +50,10 @@ impl Admin {
         };
         let request = CreateTopicsRequest {
             topics: vec![creatable(&topic)],
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             validate_only: true,
         };
-        let answers = self.send(request).await?.topics;
-        Ok(answers.iter().any(|topic| topic.error_code == ErrorCode::INVALID_REPLICATION_FACTOR))
+        let results = self.send(request).await?.topics;
+        Ok(results.iter().any(|topic| topic.error_code == ErrorCode::INVALID_REPLICATION_FACTOR))
     }
 }

@@ -10,8 +10,8 @@ use super::{Admin, Error, Refusal};
 
 /// `MATCH_TYPE_DEFAULT` of DescribeClientQuotas.
 const DEFAULT: i8 = 1;
-/// Kafka has no value for an unlimited quota. No client reaches this one.
-const UNREACHABLE: f64 = 1e12;
+/// Effectively unlimited. Kafka has no dedicated value for that.
+const UNLIMITED: f64 = 1e12;
 
 /// Quotas by Kafka's names, rounded up to integers.
 pub(crate) type DefaultQuotas = BTreeMap<String, i64>;
@@ -21,10 +21,7 @@ pub(crate) type DefaultQuotaChange = BTreeMap<String, Option<i64>>;
 pub(crate) type InheritedQuotas = BTreeMap<String, Vec<String>>;
 
 impl Admin {
-    /// The quotas of the default user; `None` if the brokers do not report quotas.
-    ///
-    /// # Errors
-    /// When the cluster does not respond.
+    /// Returns the quotas of the default user, or `None` if the brokers do not report quotas.
     pub(crate) async fn default_quotas(&self) -> Result<Option<DefaultQuotas>, Error> {
         let component =
             ComponentData { entity_type: USER.to_owned(), match_type: DEFAULT, r#match: None };
@@ -38,11 +35,8 @@ impl Admin {
         Ok(response.error_code.is_none().then_some(quotas))
     }
 
-    /// Changes the quotas of the default user. For each default, the `exempt` users get a quota of
-    /// their own that never throttles them. Returns the first rejection.
-    ///
-    /// # Errors
-    /// When the cluster does not respond.
+    /// Alters the quotas of the default user. For each default, the `exempt` users get an unlimited
+    /// override. Returns the first rejection.
     pub(crate) async fn set_default_quotas(
         &self,
         change: &DefaultQuotaChange,
@@ -51,25 +45,22 @@ impl Admin {
         let with_rate = |rate: fn(i64) -> f64| -> QuotaChange {
             change.iter().map(|(key, value)| (key.clone(), value.map(rate))).collect()
         };
-        let (unlimited, limited) = (with_rate(|_| UNREACHABLE), with_rate(|value| value as f64));
+        let (unlimited, limited) = (with_rate(|_| UNLIMITED), with_rate(|value| value as f64));
         let mut entries: Vec<EntryData> =
             exempt.iter().map(|user| quota_entry(Some(user.clone()), &unlimited)).collect();
         entries.push(quota_entry(None, &limited));
         self.alter_entries(entries).await
     }
 
-    /// Gives users a quota that never throttles them for each default that they inherit. Returns
-    /// the first rejection.
-    ///
-    /// # Errors
-    /// When the cluster does not respond.
+    /// Gives users an unlimited override for each default that they inherit. Returns the first
+    /// rejection.
     pub(crate) async fn exempt_from_quotas(
         &self,
         inherited: &InheritedQuotas,
     ) -> Result<Result<(), Refusal>, Error> {
         let exempt = |(user, keys): (&String, &Vec<String>)| {
             let change: QuotaChange =
-                keys.iter().map(|key| (key.clone(), Some(UNREACHABLE))).collect();
+                keys.iter().map(|key| (key.clone(), Some(UNLIMITED))).collect();
             quota_entry(Some(user.clone()), &change)
         };
         self.alter_entries(inherited.iter().map(exempt).collect()).await

@@ -1,4 +1,4 @@
-//! Configs of brokers that count at once, without a restart: for all of them, or for some.
+//! Dynamic broker configs, cluster-wide or per broker.
 
 use std::collections::BTreeMap;
 
@@ -10,16 +10,13 @@ use barnabas_wire::api::incremental_alter_configs::{
 use super::admin::{ConfigChange, alterable};
 use super::{Admin, Error, Refusal};
 
-/// `ConfigResource.Type` of a broker; the empty name stands for all.
+/// `ConfigResource.Type` of a broker. An empty name selects the cluster-wide defaults.
 const BROKER: i8 = 4;
 /// `ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG`: set for all brokers.
 const SET_FOR_ALL: i8 = 3;
 
 impl Admin {
-    /// Those of the named configs that are set for all brokers.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the cluster-wide dynamic defaults among `names`.
     pub(crate) async fn defaults(&self, names: &[&str]) -> Result<BTreeMap<String, String>, Error> {
         let resource = DescribeConfigsResource {
             resource_type: BROKER,
@@ -39,10 +36,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// Sets configs for all brokers; those that are not named stay.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Alters the cluster-wide defaults incrementally.
     pub(crate) async fn set_defaults(
         &self,
         change: &ConfigChange,
@@ -50,7 +44,7 @@ impl Admin {
         self.set_on_brokers([String::new()].into_iter(), change).await
     }
 
-    /// The same for brokers by id. Answers with the first refusal.
+    /// Alters the configs of the given broker IDs incrementally. Returns the first rejection.
     pub(super) async fn set_on_brokers(
         &self,
         brokers: impl Iterator<Item = String>,
@@ -64,10 +58,10 @@ impl Admin {
         let resources = brokers.map(resource).collect();
         let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
         let response = self.send(request).await?;
-        let refused = response
+        let results = response
             .responses
             .into_iter()
             .map(|result| Refusal::unless_none(result.error_code, result.error_message));
-        Ok(refused.collect())
+        Ok(results.collect())
     }
 }

@@ -1,11 +1,10 @@
-//! Why a request to a broker came to nothing.
+//! Errors of admin requests.
 
 use barnabas_client::PeerError;
 use barnabas_client::cluster::ClientError;
 use barnabas_wire::{ApiKey, ErrorCode, FrameError};
 
-/// The whole request failed: nothing is known of what it asked for. Worth a new connection and
-/// another try.
+/// The request failed as a whole, and its outcome is unknown. A retry may succeed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Error {
@@ -16,16 +15,16 @@ pub(crate) enum Error {
     #[error(transparent)]
     Client(Box<ClientError>),
     /// The broker and this client have no version of an API in common.
-    #[error("the broker does not speak {0:?} in a version that the operator speaks")]
+    #[error("the broker supports no compatible version of {0:?}")]
     Unsupported(ApiKey),
-    /// The answer is larger than the operator takes.
-    #[error("the broker's answer is larger than the {0} bytes that the operator takes")]
+    /// The response exceeds a size limit.
+    #[error("the broker's response exceeds the operator's limit of {0} bytes")]
     TooLarge(usize),
-    /// The answer belongs to another request.
-    #[error("the broker answered another request")]
+    /// The response belongs to another request.
+    #[error("the broker's response has an unexpected correlation ID")]
     Correlation,
-    /// The broker refused the whole request.
-    #[error("the broker refused: {0}")]
+    /// The response has a top-level error code.
+    #[error("the broker rejected the request: {0}")]
     Refused(ErrorCode),
 }
 
@@ -48,13 +47,12 @@ impl From<ClientError> for Error {
     }
 }
 
-/// The broker refused one item of a request, such as one topic.
+/// An error for one item of a request, such as one topic.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{code}: {message}")]
 pub(crate) struct Refusal {
-    /// Kafka's code.
     pub code: ErrorCode,
-    /// The broker's words; empty if it had none.
+    /// The broker's error message, or an empty string.
     pub message: String,
 }
 

@@ -1,4 +1,4 @@
-//! Configs of groups, many groups in one request.
+//! Batched group config operations.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,12 @@ const GROUP: i8 = 32;
 const SET_ON_GROUP: i8 = 8;
 
 impl Admin {
-    /// The configs that are set on these groups themselves, whether the groups exist or not.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the config overrides of groups, which need not exist.
     pub(crate) async fn group_configs(&self, ids: &[String]) -> Result<Answers<Configs>, Error> {
         self.configs_of((GROUP, SET_ON_GROUP), ids).await
     }
 
-    /// Changes configs of groups; configs that are not named stay.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Alters group configs incrementally.
     pub(crate) async fn alter_group_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,

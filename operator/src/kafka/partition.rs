@@ -1,4 +1,4 @@
-//! A partition as the brokers describe it.
+//! The observed state of a partition.
 
 use std::sync::Arc;
 
@@ -6,41 +6,39 @@ use barnabas_wire::api::metadata::MetadataResponsePartition;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Partition {
-    /// Name of its topic, which all of them share.
+    /// The topic name, shared by all partitions of the topic.
     pub topic: Arc<str>,
     pub index: i32,
-    /// Who leads it, if anybody does.
     pub leader: Option<i32>,
-    /// Who has it; the first is to lead it.
+    /// The first replica is the preferred leader.
     pub replicas: Vec<i32>,
-    /// Who has all of it.
     pub isr: Vec<i32>,
-    /// Of the replicas, those that a move has made, where that was asked: nobody misses them yet.
+    /// Replicas that a reassignment is adding, which are not expected to be in sync yet. Empty
+    /// unless reassignments were queried.
     pub adding: Vec<i32>,
 }
 
 impl Partition {
-    /// Whether fewer replicas are in sync than there ought to be.
+    /// Whether a replica is out of sync, ignoring those being added.
     #[must_use]
     pub(crate) fn under_replicated(&self) -> bool {
         self.missing().next().is_some()
     }
 
-    /// How many replicas have to be in sync where `min.insync.replicas` is `wanted`: at most all
-    /// that there are, without those that a move has made.
+    /// Caps the `configured` `min.insync.replicas` at the replica count, ignoring those being
+    /// added.
     #[must_use]
-    pub(crate) fn min_isr(&self, wanted: usize) -> usize {
-        wanted.min(self.replicas.len().saturating_sub(self.adding.len()))
+    pub(crate) fn min_isr(&self, configured: usize) -> usize {
+        configured.min(self.replicas.len().saturating_sub(self.adding.len()))
     }
 
-    /// The replicas that ought to be in sync and are not.
+    /// The out-of-sync replicas, ignoring those being added.
     pub(crate) fn missing(&self) -> impl Iterator<Item = i32> {
         let known = |id: &i32| self.isr.contains(id) || self.adding.contains(id);
         self.replicas.iter().copied().filter(move |id| !known(id))
     }
 }
 
-/// The partitions of a topic.
 pub(super) fn partitions_of(
     topic: &str,
     partitions: Vec<MetadataResponsePartition>,

@@ -1,4 +1,4 @@
-//! Moving replicas of topics, many in one request.
+//! Batched partition reassignments.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +10,14 @@ use barnabas_wire::api::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 
-use super::admin::change_ms;
+use super::admin::operation_timeout_ms;
 use super::{Admin, Answers, Error, Partition, Refusal};
 
 /// Replicas by partition of a topic.
 pub(crate) type Assignment = BTreeMap<i32, Vec<i32>>;
 
 impl Admin {
-    /// Where the replicas of these partitions are going, of those that are being moved.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the target replicas of the given partitions that are being reassigned.
     pub(crate) async fn reassignments(
         &self,
         partitions: &BTreeMap<String, Vec<i32>>,
@@ -30,7 +27,7 @@ impl Admin {
             partition_indexes: indexes.clone(),
         };
         let request = ListPartitionReassignmentsRequest {
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             topics: Some(partitions.iter().map(topic).collect()),
         };
         let response = self.send(request).await?;
@@ -38,14 +35,12 @@ impl Admin {
         Ok(response.topics.into_iter().map(|topic| (topic.name.clone(), targets(topic))).collect())
     }
 
-    /// Notes which replicas of partitions a move has made.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Fills in [`Partition::adding`] from the ongoing reassignments.
     pub(crate) async fn note_moves(&self, partitions: &mut [Partition]) -> Result<(), Error> {
-        let request = ListPartitionReassignmentsRequest { timeout_ms: change_ms(), topics: None };
+        let request =
+            ListPartitionReassignmentsRequest { timeout_ms: operation_timeout_ms(), topics: None };
         let response = match self.send(request).await {
-            // Brokers that cannot move replicas are not moving any.
+            // Brokers without this API have no reassignments.
             Err(Error::Unsupported(_)) => return Ok(()),
             other => other?,
         };
@@ -63,10 +58,7 @@ impl Admin {
         Ok(())
     }
 
-    /// Moves replicas to where they should be. Answers for each topic with the first refusal.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Starts reassignments. Returns the first rejection for each topic.
     pub(crate) async fn reassign(
         &self,
         topics: &BTreeMap<String, Assignment>,
@@ -80,21 +72,21 @@ impl Admin {
             partitions: assignment.iter().map(partition).collect(),
         };
         let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: change_ms(),
+            timeout_ms: operation_timeout_ms(),
             allow_replication_factor_change: true,
             topics: topics.iter().map(topic).collect(),
         };
         let response = self.send(request).await?;
-        let whole = Refusal::unless_none(response.error_code, response.error_message);
-        if let Err(refusal) = whole {
-            return Ok(topics.keys().map(|name| (name.clone(), Err(refusal.clone()))).collect());
+        let top_level = Refusal::unless_none(response.error_code, response.error_message);
+        if let Err(rejection) = top_level {
+            return Ok(topics.keys().map(|name| (name.clone(), Err(rejection.clone()))).collect());
         }
-        let answer = response.responses.into_iter().map(|topic| {
-            let refused = topic.partitions.into_iter().find(|p| p.error_code != ErrorCode::NONE);
-            let refused = refused.map(|p| Refusal::unless_none(p.error_code, p.error_message));
-            (topic.name, refused.unwrap_or(Ok(())))
+        let results = response.responses.into_iter().map(|topic| {
+            let rejected = topic.partitions.into_iter().find(|p| p.error_code != ErrorCode::NONE);
+            let rejected = rejected.map(|p| Refusal::unless_none(p.error_code, p.error_message));
+            (topic.name, rejected.unwrap_or(Ok(())))
         });
-        Ok(answer.collect())
+        Ok(results.collect())
     }
 }
 

@@ -1,4 +1,4 @@
-//! The client against a peer that answers what a test scripts, and against hostile ones.
+//! Tests against scripted and misbehaving brokers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +16,14 @@ use tokio::time::sleep;
 use super::{AclEntry, Admin, Error, NewTopic, Transport};
 
 #[tokio::test]
-async fn each_topic_has_its_own_answer() {
+async fn returns_a_result_per_topic() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        answer_versions(&mut stream).await;
+        negotiate(&mut stream).await;
         let header = request(&mut stream).await;
         assert_eq!(header.api_key, ApiKey::CreateTopics);
-        let refused = CreatableTopicResult {
+        let rejected = CreatableTopicResult {
             name: "old".to_owned(),
             error_code: ErrorCode::TOPIC_ALREADY_EXISTS,
             error_message: Some("it is there".to_owned()),
@@ -34,27 +34,28 @@ async fn each_topic_has_its_own_answer() {
             topic_id: Uuid([7; 16]),
             ..CreatableTopicResult::default()
         };
-        let response = CreateTopicsResponse { topics: vec![refused, created], throttle_time_ms: 0 };
+        let response =
+            CreateTopicsResponse { topics: vec![rejected, created], throttle_time_ms: 0 };
         let frame =
             encode_response(header.api_key, header.api_version, header.correlation_id, &response);
         stream.write_all(&frame.unwrap().bytes).await.unwrap();
     });
-    let answers = admin.create_topics(&[topic("old"), topic("new")]).await.unwrap();
+    let results = admin.create_topics(&[topic("old"), topic("new")]).await.unwrap();
     served.await.unwrap();
-    assert_eq!(answers["new"], Ok(Uuid([7; 16])));
-    let refusal = answers["old"].clone().unwrap_err();
-    assert_eq!(refusal.to_string(), "TOPIC_ALREADY_EXISTS: it is there");
+    assert_eq!(results["new"], Ok(Uuid([7; 16])));
+    let rejection = results["old"].clone().unwrap_err();
+    assert_eq!(rejection.to_string(), "TOPIC_ALREADY_EXISTS: it is there");
 }
 
 #[tokio::test]
-async fn an_absurd_length_is_refused_and_the_next_call_connects_anew() {
+async fn rejects_an_oversized_response_and_reconnects() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
         request(&mut stream).await;
         stream.write_all(&i32::MAX.to_be_bytes()).await.unwrap();
         let (mut stream, _) = listener.accept().await.unwrap();
-        answer_versions(&mut stream).await;
+        negotiate(&mut stream).await;
     });
     let error = admin.metadata(&[]).await.unwrap_err();
     assert!(matches!(error, Error::TooLarge(_)), "{error}");
@@ -63,12 +64,12 @@ async fn an_absurd_length_is_refused_and_the_next_call_connects_anew() {
     served.await.unwrap();
 }
 
-/// A peer that announces the largest answer and never sends it.
+/// Connects to a mock that announces a maximum-size response and never sends it.
 async fn staller() -> Admin {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        answer_versions_of(&mut stream, 3, 12).await;
+        negotiate_api(&mut stream, 3, 12).await;
         request(&mut stream).await;
         stream.write_all(&(8_i32 << 20).to_be_bytes()).await.unwrap();
         sleep(Duration::from_secs(3600)).await;
@@ -76,12 +77,12 @@ async fn staller() -> Admin {
     admin
 }
 
-/// A peer that knows so many brokers, of which each takes some 70 bytes.
+/// Connects to a mock whose metadata lists `brokers` brokers of about 70 bytes each.
 async fn server_of(brokers: i32) -> Admin {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        answer_versions_of(&mut stream, 3, 12).await;
+        negotiate_api(&mut stream, 3, 12).await;
         let header = request(&mut stream).await;
         let broker = |node_id: i32| MetadataResponseBroker {
             node_id,
@@ -89,13 +90,13 @@ async fn server_of(brokers: i32) -> Admin {
             ..MetadataResponseBroker::default()
         };
         let brokers = (0..brokers).map(broker).collect();
-        answer(&mut stream, &header, &MetadataResponse { brokers, ..Default::default() }).await;
+        respond(&mut stream, &header, &MetadataResponse { brokers, ..Default::default() }).await;
     });
     admin
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_answer_that_never_ends_holds_up_large_ones_for_a_moment_only() {
+async fn stalled_large_response_delays_large_responses_briefly() {
     let (stalled, other) = (staller().await, server_of(20_000).await);
     let stalled = tokio::spawn(async move { stalled.metadata(&[]).await });
     sleep(Duration::from_secs(1)).await;
@@ -104,7 +105,7 @@ async fn a_large_answer_that_never_ends_holds_up_large_ones_for_a_moment_only() 
 }
 
 #[tokio::test]
-async fn a_large_answer_that_never_ends_does_not_hold_up_ordinary_ones() {
+async fn stalled_large_response_does_not_delay_ordinary_responses() {
     let (stalled, other) = (staller().await, server_of(5_000).await);
     let stalled = tokio::spawn(async move { stalled.metadata(&[]).await });
     assert_eq!(other.metadata(&[]).await.unwrap().brokers.len(), 5_000);
@@ -112,7 +113,7 @@ async fn a_large_answer_that_never_ends_does_not_hold_up_ordinary_ones() {
 }
 
 #[tokio::test]
-async fn a_peer_that_hangs_up_is_an_error() {
+async fn reports_a_disconnect() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         drop(listener.accept().await.unwrap());
@@ -123,13 +124,13 @@ async fn a_peer_that_hangs_up_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_question_to_a_broker_that_has_gone_is_asked_of_another() {
+async fn retries_a_read_after_a_disconnect() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
-        for answers in [1, 1] {
+        for results in [1, 1] {
             let (mut stream, _) = listener.accept().await.unwrap();
-            answer_versions_of(&mut stream, 3, 12).await;
-            for _ in 0..answers {
+            negotiate_api(&mut stream, 3, 12).await;
+            for _ in 0..results {
                 let header = request(&mut stream).await;
                 let response = MetadataResponse::default();
                 let (key, version) = (header.api_key, header.api_version);
@@ -144,8 +145,8 @@ async fn a_question_to_a_broker_that_has_gone_is_asked_of_another() {
 }
 
 #[tokio::test]
-async fn the_controllers_show_on_how_many_brokers_they_place_replicas() {
-    let asked = async |level: i16, refused: ErrorCode| {
+async fn detects_the_number_of_eligible_brokers() {
+    let check = async |level: i16, rejected: ErrorCode| {
         let (listener, admin) = peer().await;
         let served = tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -160,41 +161,42 @@ async fn the_controllers_show_on_how_many_brokers_they_place_replicas() {
                 finalized_features: vec![feature],
                 ..ApiVersionsResponse::default()
             };
-            let result = CreatableTopicResult { error_code: refused, ..Default::default() };
+            let result = CreatableTopicResult { error_code: rejected, ..Default::default() };
             let topics = CreateTopicsResponse { topics: vec![result], throttle_time_ms: 0 };
             for _ in 0..2 {
                 let header = request(&mut stream).await;
-                answer(&mut stream, &header, &versions).await;
+                respond(&mut stream, &header, &versions).await;
             }
             if level >= 30 {
                 let header = request(&mut stream).await;
-                answer(&mut stream, &header, &topics).await;
+                respond(&mut stream, &header, &topics).await;
             }
         });
         let is_limited = admin.places_on_at_most(2).await.unwrap();
         served.await.unwrap();
         is_limited
     };
-    assert!(!asked(30, ErrorCode::NONE).await);
-    assert!(asked(30, ErrorCode::INVALID_REPLICATION_FACTOR).await);
-    assert!(asked(29, ErrorCode::NONE).await, "it cannot be kept from any");
+    assert!(!check(30, ErrorCode::NONE).await);
+    assert!(check(30, ErrorCode::INVALID_REPLICATION_FACTOR).await);
+    assert!(check(29, ErrorCode::NONE).await, "this metadata.version has no cordons");
 }
 
 #[tokio::test]
-async fn a_refused_acl_is_that_of_its_user() {
+async fn attributes_a_rejected_acl_to_its_user() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
         let header = request(&mut stream).await;
         let api_keys = vec![api(ApiKey::CreateAcls as i16, 1, 3)];
-        answer(&mut stream, &header, &ApiVersionsResponse { api_keys, ..Default::default() }).await;
+        respond(&mut stream, &header, &ApiVersionsResponse { api_keys, ..Default::default() })
+            .await;
         let header = request(&mut stream).await;
-        let refused = AclCreationResult {
+        let rejected = AclCreationResult {
             error_code: ErrorCode::INVALID_REQUEST,
             error_message: Some("no such resource".to_owned()),
         };
-        let results = vec![refused, AclCreationResult::default(), AclCreationResult::default()];
-        answer(&mut stream, &header, &CreateAclsResponse { throttle_time_ms: 0, results }).await;
+        let results = vec![rejected, AclCreationResult::default(), AclCreationResult::default()];
+        respond(&mut stream, &header, &CreateAclsResponse { throttle_time_ms: 0, results }).await;
     });
     let acl = |resource_name: &str| AclEntry {
         resource_type: 2,
@@ -206,23 +208,23 @@ async fn a_refused_acl_is_that_of_its_user() {
     };
     let acls = [("bad", "a"), ("bad", "b"), ("good", "a")];
     let acls = acls.map(|(user, topic)| (user.to_owned(), acl(topic)));
-    let answers = admin.create_acls(&acls).await.unwrap();
+    let by_user = admin.create_acls(&acls).await.unwrap();
     served.await.unwrap();
-    assert_eq!(answers["good"], Ok(()));
-    assert_eq!(answers["bad"].clone().unwrap_err().message, "no such resource");
+    assert_eq!(by_user["good"], Ok(()));
+    assert_eq!(by_user["bad"].clone().unwrap_err().message, "no such resource");
 }
 
 #[tokio::test]
-async fn whether_brokers_know_tls_shows_in_their_apis() {
+async fn infers_tls_support_from_api_versions() {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        // The first answer is for the connection itself.
+        // The first response is for version negotiation.
         for more in [ApiKey::Metadata, ApiKey::Metadata, ApiKey::SaslHandshake] {
             let header = request(&mut stream).await;
             let api_keys = vec![api(ApiKey::ApiVersions as i16, 0, 4), api(more as i16, 0, 1)];
             let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-            answer(&mut stream, &header, &response).await;
+            respond(&mut stream, &header, &response).await;
         }
     });
     assert!(!admin.knows_tls().await.unwrap());
@@ -252,25 +254,25 @@ async fn request(stream: &mut TcpStream) -> RequestHeader {
     RequestHeader::decode(&mut Decoder::new(Bytes::from(body))).unwrap()
 }
 
-/// The peer speaks CreateTopics 5 to 7, nothing else.
-async fn answer_versions(stream: &mut TcpStream) {
-    answer_versions_of(stream, 19, 7).await;
+/// Advertises only CreateTopics versions 5 to 7.
+async fn negotiate(stream: &mut TcpStream) {
+    negotiate_api(stream, 19, 7).await;
 }
 
-/// The peer speaks one API, in versions up to `max_version`.
-async fn answer_versions_of(stream: &mut TcpStream, api_key: i16, max_version: i16) {
+/// Advertises one API, in versions up to `max_version`.
+async fn negotiate_api(stream: &mut TcpStream, api_key: i16, max_version: i16) {
     let header = request(stream).await;
     assert_eq!(header.api_key, ApiKey::ApiVersions);
     let api_keys = vec![api(api_key, 5, max_version)];
     let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-    answer(stream, &header, &response).await;
+    respond(stream, &header, &response).await;
 }
 
 fn api(api_key: i16, min_version: i16, max_version: i16) -> ApiVersion {
     ApiVersion { api_key, min_version, max_version }
 }
 
-async fn answer(stream: &mut TcpStream, header: &RequestHeader, response: &impl Message) {
+async fn respond(stream: &mut TcpStream, header: &RequestHeader, response: &impl Message) {
     let (key, version) = (header.api_key, header.api_version);
     let frame = encode_response(key, version, header.correlation_id, response);
     stream.write_all(&frame.unwrap().bytes).await.unwrap();

@@ -1,4 +1,4 @@
-//! How the brokers of a cluster are talked to: in plaintext, or by TLS with a certificate.
+//! Plaintext or mTLS connections to a cluster's brokers.
 
 use std::fmt;
 use std::io;
@@ -19,45 +19,45 @@ use tokio_rustls::client::TlsStream;
 use crate::pki::Identity;
 use crate::poison::Unpoisoned;
 
-/// How a cluster is talked to from now on. It changes while the cluster runs, for all who have a
-/// clone of it.
+/// The TLS settings for new connections to a cluster. Clones share updates.
 #[derive(Clone, Default)]
 pub(crate) struct Transport(Arc<Mutex<Option<Tls>>>);
 
-/// What connections with TLS need.
+/// An mTLS client configuration.
 #[derive(Clone)]
 pub(crate) struct Tls {
     connector: TlsConnector,
     server: ServerName<'static>,
 }
 
-/// Why there can be no such connection.
+/// An invalid TLS configuration.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum TlsError {
     /// A certificate or a key cannot be read.
     #[error("malformed certificate or key: {0}")]
     Pem(#[from] pem::Error),
-    /// They do not fit.
+    /// rustls rejected a certificate or the key.
     #[error("{0}")]
     Rustls(#[from] rustls::Error),
-    /// The server cannot have this name.
+    /// The server name is invalid.
     #[error("{0}")]
     Name(#[from] InvalidDnsNameError),
 }
 
 impl Tls {
-    /// TLS with nodes that the authorities in `trusted` vouch for, and that have the name `server`.
+    /// Trusts the PEM CA certificates in `trusted` and verifies the server name `server`.
     ///
     /// # Errors
-    /// [`TlsError`].
-    pub(crate) fn new(own: &Identity, trusted: &str, server: &str) -> Result<Self, TlsError> {
+    ///
+    /// Fails if a certificate, the key or the name is invalid.
+    pub(crate) fn new(identity: &Identity, trusted: &str, server: &str) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(trusted.as_bytes()) {
             roots.add(certificate?)?;
         }
-        let certificate = CertificateDer::from_pem_slice(own.certificate.as_bytes())?;
-        let key = PrivateKeyDer::from_pem_slice(own.key.reveal().as_bytes())?;
+        let certificate = CertificateDer::from_pem_slice(identity.certificate.as_bytes())?;
+        let key = PrivateKeyDer::from_pem_slice(identity.key.reveal().as_bytes())?;
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
@@ -74,7 +74,7 @@ impl Transport {
         *self.0.lock().unpoisoned() = tls;
     }
 
-    /// Whether somebody else has a clone.
+    /// Whether another clone exists.
     #[must_use]
     pub(crate) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.0) > 1

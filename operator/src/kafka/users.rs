@@ -1,4 +1,4 @@
-//! What users may do and use, and what proves who they are: many users in one request.
+//! Batched operations on ACLs, SCRAM credentials and quotas.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ use super::{Admin, Answers, Error, Refusal};
 
 /// `ANY` of `ResourceType`, `PatternType`, `AclOperation` and `AclPermissionType`.
 const ANY: i8 = 1;
-/// The type of principals, with its colon.
+/// The prefix of user principals.
 const PRINCIPAL: &str = "User:";
 /// The type of quota entities.
 pub(super) const USER: &str = "user";
@@ -36,7 +36,6 @@ const SPECIFIED: i8 = 2;
 pub(crate) struct AclEntry {
     /// `ResourceType`.
     pub resource_type: i8,
-    /// The resource's name.
     pub resource_name: String,
     /// `PatternType`.
     pub pattern_type: i8,
@@ -52,14 +51,12 @@ pub(crate) struct AclEntry {
 pub(crate) type UserAcls = Vec<(String, AclEntry)>;
 /// The quotas of a user by Kafka's names.
 pub(crate) type Quotas = BTreeMap<String, f64>;
-/// Quotas to set (`Some`) or to take away (`None`).
+/// Quotas to set (`Some`) or to remove (`None`).
 pub(crate) type QuotaChange = BTreeMap<String, Option<f64>>;
 
 impl Admin {
-    /// The ACLs of a user, or of all, by the users' names.
-    ///
-    /// # Errors
-    /// When the cluster does not answer, or has no access control (`SECURITY_DISABLED`).
+    /// Returns the ACLs of one user or all users, by user name. Fails with `SECURITY_DISABLED` if
+    /// the cluster has no authorizer.
     pub(crate) async fn acls(
         &self,
         user: Option<&str>,
@@ -92,11 +89,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// Creates ACLs; one that exists counts as created. Answers for each user with the first
-    /// refusal.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Creates ACLs idempotently. Returns the first rejection for each user.
     pub(crate) async fn create_acls(
         &self,
         acls: &[(String, AclEntry)],
@@ -116,10 +109,7 @@ impl Admin {
         Ok(by_user(acls, results))
     }
 
-    /// Deletes exactly these ACLs. Answers for each user with the first refusal.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Deletes exactly these ACLs. Returns the first rejection for each user.
     pub(crate) async fn delete_acls(
         &self,
         acls: &[(String, AclEntry)],
@@ -139,16 +129,13 @@ impl Admin {
         Ok(by_user(acls, results))
     }
 
-    /// The credentials that these users have, with the iterations of each.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns each user's SCRAM mechanisms and their iteration counts.
     pub(crate) async fn credentials(
         &self,
         users: &[String],
     ) -> Result<BTreeMap<String, BTreeMap<ScramMechanism, i32>>, Error> {
         if users.is_empty() {
-            // An empty list would stand for all.
+            // An empty list would select all users.
             return Ok(BTreeMap::new());
         }
         let users = users.iter().map(|name| UserName { name: name.clone() }).collect();
@@ -170,10 +157,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// Sets credentials, one for each user.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Sets one SCRAM credential per user.
     pub(crate) async fn set_credentials(
         &self,
         upsertions: Vec<ScramCredentialUpsertion>,
@@ -185,10 +169,7 @@ impl Admin {
         .await
     }
 
-    /// Removes the credentials of users for a mechanism.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Removes the users' credentials for a mechanism.
     pub(crate) async fn drop_credentials(
         &self,
         mechanism: ScramMechanism,
@@ -210,15 +191,12 @@ impl Admin {
         request: AlterUserScramCredentialsRequest,
     ) -> Result<Answers<()>, Error> {
         let results = self.send(request).await?.results.into_iter();
-        let answer =
+        let outcome =
             results.map(|it| (it.user, Refusal::unless_none(it.error_code, it.error_message)));
-        Ok(answer.collect())
+        Ok(outcome.collect())
     }
 
-    /// The quotas of a user, or of all, whatever client ids they use.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Returns the user-level quotas of one user or all users.
     pub(crate) async fn quotas(
         &self,
         user: Option<&str>,
@@ -233,7 +211,7 @@ impl Admin {
         response.error_code.ok().map_err(Error::Refused)?;
         let entries = response.entries.unwrap_or_default().into_iter();
         let quotas = entries.filter_map(|entry| {
-            // The default of all users has no name.
+            // Skips the default user, which has no name.
             let name = entry.entity.into_iter().next()?.entity_name?;
             let values = entry.values.into_iter().map(|it| (it.key, it.value));
             Some((name, values.collect()))
@@ -241,10 +219,7 @@ impl Admin {
         Ok(quotas.collect())
     }
 
-    /// Changes quotas of users.
-    ///
-    /// # Errors
-    /// When the cluster does not answer.
+    /// Alters user quotas.
     pub(crate) async fn alter_quotas(
         &self,
         changes: &BTreeMap<String, QuotaChange>,
@@ -253,11 +228,11 @@ impl Admin {
             |(user, change): (&String, &QuotaChange)| quota_entry(Some(user.clone()), change);
         let entries = changes.iter().map(entry).collect();
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let answer = self.send(request).await?.entries.into_iter().filter_map(|entry| {
+        let outcome = self.send(request).await?.entries.into_iter().filter_map(|entry| {
             let name = entry.entity.into_iter().next()?.entity_name?;
             Some((name, Refusal::unless_none(entry.error_code, entry.error_message)))
         });
-        Ok(answer.collect())
+        Ok(outcome.collect())
     }
 }
 
@@ -278,17 +253,17 @@ fn principal(user: &str) -> String {
     format!("{PRINCIPAL}{user}")
 }
 
-/// The answers for ACLs, as one for each user: the first refusal, if there is one.
+/// Merges per-ACL results by user, keeping the first rejection.
 fn by_user(
     acls: &[(String, AclEntry)],
     results: impl Iterator<Item = Result<(), Refusal>>,
 ) -> Answers<()> {
-    let mut answers = Answers::new();
+    let mut merged = Answers::new();
     for ((user, _), result) in acls.iter().zip(results) {
-        let answer = answers.entry(user.clone()).or_insert(Ok(()));
-        if answer.is_ok() {
-            *answer = result;
+        let outcome = merged.entry(user.clone()).or_insert(Ok(()));
+        if outcome.is_ok() {
+            *outcome = result;
         }
     }
-    answers
+    merged
 }

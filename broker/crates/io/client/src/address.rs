@@ -1,11 +1,11 @@
-//! Where a peer is.
+//! Peer addresses.
 
 use std::fmt;
 
 /// A node and one of its listeners.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PeerAddress {
-    /// `node.id`; negative for an address of which only the place is known.
+    /// `node.id`, or a negative number if the ID is unknown, as for a bootstrap address.
     pub id: i32,
     /// Host name or IP address.
     pub host: String,

@@ -1,4 +1,4 @@
-//! Connections on which this node says who it is (`SaslClientAuthenticator`).
+//! Client-side SASL authentication (Kafka's `SaslClientAuthenticator`).
 
 use std::io;
 use std::pin::Pin;
@@ -22,40 +22,39 @@ use tokio::time::Instant;
 
 use crate::{Credentials, LoginFailure};
 
-/// Of both APIs; every broker since Apache Kafka 2.2 has it.
+/// The version of SaslHandshake and SaslAuthenticate, supported since Apache Kafka 2.2.
 const VERSION: i16 = 1;
-/// Largest answer, bytes.
-const ANSWER_MAX: usize = 64 << 10;
+/// The maximum response size, in bytes.
+const RESPONSE_MAX: usize = 64 << 10;
 
-/// Opens connections that a peer lets in.
+/// A dialer that authenticates each connection with SASL.
 #[derive(Debug)]
 pub struct SaslDialer {
     inner: Arc<dyn Dialer>,
     credentials: Credentials,
 }
 
-/// Why a peer does not let this node in.
 #[derive(Debug, Error)]
-enum Refused {
+enum SaslError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("this node has nothing to show: {0}")]
+    #[error("no credentials available: {0}")]
     Credentials(io::Error),
-    #[error("the peer answers {0}: {1}")]
+    #[error("the peer returned {0}: {1}")]
     Code(ErrorCode, String),
-    #[error("the peer does not have {0} among its mechanisms, {1}")]
+    #[error("the peer does not support {0}; enabled mechanisms: {1}")]
     Mechanism(&'static str, String),
     #[error("the peer is not trusted: {0}")]
     Login(#[from] LoginError),
-    #[error("the peer sends an answer of {0} bytes")]
+    #[error("SASL response of {0} bytes is too large")]
     Size(u32),
-    #[error("malformed answer: {0}")]
+    #[error("malformed response: {0}")]
     Decode(#[from] DecodeError),
-    #[error("cannot encode the request: {0}")]
+    #[error("failed to encode the request: {0}")]
     Encode(#[from] EncodeError),
 }
 
-impl Refused {
+impl SaslError {
     fn failure(&self) -> LoginFailure {
         match self {
             Self::Code(code, _) if *code == ErrorCode::SASL_AUTHENTICATION_FAILED => {
@@ -72,7 +71,7 @@ impl Refused {
 }
 
 impl SaslDialer {
-    /// A dialer that logs in on the connections which `inner` opens; `inner` itself without login.
+    /// Adds SASL authentication to `inner`. Returns `inner` unchanged without credentials.
     #[must_use]
     pub fn over(inner: Arc<dyn Dialer>, credentials: Option<&Credentials>) -> Arc<dyn Dialer> {
         match credentials {
@@ -87,16 +86,17 @@ impl Dialer for SaslDialer {
         let host = host.to_owned();
         Box::pin(async move {
             if let Credentials::Issued(token) = &self.credentials {
-                // Whoever asks for the token logs why there is none.
+                // The task that fetches the token logs why it is missing.
                 token.get()?;
             }
             let stream = self.inner.dial(&host, port).await?;
-            match log_in(stream, &self.credentials).await {
+            match authenticate(stream, &self.credentials).await {
                 Ok(stream) => Ok(Box::new(stream) as Box<dyn PeerStream>),
-                // The peer is gone, or the network: whoever calls knows what to do.
-                Err(Refused::Io(error)) => Err(error),
+                // The caller handles network errors.
+                Err(SaslError::Io(error)) => Err(error),
                 Err(error) => {
-                    tracing::warn!(host, port, user = %self.credentials, %error, "not let in");
+                    let user = &self.credentials;
+                    tracing::warn!(host, port, %user, %error, "failed to authenticate to peer");
                     Err(error.failure().with_message(error.to_string()))
                 }
             }
@@ -116,11 +116,11 @@ impl Dialer for SaslDialer {
     }
 }
 
-/// Logs in, for the first time.
-async fn log_in(
+/// Performs the initial authentication.
+async fn authenticate(
     mut stream: Box<dyn PeerStream>,
     credentials: &Credentials,
-) -> Result<LoggedIn, Refused> {
+) -> Result<AuthenticatedStream, SaslError> {
     let mut session = Session::new(credentials.clone());
     let mut next = session.begin(0)?;
     loop {
@@ -128,24 +128,24 @@ async fn log_in(
         stream.flush().await?;
         match session.step(0, read(&mut stream).await?)? {
             Some(request) => next = request,
-            None => return Ok(LoggedIn { stream, session: Some(session) }),
+            None => return Ok(AuthenticatedStream { stream, session: Some(session) }),
         }
     }
 }
 
-/// Reads no more than one answer.
-async fn read(stream: &mut Box<dyn PeerStream>) -> Result<Bytes, Refused> {
+/// Reads exactly one response frame.
+async fn read(stream: &mut Box<dyn PeerStream>) -> Result<Bytes, SaslError> {
     let size = stream.read_u32().await?;
-    let length = usize::try_from(size).ok().filter(|size| *size <= ANSWER_MAX);
-    let mut answer = vec![0; length.ok_or(Refused::Size(size))?];
-    stream.read_exact(&mut answer).await?;
-    Ok(answer.into())
+    let length = usize::try_from(size).ok().filter(|size| *size <= RESPONSE_MAX);
+    let mut response = vec![0; length.ok_or(SaslError::Size(size))?];
+    stream.read_exact(&mut response).await?;
+    Ok(response.into())
 }
 
-/// What this node and a peer say to each other until it is let in.
+/// The client state of a SASL exchange.
 struct Session {
     credentials: Credentials,
-    /// The proof that is on its way; none before the peer has agreed to the mechanism.
+    /// The mechanism's state. `None` until the handshake succeeds.
     proof: Option<Proof>,
     due: Option<Instant>,
 }
@@ -155,24 +155,24 @@ impl Session {
         Self { credentials, proof: None, due: None }
     }
 
-    fn begin(&mut self, correlation_id: i32) -> Result<Bytes, Refused> {
+    fn begin(&mut self, correlation_id: i32) -> Result<Bytes, SaslError> {
         self.proof = None;
         let mechanism = self.credentials.mechanism().name().to_owned();
         request(correlation_id, &SaslHandshakeRequest { mechanism })
     }
 
-    /// Takes an answer and returns the next request; none when this node is let in.
-    fn step(&mut self, correlation_id: i32, answer: Bytes) -> Result<Option<Bytes>, Refused> {
+    /// Handles a response and returns the next request, or `None` once authenticated.
+    fn step(&mut self, correlation_id: i32, response: Bytes) -> Result<Option<Bytes>, SaslError> {
         let message = match self.proof.take() {
             None => {
-                let answer = response::<SaslHandshakeRequest>(answer)?;
-                if answer.error_code == ErrorCode::UNSUPPORTED_SASL_MECHANISM {
+                let response = decode::<SaslHandshakeRequest>(response)?;
+                if response.error_code == ErrorCode::UNSUPPORTED_SASL_MECHANISM {
                     let mechanism = self.credentials.mechanism().name();
-                    return Err(Refused::Mechanism(mechanism, answer.mechanisms.join(", ")));
+                    return Err(SaslError::Mechanism(mechanism, response.mechanisms.join(", ")));
                 }
-                check(answer.error_code, None)?;
+                check(response.error_code, None)?;
                 let nonce = random_text(&machine::random::<[u8; 26]>());
-                let login = self.credentials.login().map_err(Refused::Credentials)?;
+                let login = self.credentials.login().map_err(SaslError::Credentials)?;
                 let (message, proof) = match self.credentials {
                     Credentials::DelegationToken(_) => login.begin_with_delegation_token(nonce),
                     _ => login.begin(nonce),
@@ -181,10 +181,10 @@ impl Session {
                 message
             }
             Some(mut proof) => {
-                let answer = response::<SaslAuthenticateRequest>(answer)?;
-                check(answer.error_code, answer.error_message)?;
-                let Some(message) = proof.next(&answer.auth_bytes.0)? else {
-                    self.due = due(answer.session_lifetime_ms);
+                let response = decode::<SaslAuthenticateRequest>(response)?;
+                check(response.error_code, response.error_message)?;
+                let Some(message) = proof.next(&response.auth_bytes.0)? else {
+                    self.due = due(response.session_lifetime_ms);
                     return Ok(None);
                 };
                 self.proof = Some(proof);
@@ -201,57 +201,56 @@ impl Renewal for Session {
         self.due
     }
 
-    fn next(&mut self, correlation_id: i32, answer: Option<Bytes>) -> io::Result<Option<Bytes>> {
-        let next = match answer {
+    fn next(&mut self, correlation_id: i32, response: Option<Bytes>) -> io::Result<Option<Bytes>> {
+        let next = match response {
             None => self.begin(correlation_id).map(Some),
-            Some(answer) => self.step(correlation_id, answer),
+            Some(response) => self.step(correlation_id, response),
         };
         next.map_err(|error| {
-            tracing::warn!(user = %self.credentials, %error, "a peer does not renew the session");
+            tracing::warn!(user = %self.credentials, %error, "failed to re-authenticate to peer");
             io::ErrorKind::PermissionDenied.into()
         })
     }
 }
 
-/// As Apache Kafka's clients: after 85 to 95 % of the life of the session, so that not all nodes
-/// come at the same time.
+/// Schedules re-authentication at 85 to 95% of the session lifetime, like Apache Kafka's clients,
+/// so that nodes do not all re-authenticate at once.
 fn due(lifetime_ms: i64) -> Option<Instant> {
     let lifetime_ms = u64::try_from(lifetime_ms).ok().filter(|ms| *ms > 0)?;
     let percent = 85 + machine::random::<u64>() % 11;
     Instant::now().checked_add(Duration::from_millis(lifetime_ms.saturating_mul(percent) / 100))
 }
 
-fn check(code: ErrorCode, message: Option<String>) -> Result<(), Refused> {
+fn check(code: ErrorCode, message: Option<String>) -> Result<(), SaslError> {
     if code == ErrorCode::NONE {
         return Ok(());
     }
-    Err(Refused::Code(code, message.unwrap_or_default()))
+    Err(SaslError::Code(code, message.unwrap_or_default()))
 }
 
-fn request<R: Request>(correlation_id: i32, request: &R) -> Result<Bytes, Refused> {
+fn request<R: Request>(correlation_id: i32, request: &R) -> Result<Bytes, SaslError> {
     Ok(encode_request(VERSION, correlation_id, Some("barnabas"), request)?.bytes)
 }
 
-fn response<R: Request>(answer: Bytes) -> Result<R::Response, Refused> {
-    let mut body = Decoder::new(answer);
+fn decode<R: Request>(response: Bytes) -> Result<R::Response, SaslError> {
+    let mut body = Decoder::new(response);
     ResponseHeader::decode(&mut body, R::KEY, VERSION)?;
     Ok(R::Response::decode(&mut body, VERSION)?)
 }
 
-/// A connection whose peer knows who this node is.
-struct LoggedIn {
+struct AuthenticatedStream {
     stream: Box<dyn PeerStream>,
     session: Option<Session>,
 }
 
-impl PeerStream for LoggedIn {
+impl PeerStream for AuthenticatedStream {
     fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
         let session = self.session.take().filter(|session| session.due.is_some())?;
         Some(Box::new(session))
     }
 }
 
-impl AsyncRead for LoggedIn {
+impl AsyncRead for AuthenticatedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -261,7 +260,7 @@ impl AsyncRead for LoggedIn {
     }
 }
 
-impl AsyncWrite for LoggedIn {
+impl AsyncWrite for AuthenticatedStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

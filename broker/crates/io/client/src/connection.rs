@@ -1,4 +1,4 @@
-//! A connection to one peer, opened when it is needed and opened again when it broke.
+//! A connection to one peer that opens on demand and reconnects after failures.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,15 +10,15 @@ use barnabas_wire::{Request, VersionRange};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use crate::job::Job;
+use crate::job::QueuedRequest;
 use crate::link::LinkOptions;
-use crate::progress::{Progress, Timeout};
-use crate::setup::{SETUP, Setup};
+use crate::progress::{Timeout, TransferProgress};
+use crate::setup::{Connector, SETUP_TIMEOUT};
 use crate::versions::stable_versions;
 use crate::{PeerAddress, PeerError};
 
-/// Requests that may wait to be sent; senders wait beyond.
-const QUEUE: usize = 64;
+/// The capacity of the request queue. Callers wait while it is full.
+const QUEUE_CAPACITY: usize = 64;
 /// The reconnect backoff is shorter than Kafka's 50 ms to 1 s, because failover waits for nodes
 /// that restart.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -27,9 +27,9 @@ const BACKOFF_MAX: Duration = Duration::from_millis(200);
 /// A pipelined connection to one peer. Its task ends when this is dropped.
 #[derive(Debug)]
 pub struct PeerConnection {
-    jobs: mpsc::Sender<Job>,
+    jobs: mpsc::Sender<QueuedRequest>,
     client_id: String,
-    progress: Arc<Progress>,
+    progress: Arc<TransferProgress>,
 }
 
 impl PeerConnection {
@@ -41,30 +41,30 @@ impl PeerConnection {
         client_id: String,
         max_frame: usize,
     ) -> Self {
-        let setup = dialer.timeouts().setup.unwrap_or(SETUP);
-        Self::spawn(Setup::new(dialer, to, LinkOptions::new(max_frame), setup), client_id)
+        let setup = dialer.timeouts().setup.unwrap_or(SETUP_TIMEOUT);
+        Self::spawn(Connector::new(dialer, to, LinkOptions::new(max_frame), setup), client_id)
     }
 
-    pub(crate) fn spawn(setup: Setup, client_id: String) -> Self {
-        let (jobs, queue) = mpsc::channel(QUEUE);
+    pub(crate) fn spawn(connector: Connector, client_id: String) -> Self {
+        let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
         let progress = Arc::default();
-        machine::spawn(run(setup, queue, Arc::clone(&progress)));
+        machine::spawn(run(connector, queue, Arc::clone(&progress)));
         Self { jobs, client_id, progress }
     }
 
-    /// Whether a response has begun to arrive and is not complete.
+    /// Whether a response is partially received.
     #[must_use]
     pub fn is_receiving(&self) -> bool {
         self.progress.is_receiving()
     }
 
-    /// Sends a request in the highest version that both sides know, and waits for the response.
-    /// `limit` is the longest time in which the connection may make no progress, sending or
-    /// receiving. It does not bound the whole transfer.
+    /// Sends a request using the highest common version and waits for the response. `limit` bounds
+    /// the time without progress in either direction, not the whole transfer.
     ///
     /// # Errors
-    /// [`PeerError`]. While the pause after a failed attempt to connect lasts, at once with that
-    /// attempt's error.
+    ///
+    /// Fails if no valid response arrives. During the reconnect backoff, fails immediately with the
+    /// last connect error.
     pub async fn call<R: Request + Send + 'static>(
         &self,
         request: R,
@@ -73,26 +73,23 @@ impl PeerConnection {
         self.call_in(stable_versions(R::KEY), request, limit).await
     }
 
-    /// As [`PeerConnection::call`], in a version of the range.
-    ///
-    /// # Errors
-    /// [`PeerError`].
+    /// Like [`PeerConnection::call`], restricted to `versions`.
     pub async fn call_in<R: Request + Send + 'static>(
         &self,
         versions: VersionRange,
         request: R,
         limit: Duration,
     ) -> Result<R::Response, PeerError> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         let timeout = Timeout { since: Instant::now(), limit };
-        let job = Job::new(request, versions, self.client_id.clone(), timeout, reply);
-        let answered = async {
+        let job = QueuedRequest::new(request, versions, self.client_id.clone(), timeout, reply);
+        let exchange = async {
             self.jobs.send(job).await.map_err(|_| PeerError::Disconnected)?;
-            answer.await.map_err(|_| PeerError::Disconnected)?
+            response.await.map_err(|_| PeerError::Disconnected)?
         };
         let frame = tokio::select! {
             biased;
-            answer = answered => answer?,
+            response = exchange => response?,
             () = self.progress.expired(timeout) => return Err(PeerError::Timeout(limit)),
         };
         frame.decode::<R>()
@@ -110,24 +107,28 @@ pub(crate) fn reconnect_backoff() -> impl Iterator<Item = Duration> {
         .map(|delay| Duration::from_millis((delay.as_secs_f64() * 1e3).round() as u64))
 }
 
-async fn run(mut setup: Setup, mut jobs: mpsc::Receiver<Job>, progress: Arc<Progress>) {
+async fn run(
+    mut connector: Connector,
+    mut jobs: mpsc::Receiver<QueuedRequest>,
+    progress: Arc<TransferProgress>,
+) {
     let mut backoff = reconnect_backoff();
     // The last connect error, and the earliest time for another attempt.
     let mut failure: Option<(PeerError, Instant)> = None;
     loop {
         let (link, first) = tokio::select! {
             biased;
-            link = setup.opened_late() => (link, None),
+            link = connector.opened_late() => (link, None),
             job = jobs.recv() => {
                 let Some(job) = job else { return };
                 if let Some((error, retry_at)) = failure && Instant::now() < retry_at {
                     job.fail(error);
                     continue;
                 }
-                match setup.open().await {
+                match connector.open().await {
                     Ok(link) => (link, Some(job)),
                     Err(error) => {
-                        tracing::debug!(peer = %setup.peer(), %error, "cannot connect");
+                        tracing::debug!(peer = %connector.peer(), %error, "failed to connect");
                         failure = backoff.next().map(|delay| (error, Instant::now() + delay));
                         job.fail(error);
                         continue;
@@ -139,6 +140,6 @@ async fn run(mut setup: Setup, mut jobs: mpsc::Receiver<Job>, progress: Arc<Prog
         progress.record();
         let Some(error) = link.serve(first, &mut jobs, &progress).await else { return };
         progress.set_receiving(false);
-        tracing::debug!(peer = %setup.peer(), %error, "connection lost");
+        tracing::debug!(peer = %connector.peer(), %error, "connection lost");
     }
 }

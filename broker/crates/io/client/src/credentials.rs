@@ -1,4 +1,4 @@
-//! What this node has to show others: a name and a password, or a token.
+//! SASL client credentials.
 
 use std::fmt;
 use std::fs::File;
@@ -9,24 +9,23 @@ use std::sync::{Arc, Mutex};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_security::sasl::{Login, Mechanism, Secret};
 
-/// Largest file with a token, bytes.
+/// The maximum size of a token file, in bytes.
 const TOKEN_MAX: u64 = 64 << 10;
 
-/// How this node says who it is.
+/// The credentials that a client authenticates with.
 #[derive(Clone, Debug)]
 pub enum Credentials {
-    /// Always in the same way.
+    /// A static password or token.
     Fixed(Login),
-    /// By a delegation token over SCRAM (KIP-48): its ID is the user, its HMAC the password.
+    /// A delegation token over SCRAM (KIP-48). The token ID is the user and the HMAC the password.
     DelegationToken(Login),
-    /// By a token out of a file, which is read for each login and each renewal: tokens expire, and
-    /// whoever issues them writes new ones in time.
+    /// A token file. Read on every authentication, because the issuer replaces expiring tokens.
     TokenFile(PathBuf),
-    /// By the newest token that an OAuth server has given to this node.
+    /// The latest token from an OAuth server.
     Issued(Arc<IssuedToken>),
 }
 
-/// A token of this node, which somebody else renews.
+/// An OAuth token that another task refreshes.
 #[derive(Debug)]
 pub struct IssuedToken {
     issuer: String,
@@ -34,29 +33,30 @@ pub struct IssuedToken {
 }
 
 impl IssuedToken {
-    /// None yet. `issuer` is for messages.
+    /// Creates an empty holder. `issuer` appears in messages.
     #[must_use]
     pub fn new(issuer: String) -> Self {
         Self { issuer, token: Mutex::default() }
     }
 
-    /// Takes a new token, for all logins and renewals from now on.
+    /// Replaces the token for all later authentications.
     pub fn set(&self, token: Secret) {
         *self.token.lock().unpoisoned() = Some(token);
     }
 
-    /// The newest one.
+    /// Returns the latest token.
     ///
     /// # Errors
-    /// There is none yet.
+    ///
+    /// Fails if no token has been issued yet.
     pub fn get(&self) -> io::Result<Secret> {
-        let missing = || io::Error::other(format!("{} has not given a token yet", self.issuer));
+        let missing = || io::Error::other(format!("{} has not issued a token yet", self.issuer));
         self.token.lock().unpoisoned().clone().ok_or_else(missing)
     }
 }
 
 impl Credentials {
-    /// The mechanism that they are for.
+    /// The SASL mechanism for these credentials.
     #[must_use]
     pub fn mechanism(&self) -> Mechanism {
         match self {
@@ -65,7 +65,7 @@ impl Credentials {
         }
     }
 
-    /// Whether there is nothing to show until an OAuth server gives the first token.
+    /// Whether the first token from the OAuth server is still pending.
     #[must_use]
     pub fn are_awaited(&self) -> bool {
         matches!(self, Self::Issued(token) if token.get().is_err())
@@ -77,7 +77,7 @@ impl Credentials {
             Self::TokenFile(path) => read_token(path)?,
             Self::Issued(token) => token.get()?,
         };
-        // The token itself says whose it is.
+        // The token identifies the principal.
         Ok(Login { mechanism: Mechanism::OauthBearer, user: String::new(), password: token })
     }
 }
@@ -93,22 +93,26 @@ impl fmt::Display for Credentials {
     }
 }
 
-/// Reads a token that somebody else keeps up to date, as Kubernetes does those of ServiceAccounts.
+/// Reads an externally rotated token, such as a Kubernetes ServiceAccount token.
 ///
 /// # Errors
-/// The file cannot be read, or has no token. The error names the file.
+///
+/// Fails if the file is unreadable or contains no token. The error includes the path.
 pub fn read_token(path: &Path) -> io::Result<Secret> {
     let read = || {
         let mut text = String::new();
         File::open(path)?.take(TOKEN_MAX).read_to_string(&mut text)?;
         let token = text.trim();
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(io::Error::new(ErrorKind::InvalidData, "it has no token"));
+            return Err(io::Error::new(ErrorKind::InvalidData, "the file contains no token"));
         }
         Ok(Secret::new(token))
     };
     let named = |error: io::Error| {
-        io::Error::new(error.kind(), format!("the token in {}: {error}", path.display()))
+        io::Error::new(
+            error.kind(),
+            format!("failed to read the token in {}: {error}", path.display()),
+        )
     };
     machine::wait_for_disk(read).map_err(named)
 }
@@ -118,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_read_again_each_time_and_shown_to_nobody() {
+    fn token_file_is_reread_and_redacted() {
         let path = std::env::temp_dir().join(format!("barnabas-token-{}", std::process::id()));
         let credentials = Credentials::TokenFile(path.clone());
         let error = credentials.login().unwrap_err().to_string();
@@ -132,15 +136,15 @@ mod tests {
         std::fs::write(&path, "a b").unwrap();
         let error = credentials.login().unwrap_err().to_string();
         std::fs::remove_file(&path).unwrap();
-        assert!(error.ends_with("it has no token"), "{error}");
+        assert!(error.ends_with("the file contains no token"), "{error}");
     }
 
     #[test]
-    fn the_newest_token_of_an_issuer_is_shown() {
+    fn uses_the_latest_issued_token() {
         let token = Arc::new(IssuedToken::new("http://issuer/token".to_owned()));
         let credentials = Credentials::Issued(Arc::clone(&token));
         let error = credentials.login().unwrap_err().to_string();
-        assert_eq!(error, "http://issuer/token has not given a token yet");
+        assert_eq!(error, "http://issuer/token has not issued a token yet");
         assert!(credentials.are_awaited());
         for text in ["first", "second"] {
             token.set(Secret::new(text));

@@ -1,4 +1,4 @@
-//! A request on its way.
+//! Queued requests and their responses.
 
 use std::fmt;
 
@@ -15,7 +15,7 @@ use crate::progress::Timeout;
 /// Encodes the request for a version and correlation id.
 type Encode = Box<dyn Fn(i16, i32) -> Result<Bytes, EncodeError> + Send>;
 
-/// A response frame, and the version that it is in.
+/// A response frame and its API version.
 #[derive(Debug)]
 pub(super) struct ResponseFrame {
     pub(super) version: i16,
@@ -33,7 +33,7 @@ impl ResponseFrame {
     }
 }
 
-pub(super) struct Job {
+pub(super) struct QueuedRequest {
     pub(super) key: ApiKey,
     /// The versions that this node can use.
     pub(super) versions: VersionRange,
@@ -42,7 +42,7 @@ pub(super) struct Job {
     pub(super) reply: oneshot::Sender<Result<ResponseFrame, PeerError>>,
 }
 
-impl Job {
+impl QueuedRequest {
     pub(super) fn new<R: Request + Send + 'static>(
         request: R,
         versions: VersionRange,
@@ -58,12 +58,12 @@ impl Job {
     }
 
     pub(super) fn fail(self, error: PeerError) {
-        // Whoever asked may have given up.
+        // The caller may have cancelled the request.
         let _ = self.reply.send(Err(error));
     }
 }
 
-impl fmt::Debug for Job {
+impl fmt::Debug for QueuedRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Job").field("key", &self.key).finish_non_exhaustive()
     }

@@ -6,7 +6,7 @@
 //!   such as Fetch need a separate `Peers`.
 //! * [`cluster::Client`] adds bootstrap, routing, retries, admin requests, produce and fetch.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are not simulated"))]
 
 mod address;
 mod authentication;

@@ -1,4 +1,4 @@
-//! An open connection: requests go out as they come, answers come back in order.
+//! An established connection with pipelined requests and in-order responses.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,23 +10,22 @@ use tokio::io::{AsyncWriteExt, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
-use crate::job::{Job, ResponseFrame};
-use crate::progress::{Progress, Timeout};
+use crate::job::{QueuedRequest, ResponseFrame};
+use crate::progress::{Timeout, TransferProgress};
 use crate::reader::FrameReader;
-use crate::versions::{self, Advertised, Versions};
+use crate::versions::{self, Negotiation, Versions};
 use crate::{PeerError, ResponseBudget};
 
-/// Requests without an answer; further ones wait in the queue.
+/// The maximum number of in-flight requests. Further requests stay queued.
 const IN_FLIGHT_MAX: usize = 64;
-/// How long a peer may take for each step of a renewal, beside the requests before it.
+/// The timeout for each re-authentication step, added to that of the requests ahead of it.
 const RENEWAL_STEP: Duration = Duration::from_secs(2);
 
-/// A request that was sent.
-struct Sent {
+struct InFlightRequest {
     version: i16,
     correlation_id: i32,
     timeout: Timeout,
-    /// None for a step of a renewal.
+    /// `None` for a re-authentication step.
     reply: Option<oneshot::Sender<Result<ResponseFrame, PeerError>>>,
 }
 
@@ -50,28 +49,26 @@ pub(super) struct Link {
     reader: FrameReader,
     writer: WriteHalf<Box<dyn PeerStream>>,
     output: BytesMut,
-    in_flight: VecDeque<Sent>,
+    in_flight: VecDeque<InFlightRequest>,
     next_correlation_id: i32,
     versions: Versions,
-    /// What the peer wants to hear again from time to time.
+    /// SASL re-authentication state, if the session expires (KIP-368).
     renewal: Option<Box<dyn Renewal>>,
-    /// Whether that is on its way: nothing else may be asked meanwhile.
+    /// No other request may be sent during re-authentication.
     is_renewing: bool,
 }
 
-/// What happened next.
-enum Turn {
-    Job(Option<Job>),
+enum LinkEvent {
+    QueuedRequest(Option<QueuedRequest>),
     Read,
     Written,
-    Late(Timeout),
-    /// The renewal has to begin.
-    Due,
+    TimedOut(Timeout),
+    RenewalDue,
     Broken(PeerError),
 }
 
 impl Link {
-    /// Asks a new connection for its versions.
+    /// Negotiates API versions on a new connection.
     pub(super) async fn negotiate(
         mut stream: Box<dyn PeerStream>,
         options: LinkOptions,
@@ -90,11 +87,11 @@ impl Link {
             is_renewing: false,
         };
         let newest = barnabas_wire::ApiKey::ApiVersions.latest_stable_version();
-        link.versions = match link.ask_versions(newest).await? {
-            Advertised::Versions(versions) => versions,
-            Advertised::AskAgain(version) => match link.ask_versions(version).await? {
-                Advertised::Versions(versions) => versions,
-                Advertised::AskAgain(_) => {
+        link.versions = match link.request_versions(newest).await? {
+            Negotiation::Versions(versions) => versions,
+            Negotiation::Downgrade(version) => match link.request_versions(version).await? {
+                Negotiation::Versions(versions) => versions,
+                Negotiation::Downgrade(_) => {
                     return Err(PeerError::Unsupported(barnabas_wire::ApiKey::ApiVersions));
                 }
             },
@@ -113,7 +110,7 @@ impl Link {
         versions: VersionRange,
         request: &R,
     ) -> Result<R::Response, PeerError> {
-        self.keep_session().await?;
+        self.renew_if_due().await?;
         let version =
             self.versions.common(R::KEY, versions).ok_or(PeerError::Unsupported(R::KEY))?;
         let id = self.correlation_id();
@@ -130,9 +127,13 @@ impl Link {
         &self.versions
     }
 
-    pub(super) async fn ask_versions(&mut self, version: i16) -> Result<Advertised, PeerError> {
-        let response = self.exchange(&versions::question(self.software, version)?, version).await?;
-        versions::decode_answer(response.frame, version)
+    pub(super) async fn request_versions(
+        &mut self,
+        version: i16,
+    ) -> Result<Negotiation, PeerError> {
+        let response =
+            self.exchange(&versions::request_frame(self.software, version)?, version).await?;
+        versions::decode_response(response.frame, version)
     }
 
     async fn exchange(&mut self, request: &[u8], version: i16) -> Result<ResponseFrame, PeerError> {
@@ -150,13 +151,13 @@ impl Link {
         self.reader.fill().await
     }
 
-    /// When the next renewal has to begin, if there is one.
+    /// The time of the next re-authentication, if the session expires.
     pub(super) fn renewal_due(&self) -> Option<Instant> {
         self.renewal.as_ref().and_then(|renewal| renewal.due())
     }
 
-    /// Renews the session if it is time, on a connection without requests in flight.
-    pub(super) async fn keep_session(&mut self) -> Result<(), PeerError> {
+    /// Re-authenticates if due. No request may be in flight.
+    pub(super) async fn renew_if_due(&mut self) -> Result<(), PeerError> {
         if self.renewal_due().is_none_or(|due| Instant::now() < due) {
             return Ok(());
         }
@@ -165,77 +166,84 @@ impl Link {
             let sent = self.writer.write_all_buf(&mut self.output).await;
             sent.map_err(|_| PeerError::Disconnected)?;
             self.fill().await?;
-            self.answer()?;
+            self.dispatch_responses()?;
         }
         Ok(())
     }
 
-    /// Works until the connection breaks or nobody has anything to ask any more (`None`).
+    /// Runs until the connection fails, or returns `None` when the request queue is closed.
     pub(super) async fn serve(
         mut self,
-        first: Option<Job>,
-        jobs: &mut mpsc::Receiver<Job>,
-        progress: &Progress,
+        first: Option<QueuedRequest>,
+        jobs: &mut mpsc::Receiver<QueuedRequest>,
+        progress: &TransferProgress,
     ) -> Option<PeerError> {
         if let Some(first) = first {
             self.send(first);
         }
         let mut was_blocked = false;
         loop {
-            let error = match self.turn(jobs, progress).await {
-                Turn::Job(Some(job)) => {
+            let error = match self.next_event(jobs, progress).await {
+                LinkEvent::QueuedRequest(Some(job)) => {
                     self.send(job);
                     continue;
                 }
-                Turn::Job(None) if self.in_flight.is_empty() => return None,
-                Turn::Job(None) => continue,
-                Turn::Written => {
+                LinkEvent::QueuedRequest(None) if self.in_flight.is_empty() => return None,
+                LinkEvent::QueuedRequest(None) => continue,
+                LinkEvent::Written => {
                     // A request that fits into the socket's buffer proves nothing about the peer.
                     if std::mem::replace(&mut was_blocked, !self.output.is_empty()) {
                         progress.record();
                     }
                     continue;
                 }
-                Turn::Read => {
+                LinkEvent::Read => {
                     progress.record();
-                    let answered = self.answer();
+                    let dispatched = self.dispatch_responses();
                     progress.set_receiving(self.reader.is_partial());
-                    match answered {
-                        // Nobody waits for the rest of this response.
+                    match dispatched {
+                        // No caller is waiting for the rest of this response.
                         Ok(()) if jobs.is_closed() && self.reader.is_partial() => return None,
                         Ok(()) => continue,
                         Err(error) => error,
                     }
                 }
-                Turn::Due => match self.renew(None) {
+                LinkEvent::RenewalDue => match self.renew(None) {
                     Ok(()) => continue,
                     Err(error) => error,
                 },
-                Turn::Late(timeout) => PeerError::Timeout(timeout.limit),
-                Turn::Broken(error) => error,
+                LinkEvent::TimedOut(timeout) => PeerError::Timeout(timeout.limit),
+                LinkEvent::Broken(error) => error,
             };
             self.fail_in_flight(progress);
             return Some(error);
         }
     }
 
-    fn fail_in_flight(&mut self, progress: &Progress) {
-        for Sent { timeout, reply, .. } in self.in_flight.drain(..) {
-            let is_late = progress.deadline(timeout) <= Instant::now();
-            let error =
-                if is_late { PeerError::Timeout(timeout.limit) } else { PeerError::Disconnected };
-            // The caller may have given up.
+    fn fail_in_flight(&mut self, progress: &TransferProgress) {
+        for InFlightRequest { timeout, reply, .. } in self.in_flight.drain(..) {
+            let is_expired = progress.deadline(timeout) <= Instant::now();
+            let error = if is_expired {
+                PeerError::Timeout(timeout.limit)
+            } else {
+                PeerError::Disconnected
+            };
+            // The caller may have cancelled the request.
             let _ = reply.map(|reply| reply.send(Err(error)));
         }
     }
 
-    async fn turn(&mut self, jobs: &mut mpsc::Receiver<Job>, progress: &Progress) -> Turn {
+    async fn next_event(
+        &mut self,
+        jobs: &mut mpsc::Receiver<QueuedRequest>,
+        progress: &TransferProgress,
+    ) -> LinkEvent {
         let may_send =
             self.in_flight.len() < IN_FLIGHT_MAX && self.output.is_empty() && !self.is_renewing;
         let open = may_send && !(jobs.is_closed() && jobs.is_empty() && !self.in_flight.is_empty());
         let timeouts = self.in_flight.iter().map(|sent| sent.timeout);
         let first = timeouts.min_by_key(|timeout| progress.deadline(*timeout));
-        let late = async {
+        let expired = async {
             let Some(timeout) = first else { return std::future::pending().await };
             progress.expired(timeout).await;
             timeout
@@ -245,19 +253,21 @@ impl Link {
         let Self { reader, writer, output, .. } = self;
         tokio::select! {
             biased;
-            read = reader.fill() => read.map_or_else(Turn::Broken, |()| Turn::Read),
+            read = reader.fill() => read.map_or_else(LinkEvent::Broken, |()| LinkEvent::Read),
             written = writer.write_buf(output), if !output.is_empty() => match written {
-                Ok(count) if count > 0 => Turn::Written,
-                Ok(_) | Err(_) => Turn::Broken(PeerError::Disconnected),
+                Ok(count) if count > 0 => LinkEvent::Written,
+                Ok(_) | Err(_) => LinkEvent::Broken(PeerError::Disconnected),
             },
-            // Before jobs: nothing more is sent to a peer that is late.
-            timeout = late => Turn::Late(timeout),
-            () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => Turn::Due,
-            job = jobs.recv(), if open => Turn::Job(job),
+            // Checked before the queue, so that nothing is sent after a timeout.
+            timeout = expired => LinkEvent::TimedOut(timeout),
+            () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
+                LinkEvent::RenewalDue
+            }
+            job = jobs.recv(), if open => LinkEvent::QueuedRequest(job),
         }
     }
 
-    fn send(&mut self, job: Job) {
+    fn send(&mut self, job: QueuedRequest) {
         if job.reply.is_closed() {
             return;
         }
@@ -270,15 +280,20 @@ impl Link {
             Ok(frame) => self.output.extend_from_slice(&frame),
             Err(error) => return job.fail(error.into()),
         }
-        let Job { timeout, reply, .. } = job;
-        self.in_flight.push_back(Sent { version, correlation_id, timeout, reply: Some(reply) });
+        let QueuedRequest { timeout, reply, .. } = job;
+        self.in_flight.push_back(InFlightRequest {
+            version,
+            correlation_id,
+            timeout,
+            reply: Some(reply),
+        });
     }
 
-    /// Takes the next step of a renewal, given the answer to the last one.
-    fn renew(&mut self, answer: Option<Bytes>) -> Result<(), PeerError> {
+    /// Sends the next re-authentication request, given the response to the previous one.
+    fn renew(&mut self, response: Option<Bytes>) -> Result<(), PeerError> {
         let correlation_id = self.correlation_id();
         let Some(renewal) = &mut self.renewal else { return Err(PeerError::Correlation) };
-        let next = renewal.next(correlation_id, answer);
+        let next = renewal.next(correlation_id, response);
         let request = next.map_err(|_| PeerError::Disconnected)?;
         self.is_renewing = request.is_some();
         if let Some(request) = request {
@@ -286,7 +301,12 @@ impl Link {
             let before = self.in_flight.iter().map(|sent| sent.timeout.limit).max();
             let limit = before.unwrap_or_default() + RENEWAL_STEP;
             let timeout = Timeout { since: Instant::now(), limit };
-            self.in_flight.push_back(Sent { version: 0, correlation_id, timeout, reply: None });
+            self.in_flight.push_back(InFlightRequest {
+                version: 0,
+                correlation_id,
+                timeout,
+                reply: None,
+            });
         }
         Ok(())
     }
@@ -296,19 +316,19 @@ impl Link {
         self.next_correlation_id
     }
 
-    /// Hands out the answers that have come whole.
-    fn answer(&mut self) -> Result<(), PeerError> {
+    /// Delivers all complete responses to their callers.
+    fn dispatch_responses(&mut self) -> Result<(), PeerError> {
         while let Some((frame, reservation)) = self.reader.next_frame()? {
             let Some(sent) = self.in_flight.pop_front() else {
                 return Err(PeerError::Correlation);
             };
-            let fits = correlation_id(&frame) == Some(sent.correlation_id);
+            let is_match = correlation_id(&frame) == Some(sent.correlation_id);
             match sent.reply {
-                Some(reply) if fits => {
+                Some(reply) if is_match => {
                     let _ =
                         reply.send(Ok(ResponseFrame { version: sent.version, frame, reservation }));
                 }
-                None if fits => self.renew(Some(frame))?,
+                None if is_match => self.renew(Some(frame))?,
                 reply => {
                     let _ = reply.map(|reply| reply.send(Err(PeerError::Correlation)));
                     return Err(PeerError::Correlation);

@@ -1,8 +1,8 @@
-//! Why a SASL login failed, for callers that give advice or retry.
+//! Classifies SASL failures for callers that give advice or retry.
 
 use std::io;
 
-/// The cause of a failed login.
+/// The cause of a failed SASL authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoginFailure {
     /// The peer rejected the credentials.
@@ -13,27 +13,27 @@ pub enum LoginFailure {
     NoToken,
     /// The peer did not prove that it knows the password.
     UntrustedPeer,
-    /// The peer did not respond as a SASL listener does.
+    /// The peer did not follow the SASL protocol.
     Protocol,
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
-struct Described {
+struct ClassifiedError {
     failure: LoginFailure,
     message: String,
 }
 
 impl LoginFailure {
-    /// The cause of an error from a [`SaslDialer`](crate::SaslDialer), if the login failed.
+    /// Extracts the cause from an authentication error of a [`SaslDialer`](crate::SaslDialer).
     #[must_use]
     pub fn of(error: &io::Error) -> Option<Self> {
-        Some(error.get_ref()?.downcast_ref::<Described>()?.failure)
+        Some(error.get_ref()?.downcast_ref::<ClassifiedError>()?.failure)
     }
 
     /// A `PermissionDenied` error with this cause.
     #[must_use]
     pub fn with_message(self, message: String) -> io::Error {
-        io::Error::new(io::ErrorKind::PermissionDenied, Described { failure: self, message })
+        io::Error::new(io::ErrorKind::PermissionDenied, ClassifiedError { failure: self, message })
     }
 }

@@ -9,31 +9,31 @@ use barnabas_runtime::network::Dialer;
 use barnabas_wire::{Request, VersionRange};
 
 use crate::link::LinkOptions;
-use crate::setup::{SETUP, Setup};
+use crate::setup::{Connector, SETUP_TIMEOUT};
 use crate::{PeerAddress, PeerConnection, PeerError};
 
-/// Largest response that a peer may send: more than `replica.fetch.response.max.bytes` and
-/// `controller.quorum.fetch.max.bytes` ask for, with a batch of `message.max.bytes` above them.
+/// The maximum response size. Exceeds `replica.fetch.response.max.bytes` and
+/// `controller.quorum.fetch.max.bytes` plus one batch of `message.max.bytes`.
 pub(crate) const FRAME_MAX: usize = 100 << 20;
 
-/// Connections to any number of peers, for one purpose.
+/// A connection pool for one kind of traffic.
 #[derive(Debug)]
 pub struct Peers {
     dialer: Arc<dyn Dialer>,
     client_id: String,
     setup: Duration,
     options: LinkOptions,
-    /// By node id: a node that moved is known by its newest address only.
+    /// Connections by node ID. A new address replaces the node's connection.
     open: Mutex<BTreeMap<i32, (PeerAddress, Arc<PeerConnection>)>>,
     /// The highest broker epoch seen, by node id.
     epochs: Mutex<BTreeMap<i32, i64>>,
 }
 
 impl Peers {
-    /// No connections yet. The client id says who asks and what for.
+    /// Creates an empty pool. `client_id` identifies the sender and the kind of traffic.
     #[must_use]
     pub fn new(dialer: Arc<dyn Dialer>, client_id: String) -> Self {
-        let setup = dialer.timeouts().setup.unwrap_or(SETUP);
+        let setup = dialer.timeouts().setup.unwrap_or(SETUP_TIMEOUT);
         Self {
             dialer,
             client_id,
@@ -50,8 +50,8 @@ impl Peers {
         self.dialer.timeouts().request.unwrap_or(default)
     }
 
-    /// Waits so long for a connection to come about, versions included. The default suits nodes
-    /// that are close to each other.
+    /// Sets the connection setup timeout, which includes version negotiation. The default suits a
+    /// low-latency network.
     #[must_use]
     pub fn with_setup_limit(self, setup: Duration) -> Self {
         Self { setup, ..self }
@@ -61,10 +61,7 @@ impl Peers {
         Self { options, ..self }
     }
 
-    /// Asks a peer, in the highest version that both sides know.
-    ///
-    /// # Errors
-    /// [`PeerError`], at once when the connection is refused or breaks.
+    /// Sends a request to a peer. See [`PeerConnection::call`].
     pub async fn call<R: Request + Send + 'static>(
         &self,
         to: &PeerAddress,
@@ -74,10 +71,7 @@ impl Peers {
         self.connection(to).call(request, limit).await
     }
 
-    /// Asks a peer, in a version of the range.
-    ///
-    /// # Errors
-    /// [`PeerError`].
+    /// Like [`Peers::call`], restricted to `versions`.
     pub async fn call_in<R: Request + Send + 'static>(
         &self,
         to: &PeerAddress,
@@ -114,8 +108,8 @@ impl Peers {
             return Arc::clone(connection);
         }
         let (dialer, client_id) = (Arc::clone(&self.dialer), self.client_id.clone());
-        let setup = Setup::new(dialer, to.clone(), self.options.clone(), self.setup);
-        let connection = Arc::new(PeerConnection::spawn(setup, client_id));
+        let connector = Connector::new(dialer, to.clone(), self.options.clone(), self.setup);
+        let connection = Arc::new(PeerConnection::spawn(connector, client_id));
         open.insert(to.id, (to.clone(), Arc::clone(&connection)));
         connection
     }

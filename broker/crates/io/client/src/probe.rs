@@ -1,4 +1,4 @@
-//! A connection that only shows whether its peer lives, and what it supports.
+//! Probes a peer's liveness and supported features with ApiVersions requests.
 
 use std::io;
 use std::pin::pin;
@@ -9,27 +9,27 @@ use barnabas_wire::{ApiKey, VersionRange};
 use tokio::time::{Instant, timeout_at};
 
 use crate::link::{Link, LinkOptions};
-use crate::versions::Advertised;
+use crate::versions::Negotiation;
 use crate::{PeerAddress, PeerError};
 
-/// Largest answer to ApiVersions.
+/// The maximum size of an ApiVersions response, in bytes.
 const FRAME_MAX: usize = 1 << 20;
-/// A timer that fires so much later than it should means that this process did not run: that it
-/// heard nothing meanwhile says nothing about the peer.
-const LATE: Duration = Duration::from_millis(200);
+/// A timer that fires this late indicates that the local process was paused, so the timeout is not
+/// evidence of a peer failure.
+const PAUSE_THRESHOLD: Duration = Duration::from_millis(200);
 
-/// An open connection to a node that answered once. It breaks as soon as the process ends; a
-/// process that stands still leaves questions without an answer.
+/// A connection to a node that has responded at least once. A process exit closes the connection
+/// immediately, and a hung process causes a timeout.
 pub struct Probe {
     link: Link,
 }
 
 impl Probe {
-    /// Connects and asks once.
+    /// Connects and negotiates versions.
     ///
     /// # Errors
-    /// [`PeerError::Timeout`] without connection and answer within the limit, others when there is
-    /// no connection.
+    ///
+    /// Fails if the peer is unreachable or does not respond within `limit`.
     pub async fn open(
         dialer: &dyn Dialer,
         to: &PeerAddress,
@@ -38,10 +38,7 @@ impl Probe {
         within(limit, Self::over(dialer.dial(&to.host, to.port))).await
     }
 
-    /// As [`Probe::open`], without a login: the peer may be anybody.
-    ///
-    /// # Errors
-    /// As of [`Probe::open`].
+    /// Like [`Probe::open`], but skips SASL, which therefore does not verify the peer.
     pub async fn open_unnamed(
         dialer: &dyn Dialer,
         to: &PeerAddress,
@@ -57,29 +54,30 @@ impl Probe {
         Ok(Self { link: Link::negotiate(stream, LinkOptions::new(FRAME_MAX)).await? })
     }
 
-    /// The levels of a feature that the peer supports, if it names the feature.
+    /// The supported levels of a feature, if the peer advertises it.
     #[must_use]
     pub fn feature(&self, name: &str) -> Option<VersionRange> {
         self.link.versions().feature(name)
     }
 
-    /// Asks again, and proves before who this node is if the peer wants that.
+    /// Sends one probe, after re-authenticating if due.
     ///
     /// # Errors
-    /// [`PeerError::Timeout`] without an answer within the limit, others when the connection broke.
+    ///
+    /// Fails if the connection is lost or the peer does not respond within `limit`.
     pub async fn ask(&mut self, limit: Duration) -> Result<(), PeerError> {
-        within(limit, self.link.keep_session()).await?;
+        within(limit, self.link.renew_if_due()).await?;
         let version = ApiKey::ApiVersions.latest_stable_version();
-        let advertised = within(limit, self.link.ask_versions(version)).await?;
+        let advertised = within(limit, self.link.request_versions(version)).await?;
         match advertised {
-            Advertised::Versions(_) | Advertised::AskAgain(_) => Ok(()),
+            Negotiation::Versions(_) | Negotiation::Downgrade(_) => Ok(()),
         }
     }
 
-    /// Asks again and again, with a pause between; returns why the peer does not answer any more.
-    pub async fn attend(mut self, pause: Duration, limit: Duration) -> PeerError {
+    /// Probes the peer periodically and returns the first error.
+    pub async fn attend(mut self, interval: Duration, limit: Duration) -> PeerError {
         loop {
-            if let Err(error) = self.rest(pause).await {
+            if let Err(error) = self.idle(interval).await {
                 return error;
             }
             if let Err(error) = self.ask(limit).await {
@@ -88,12 +86,10 @@ impl Probe {
         }
     }
 
-    /// Does nothing for a while, or until the session has to be renewed.
-    ///
-    /// # Errors
-    /// [`PeerError::Disconnected`], as soon as the connection breaks.
-    async fn rest(&mut self, pause: Duration) -> Result<(), PeerError> {
-        let end = Instant::now() + pause;
+    /// Waits for `interval` or until re-authentication is due. Fails as soon as the connection is
+    /// lost.
+    async fn idle(&mut self, interval: Duration) -> Result<(), PeerError> {
+        let end = Instant::now() + interval;
         let end = self.link.renewal_due().map_or(end, |due| due.min(end));
         match timeout_at(end, self.link.fill()).await {
             Ok(Ok(())) => Err(PeerError::Correlation),
@@ -103,17 +99,17 @@ impl Probe {
     }
 }
 
-/// Waits so long for an answer, and once more whenever this process itself stood still meanwhile.
+/// Applies a timeout that restarts whenever the local process was paused.
 async fn within<T>(
     limit: Duration,
-    answer: impl Future<Output = Result<T, PeerError>>,
+    response: impl Future<Output = Result<T, PeerError>>,
 ) -> Result<T, PeerError> {
-    let mut answer = pin!(answer);
+    let mut response = pin!(response);
     loop {
         let due = Instant::now() + limit;
-        match timeout_at(due, &mut answer).await {
-            Ok(answer) => return answer,
-            Err(_) if due.elapsed() > LATE => {}
+        match timeout_at(due, &mut response).await {
+            Ok(response) => return response,
+            Err(_) if due.elapsed() > PAUSE_THRESHOLD => {}
             Err(_) => return Err(PeerError::Timeout(limit)),
         }
     }
@@ -134,18 +130,18 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(1);
 
     #[tokio::test(start_paused = true)]
-    async fn no_answer_in_time_is_a_timeout() {
-        let begun = Instant::now();
-        let answer = within(LIMIT, std::future::pending::<Result<(), PeerError>>()).await;
-        assert_eq!(answer, Err(PeerError::Timeout(LIMIT)));
-        assert!(begun.elapsed() < LIMIT + LATE);
+    async fn times_out_without_a_response() {
+        let started = Instant::now();
+        let response = within(LIMIT, std::future::pending::<Result<(), PeerError>>()).await;
+        assert_eq!(response, Err(PeerError::Timeout(LIMIT)));
+        assert!(started.elapsed() < LIMIT + PAUSE_THRESHOLD);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn silence_does_not_count_while_this_process_stands_still() {
+    async fn local_pause_restarts_the_timeout() {
         let (sender, receiver) = oneshot::channel();
-        let answer = async { receiver.await.map_err(|_| PeerError::Disconnected) };
-        let waiting = tokio::spawn(within(LIMIT, answer));
+        let response = async { receiver.await.map_err(|_| PeerError::Disconnected) };
+        let waiting = tokio::spawn(within(LIMIT, response));
         tokio::task::yield_now().await;
         tokio::time::advance(LIMIT * 5).await;
         tokio::task::yield_now().await;

@@ -1,5 +1,5 @@
-//! When a connection last made progress. Request timeouts count from then, so that a transfer of
-//! any size completes on a slow link while a silent peer is still detected in time.
+//! Tracks the last activity on a connection. Request timeouts start from that time, so a large
+//! transfer completes on a slow link while an unresponsive peer is still detected.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,13 +19,13 @@ pub(crate) struct Timeout {
 
 /// Shared by a connection's task and its callers.
 #[derive(Debug, Default)]
-pub(crate) struct Progress {
+pub(crate) struct TransferProgress {
     last: Mutex<Option<Instant>>,
     is_receiving: AtomicBool,
 }
 
-impl Progress {
-    /// The peer has sent or accepted bytes.
+impl TransferProgress {
+    /// Records that the peer has sent or accepted bytes.
     pub(crate) fn record(&self) {
         if !is_seeded(Bug::LimitWholeFetch) {
             *self.last.lock().unpoisoned() = Some(Instant::now());

@@ -1,8 +1,8 @@
 //! Opens connections: TCP, TLS, SASL and ApiVersions.
 //!
-//! A request waits only briefly for that, because fail-over depends on giving up on a dead peer.
-//! A distant or busy peer needs longer, so one attempt that timed out continues in the background
-//! and serves a later request.
+//! A request waits only briefly for a connection, because failover depends on detecting dead peers
+//! quickly. A distant or busy peer needs longer, so one attempt that timed out continues in the
+//! background and serves a later request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,14 +17,14 @@ use crate::{PeerAddress, PeerError};
 
 /// How long a request waits for a connection unless `socket.connection.setup.timeout.ms` is set.
 /// Kafka's default of 10 s is longer than a fail-over may take.
-pub(crate) const SETUP: Duration = Duration::from_secs(2);
+pub(crate) const SETUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an attempt may take in total unless `socket.connection.setup.timeout.max.ms` is set.
-const SETUP_MAX: Duration = Duration::from_secs(30);
+const SETUP_TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
 type Attempt = BoxFuture<'static, Result<Link, PeerError>>;
 
 /// The connection attempts to one peer.
-pub(crate) struct Setup {
+pub(crate) struct Connector {
     dialer: Arc<dyn Dialer>,
     to: PeerAddress,
     options: LinkOptions,
@@ -33,7 +33,7 @@ pub(crate) struct Setup {
     slow: Option<Attempt>,
 }
 
-impl Setup {
+impl Connector {
     pub(crate) fn new(
         dialer: Arc<dyn Dialer>,
         to: PeerAddress,
@@ -81,7 +81,7 @@ impl Setup {
     fn attempt(&self) -> Attempt {
         let (dialer, to, options) =
             (Arc::clone(&self.dialer), self.to.clone(), self.options.clone());
-        let longest = self.limit.max(dialer.timeouts().setup_max.unwrap_or(SETUP_MAX));
+        let longest = self.limit.max(dialer.timeouts().setup_max.unwrap_or(SETUP_TIMEOUT_MAX));
         let open = async move {
             let dialed = dialer.dial(&to.host, to.port).await;
             let stream = dialed.map_err(|error| PeerError::Unreachable(error.kind()))?;

@@ -1,4 +1,4 @@
-//! A peer as it shows itself to one that asks it.
+//! Connection tests against a mock peer.
 
 use std::collections::VecDeque;
 use std::io;
@@ -18,7 +18,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
-use crate::setup::SETUP;
+use crate::setup::SETUP_TIMEOUT;
 use crate::{
     ConfiguredDialer, Credentials, IssuedToken, LoginFailure, PeerAddress, PeerError, Peers, Probe,
     SaslDialer,
@@ -26,11 +26,11 @@ use crate::{
 
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Hands out prepared streams, then refuses.
+/// Returns prepared streams, then fails with `ConnectionRefused`. Counts the attempts.
 #[derive(Debug, Default)]
-struct Prepared(Mutex<VecDeque<DuplexStream>>, Mutex<usize>);
+struct MockDialer(Mutex<VecDeque<DuplexStream>>, Mutex<usize>);
 
-impl Dialer for Prepared {
+impl Dialer for MockDialer {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         *self.1.lock().unwrap() += 1;
         let stream = self.0.lock().unwrap().pop_front();
@@ -42,9 +42,9 @@ impl Dialer for Prepared {
 }
 
 /// The other side of a connection.
-struct Other(DuplexStream);
+struct MockPeer(DuplexStream);
 
-impl Other {
+impl MockPeer {
     async fn request(&mut self) -> (RequestHeader, Decoder) {
         let size = self.0.read_i32().await.unwrap();
         let mut frame = vec![0; usize::try_from(size).unwrap()];
@@ -53,7 +53,7 @@ impl Other {
         (RequestHeader::decode(&mut decoder).unwrap(), decoder)
     }
 
-    async fn answer(&mut self, header: &RequestHeader, version: i16, response: &impl Message) {
+    async fn reply(&mut self, header: &RequestHeader, version: i16, response: &impl Message) {
         let frame = encode_response(header.api_key, version, header.correlation_id, response);
         self.0.write_all(&frame.unwrap().bytes).await.unwrap();
     }
@@ -64,33 +64,33 @@ impl Other {
         let api = ApiVersion { api_key: 1, min_version: 4, max_version: fetch_max };
         let response =
             ApiVersionsResponse { api_keys: vec![api], ..ApiVersionsResponse::default() };
-        self.answer(&header, header.api_version, &response).await;
+        self.reply(&header, header.api_version, &response).await;
     }
 
-    /// Believes who the other side is, for so long; 0 is for ever. Returns what it has shown.
-    async fn let_in(&mut self, session_lifetime_ms: i64) -> Bytes {
+    /// Accepts any credentials and returns them. A lifetime of 0 never expires.
+    async fn authenticate(&mut self, session_lifetime_ms: i64) -> Bytes {
         let (header, _) = self.request().await;
         assert_eq!(header.api_key, ApiKey::SaslHandshake);
-        self.answer(&header, header.api_version, &SaslHandshakeResponse::default()).await;
+        self.reply(&header, header.api_version, &SaslHandshakeResponse::default()).await;
         let (header, mut body) = self.request().await;
         assert_eq!(header.api_key, ApiKey::SaslAuthenticate);
         let request = SaslAuthenticateRequest::decode(&mut body, header.api_version).unwrap();
         let response =
             SaslAuthenticateResponse { session_lifetime_ms, ..SaslAuthenticateResponse::default() };
-        self.answer(&header, header.api_version, &response).await;
+        self.reply(&header, header.api_version, &response).await;
         request.auth_bytes.0
     }
 }
 
-fn peers(connections: usize) -> (Peers, Arc<Prepared>, Vec<Other>) {
-    let dialer = Arc::new(Prepared::default());
-    let mut others = Vec::new();
+fn peers(connections: usize) -> (Peers, Arc<MockDialer>, Vec<MockPeer>) {
+    let dialer = Arc::new(MockDialer::default());
+    let mut mocks = Vec::new();
     for _ in 0..connections {
         let (near, far) = tokio::io::duplex(1 << 16);
         dialer.0.lock().unwrap().push_back(near);
-        others.push(Other(far));
+        mocks.push(MockPeer(far));
     }
-    (Peers::new(Arc::clone(&dialer) as _, "test".to_owned()), dialer, others)
+    (Peers::new(Arc::clone(&dialer) as _, "test".to_owned()), dialer, mocks)
 }
 
 fn address() -> PeerAddress {
@@ -105,18 +105,18 @@ fn fetched(records: &'static [u8]) -> FetchResponse {
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_share_a_connection_and_the_peer_s_versions() {
-    let (peers, dialer, mut others) = peers(1);
+async fn pipelines_requests_in_the_negotiated_version() {
+    let (peers, dialer, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(12).await;
-        // Both are asked before either is answered.
-        let (first, _) = other.request().await;
-        let (second, _) = other.request().await;
+        let mock = &mut mocks[0];
+        mock.negotiate(12).await;
+        // Both requests arrive before the first response is sent.
+        let (first, _) = mock.request().await;
+        let (second, _) = mock.request().await;
         assert_eq!((first.api_version, second.api_version), (12, 12));
-        other.answer(&first, 12, &fetched(b"first")).await;
-        other.answer(&second, 12, &fetched(b"second")).await;
+        mock.reply(&first, 12, &fetched(b"first")).await;
+        mock.reply(&second, 12, &fetched(b"second")).await;
     };
     let call = || peers.call(&to, FetchRequest::default(), LIMIT);
     let (first, second, ()) = tokio::join!(call(), call(), serve);
@@ -130,55 +130,55 @@ async fn requests_share_a_connection_and_the_peer_s_versions() {
 
 #[tokio::test(start_paused = true)]
 async fn a_broker_that_has_registered_again_gets_a_new_connection() {
-    let (peers, dialer, mut others) = peers(2);
+    let (peers, dialer, mut mocks) = peers(2);
     let to = address();
     let serve = async {
         // The first connection stays open and silent after its responses.
-        for other in &mut others {
-            other.negotiate(12).await;
+        for mock in &mut mocks {
+            mock.negotiate(12).await;
             for _ in 0..2 {
-                let (header, _) = other.request().await;
-                other.answer(&header, 12, &fetched(b"")).await;
+                let (header, _) = mock.request().await;
+                mock.reply(&header, 12, &fetched(b"")).await;
             }
         }
     };
-    let ask = async {
+    let send = async {
         // The last epoch comes from older metadata.
         for epoch in [5, 5, 9, 5] {
             peers.note_broker_epoch(to.id, epoch);
             peers.call(&to, FetchRequest::default(), LIMIT).await.unwrap();
         }
     };
-    tokio::join!(ask, serve);
+    tokio::join!(send, serve);
     assert_eq!(*dialer.1.lock().unwrap(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broken_connection_fails_what_waits_and_is_opened_again() {
-    let (peers, _, mut others) = peers(2);
+async fn disconnect_fails_pending_requests_and_reconnects() {
+    let (peers, _, mut mocks) = peers(2);
     let to = address();
     let serve = async {
-        let mut other = others.remove(0);
-        other.negotiate(18).await;
-        other.request().await;
-        drop(other);
+        let mut mock = mocks.remove(0);
+        mock.negotiate(18).await;
+        mock.request().await;
+        drop(mock);
     };
     let start = tokio::time::Instant::now();
     let (broken, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
     assert_eq!(broken, Err(PeerError::Disconnected));
     assert_eq!(start.elapsed(), Duration::ZERO);
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(18).await;
-        let (header, _) = other.request().await;
-        other.answer(&header, 18, &fetched(b"")).await;
+        let mock = &mut mocks[0];
+        mock.negotiate(18).await;
+        let (header, _) = mock.request().await;
+        mock.reply(&header, 18, &fetched(b"")).await;
     };
     let (again, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
     assert!(again.is_ok(), "{again:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refused_connection_is_reported_at_once_and_not_tried_all_the_time() {
+async fn refused_connection_fails_fast_and_backs_off() {
     let (peers, dialer, _) = peers(0);
     let to = address();
     for _ in 0..10 {
@@ -192,20 +192,20 @@ async fn a_refused_connection_is_reported_at_once_and_not_tried_all_the_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_peer_is_given_up_with_its_connection() {
-    let (peers, dialer, mut others) = peers(2);
+async fn timeout_closes_the_connection() {
+    let (peers, dialer, mut mocks) = peers(2);
     let to = address();
     let silent = async {
-        others[0].negotiate(18).await;
-        others[0].request().await;
+        mocks[0].negotiate(18).await;
+        mocks[0].request().await;
     };
     let (late, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), silent);
     assert_eq!(late, Err(PeerError::Timeout(LIMIT)));
     let serve = async {
-        let other = &mut others[1];
-        other.negotiate(18).await;
-        let (header, _) = other.request().await;
-        other.answer(&header, 18, &fetched(b"")).await;
+        let mock = &mut mocks[1];
+        mock.negotiate(18).await;
+        let (header, _) = mock.request().await;
+        mock.reply(&header, 18, &fetched(b"")).await;
     };
     let (again, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
     assert!(again.is_ok(), "{again:?}");
@@ -213,25 +213,25 @@ async fn a_silent_peer_is_given_up_with_its_connection() {
 }
 
 /// Sends the first `pieces` tenths of a response, each after a pause just short of the timeout.
-async fn trickle(other: &mut Other, header: &RequestHeader, pieces: usize) {
+async fn trickle(mock: &mut MockPeer, header: &RequestHeader, pieces: usize) {
     let frame = encode_response(header.api_key, 18, header.correlation_id, &fetched(&[7; 1000]));
     let frame = frame.unwrap().bytes;
     for piece in frame.chunks(frame.len().div_ceil(10)).take(pieces) {
         tokio::time::sleep(LIMIT * 9 / 10).await;
-        other.0.write_all(piece).await.unwrap();
+        mock.0.write_all(piece).await.unwrap();
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_slow_response_times_out_neither_itself_nor_the_request_behind_it() {
-    let (peers, _, mut others) = peers(1);
+async fn slow_response_does_not_time_out_pipelined_requests() {
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(18).await;
+        let mock = &mut mocks[0];
+        mock.negotiate(18).await;
         for _ in 0..2 {
-            let (header, _) = other.request().await;
-            trickle(other, &header, 10).await;
+            let (header, _) = mock.request().await;
+            trickle(mock, &header, 10).await;
         }
     };
     let call = || peers.call(&to, FetchRequest::default(), LIMIT);
@@ -241,13 +241,13 @@ async fn a_slow_response_times_out_neither_itself_nor_the_request_behind_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_response_that_stops_times_out_after_its_last_byte() {
-    let (peers, _, mut others) = peers(1);
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(18).await;
-        let (header, _) = other.request().await;
-        trickle(other, &header, 5).await;
+        let mock = &mut mocks[0];
+        mock.negotiate(18).await;
+        let (header, _) = mock.request().await;
+        trickle(mock, &header, 5).await;
         assert!(peers.connection(&to).is_receiving());
         tokio::time::Instant::now()
     };
@@ -257,64 +257,64 @@ async fn a_response_that_stops_times_out_after_its_last_byte() {
 
 #[tokio::test(start_paused = true)]
 async fn a_large_request_is_sent_over_a_slow_link() {
-    let (peers, _, mut others) = peers(1);
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(18).await;
-        let mut frame = vec![0; usize::try_from(other.0.read_i32().await.unwrap()).unwrap()];
+        let mock = &mut mocks[0];
+        mock.negotiate(18).await;
+        let mut frame = vec![0; usize::try_from(mock.0.read_i32().await.unwrap()).unwrap()];
         for piece in frame.chunks_mut(1 << 16) {
             tokio::time::sleep(LIMIT / 3).await;
-            other.0.read_exact(piece).await.unwrap();
+            mock.0.read_exact(piece).await.unwrap();
         }
         let header = RequestHeader::decode(&mut Decoder::new(frame.into())).unwrap();
-        other.answer(&header, 18, &fetched(b"")).await;
+        mock.reply(&header, 18, &fetched(b"")).await;
     };
     let topic = FetchTopic { partitions: vec![Default::default(); 20_000], ..Default::default() };
     let request = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
-    let begun = tokio::time::Instant::now();
-    let (answer, ()) = tokio::join!(peers.call(&to, request, LIMIT), serve);
-    assert_eq!(answer, Ok(fetched(b"")));
-    assert!(begun.elapsed() > LIMIT * 2);
+    let started = tokio::time::Instant::now();
+    let (reply, ()) = tokio::join!(peers.call(&to, request, LIMIT), serve);
+    assert_eq!(reply, Ok(fetched(b"")));
+    assert!(started.elapsed() > LIMIT * 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn further_requests_do_not_hide_that_a_peer_is_silent() {
-    let (peers, _, mut others) = peers(1);
+async fn new_requests_do_not_extend_the_timeout() {
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let call = || peers.call(&to, FetchRequest::default(), LIMIT);
     let later = async {
-        others[0].negotiate(18).await;
+        mocks[0].negotiate(18).await;
         tokio::time::sleep(LIMIT / 2).await;
         call().await
     };
-    let begun = tokio::time::Instant::now();
+    let started = tokio::time::Instant::now();
     let (first, second) = tokio::join!(call(), later);
     assert_eq!((first, second), (Err(PeerError::Timeout(LIMIT)), Err(PeerError::Disconnected)));
-    assert_eq!(begun.elapsed(), LIMIT);
+    assert_eq!(started.elapsed(), LIMIT);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_connection_setup_fails_its_request_and_serves_a_later_one() {
-    let (peers, _, mut others) = peers(3);
+    let (peers, _, mut mocks) = peers(3);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        tokio::time::sleep(SETUP * 5 / 2).await;
-        other.negotiate(18).await;
-        let (header, _) = other.request().await;
-        other.answer(&header, 18, &fetched(b"")).await;
+        let mock = &mut mocks[0];
+        tokio::time::sleep(SETUP_TIMEOUT * 5 / 2).await;
+        mock.negotiate(18).await;
+        let (header, _) = mock.request().await;
+        mock.reply(&header, 18, &fetched(b"")).await;
     };
-    let ask = async {
+    let send = async {
         let call = || peers.call(&to, FetchRequest::default(), LIMIT);
         for _ in 0..2 {
-            assert_eq!(call().await, Err(PeerError::Timeout(SETUP)));
-            tokio::time::sleep(SETUP / 8).await;
+            assert_eq!(call().await, Err(PeerError::Timeout(SETUP_TIMEOUT)));
+            tokio::time::sleep(SETUP_TIMEOUT / 8).await;
         }
         call().await
     };
-    let (answer, ()) = tokio::join!(ask, serve);
-    assert_eq!(answer, Ok(fetched(b"")));
+    let (reply, ()) = tokio::join!(send, serve);
+    assert_eq!(reply, Ok(fetched(b"")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -335,87 +335,87 @@ async fn configured_timeouts_replace_the_defaults() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_old_peer_is_asked_again_in_a_version_that_it_knows() {
-    let (peers, _, mut others) = peers(1);
+async fn downgrades_api_versions_for_an_old_peer() {
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        let (header, _) = other.request().await;
+        let mock = &mut mocks[0];
+        let (header, _) = mock.request().await;
         let api = ApiVersion { api_key: 18, min_version: 0, max_version: 2 };
         let response = ApiVersionsResponse {
             error_code: ErrorCode::UNSUPPORTED_VERSION,
             api_keys: vec![api],
             ..ApiVersionsResponse::default()
         };
-        other.answer(&header, 0, &response).await;
-        other.negotiate(11).await;
-        let (header, _) = other.request().await;
+        mock.reply(&header, 0, &response).await;
+        mock.negotiate(11).await;
+        let (header, _) = mock.request().await;
         assert_eq!(header.api_version, 11);
-        other.answer(&header, 11, &fetched(b"")).await;
+        mock.reply(&header, 11, &fetched(b"")).await;
     };
-    let (answer, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
-    assert!(answer.is_ok(), "{answer:?}");
+    let (reply, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert!(reply.is_ok(), "{reply:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_answer_ends_the_connection() {
-    let (peers, _, mut others) = peers(1);
+async fn rejects_a_wrong_correlation_id() {
+    let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
-        let other = &mut others[0];
-        other.negotiate(18).await;
-        let (mut header, _) = other.request().await;
+        let mock = &mut mocks[0];
+        mock.negotiate(18).await;
+        let (mut header, _) = mock.request().await;
         header.correlation_id += 1;
-        other.answer(&header, 18, &fetched(b"")).await;
+        mock.reply(&header, 18, &fetched(b"")).await;
     };
-    let (answer, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
-    assert_eq!(answer, Err(PeerError::Correlation));
+    let (reply, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert_eq!(reply, Err(PeerError::Correlation));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_session_is_renewed_between_requests_before_it_ends() {
     let (near, far) = tokio::io::duplex(1 << 16);
-    let (dialer, mut other) = (Arc::new(Prepared::default()), Other(far));
+    let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
     let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
     let (peers, to) = (Peers::new(dialer, "test".to_owned()), address());
     let serve = async {
-        other.let_in(10_000).await;
-        other.negotiate(12).await;
-        let (first, _) = other.request().await;
-        // The answer comes when the renewal is asked for already.
-        let begun = tokio::time::Instant::now();
+        mock.authenticate(10_000).await;
+        mock.negotiate(12).await;
+        let (first, _) = mock.request().await;
+        // The response arrives after re-authentication has started.
+        let started = tokio::time::Instant::now();
         tokio::time::sleep(Duration::from_millis(9_600)).await;
-        other.answer(&first, 12, &fetched(b"")).await;
-        other.let_in(0).await;
-        assert!(begun.elapsed() < Duration::from_secs(10));
-        let (second, _) = other.request().await;
-        other.answer(&second, 12, &fetched(b"")).await;
+        mock.reply(&first, 12, &fetched(b"")).await;
+        mock.authenticate(0).await;
+        assert!(started.elapsed() < Duration::from_secs(10));
+        let (second, _) = mock.request().await;
+        mock.reply(&second, 12, &fetched(b"")).await;
     };
-    let ask = async {
+    let send = async {
         let limit = Duration::from_secs(20);
         peers.call(&to, FetchRequest::default(), limit).await.unwrap();
         peers.call(&to, FetchRequest::default(), limit).await.unwrap();
     };
-    tokio::join!(ask, serve);
+    tokio::join!(send, serve);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_probe_renews_its_session_before_it_ends() {
     let (near, far) = tokio::io::duplex(1 << 16);
-    let (dialer, mut other) = (Arc::new(Prepared::default()), Other(far));
+    let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
     let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
     let serve = async move {
         for lifetime_ms in [10_000, 10_000, 0] {
-            let begun = tokio::time::Instant::now();
-            other.let_in(lifetime_ms).await;
-            assert!(begun.elapsed() < Duration::from_secs(10));
-            other.negotiate(12).await;
+            let started = tokio::time::Instant::now();
+            mock.authenticate(lifetime_ms).await;
+            assert!(started.elapsed() < Duration::from_secs(10));
+            mock.negotiate(12).await;
         }
     };
     let attend = async {
@@ -430,22 +430,22 @@ async fn a_probe_renews_its_session_before_it_ends() {
 #[tokio::test]
 async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
     let (near, far) = tokio::io::duplex(1 << 16);
-    let (dialer, mut other) = (Arc::new(Prepared::default()), Other(far));
+    let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let mechanism = Mechanism::from_name("SCRAM-SHA-256").unwrap();
     let login = Login { mechanism, user: "id".to_owned(), password: Secret::new("hmac") };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::DelegationToken(login)));
     let serve = async {
-        let (header, _) = other.request().await;
-        other.answer(&header, header.api_version, &SaslHandshakeResponse::default()).await;
-        let (header, mut body) = other.request().await;
+        let (header, _) = mock.request().await;
+        mock.reply(&header, header.api_version, &SaslHandshakeResponse::default()).await;
+        let (header, mut body) = mock.request().await;
         let request = SaslAuthenticateRequest::decode(&mut body, header.api_version).unwrap();
         assert!(request.auth_bytes.0.ends_with(b",tokenauth=true"));
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::SASL_AUTHENTICATION_FAILED,
             ..SaslAuthenticateResponse::default()
         };
-        other.answer(&header, header.api_version, &response).await;
+        mock.reply(&header, header.api_version, &response).await;
     };
     let (dialed, ()) = tokio::join!(dialer.dial("peer", 9), serve);
     let error = dialed.err().unwrap();
@@ -454,13 +454,13 @@ async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
 }
 
 #[tokio::test]
-async fn a_node_connects_to_nobody_before_it_has_a_token() {
-    let inner = Arc::new(Prepared::default());
+async fn does_not_dial_without_a_token() {
+    let inner = Arc::new(MockDialer::default());
     let peers: Arc<dyn Dialer> = Arc::clone(&inner) as _;
     let token = Arc::new(IssuedToken::new("http://issuer/token".to_owned()));
     let dialer = SaslDialer::over(peers, Some(&Credentials::Issued(Arc::clone(&token))));
     for dialed in [0, 1] {
-        // Nobody answers, either.
+        // With a token, the mock dialer fails instead.
         assert!(dialer.dial("localhost", 1).await.is_err());
         assert_eq!(*inner.1.lock().unwrap(), dialed);
         token.set(Secret::new("token"));
@@ -468,30 +468,30 @@ async fn a_node_connects_to_nobody_before_it_has_a_token() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_renewal_shows_the_token_that_is_in_the_file_by_then() {
+async fn reauthentication_rereads_the_token_file() {
     let path = std::env::temp_dir().join(format!("barnabas-renewal-{}", std::process::id()));
     std::fs::write(&path, "first").unwrap();
     let (near, far) = tokio::io::duplex(1 << 16);
-    let (dialer, mut other) = (Arc::new(Prepared::default()), Other(far));
+    let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let dialer = SaslDialer::over(dialer, Some(&Credentials::TokenFile(path.clone())));
     let (peers, to) = (Peers::new(dialer, "test".to_owned()), address());
     let serve = async {
-        let shown = other.let_in(10_000).await;
-        assert_eq!(shown, "n,,\u{1}auth=Bearer first\u{1}\u{1}");
+        let presented = mock.authenticate(10_000).await;
+        assert_eq!(presented, "n,,\u{1}auth=Bearer first\u{1}\u{1}");
         std::fs::write(&path, "second").unwrap();
-        other.negotiate(12).await;
-        let (request, _) = other.request().await;
+        mock.negotiate(12).await;
+        let (request, _) = mock.request().await;
         tokio::time::sleep(Duration::from_millis(9_600)).await;
-        other.answer(&request, 12, &fetched(b"")).await;
-        let shown = other.let_in(0).await;
-        assert_eq!(shown, "n,,\u{1}auth=Bearer second\u{1}\u{1}");
+        mock.reply(&request, 12, &fetched(b"")).await;
+        let presented = mock.authenticate(0).await;
+        assert_eq!(presented, "n,,\u{1}auth=Bearer second\u{1}\u{1}");
     };
     let limit = Duration::from_secs(20);
-    // The connection stays open as long as somebody may ask.
-    let (answer, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), limit), serve);
+    // The connection stays open while `peers` exists.
+    let (reply, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), limit), serve);
     std::fs::remove_file(&path).unwrap();
-    answer.unwrap();
+    reply.unwrap();
 }
 
 #[test]

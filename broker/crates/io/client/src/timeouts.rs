@@ -16,13 +16,12 @@ pub struct ConfiguredDialer {
 }
 
 impl ConfiguredDialer {
-    /// `properties` are the node's validated configs. A timeout that is not positive counts as
-    /// unset.
+    /// `properties` are the node's validated configs. Timeouts that are not positive are ignored.
     #[must_use]
     pub fn over(inner: Arc<dyn Dialer>, properties: &BTreeMap<String, String>) -> Arc<dyn Dialer> {
         let timeout = |name: &str| {
             let ms = properties.get(name)?.trim().parse::<u64>().ok().filter(|ms| *ms > 0)?;
-            // Deadlines are computed by addition.
+            // Capped so that computing a deadline cannot overflow.
             Some(Duration::from_millis(ms.min(u32::MAX.into())))
         };
         let timeouts = PeerTimeouts {

@@ -1,4 +1,4 @@
-//! What a peer serves.
+//! API version negotiation.
 
 use std::collections::BTreeMap;
 
@@ -22,23 +22,23 @@ pub(super) struct Versions {
     features: BTreeMap<String, VersionRange>,
 }
 
-/// What an answer to ApiVersions means.
+/// The result of an ApiVersions exchange.
 #[derive(Debug)]
-pub(super) enum Advertised {
+pub(super) enum Negotiation {
     Versions(Versions),
-    /// Ask again in this version.
-    AskAgain(i16),
+    /// The request must be repeated in this version.
+    Downgrade(i16),
 }
 
 impl Versions {
-    /// The highest version that both sides know.
+    /// The highest version that both sides support.
     pub(super) fn common(&self, key: ApiKey, known: VersionRange) -> Option<i16> {
         let served = self.served.get(&(key as i16))?;
         let version = served.max.min(known.max);
         (version >= served.min && version >= known.min).then_some(version)
     }
 
-    /// The levels of a feature that the peer supports, if it names the feature.
+    /// The supported levels of a feature, if the peer advertises it.
     pub(super) fn feature(&self, name: &str) -> Option<VersionRange> {
         self.features.get(name).copied()
     }
@@ -48,8 +48,8 @@ impl Versions {
     }
 }
 
-/// The frame that asks.
-pub(super) fn question(software: &str, version: i16) -> Result<Bytes, PeerError> {
+/// Encodes an ApiVersions request.
+pub(super) fn request_frame(software: &str, version: i16) -> Result<Bytes, PeerError> {
     let request = ApiVersionsRequest {
         client_software_name: software.to_owned(),
         client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -57,13 +57,13 @@ pub(super) fn question(software: &str, version: i16) -> Result<Bytes, PeerError>
     Ok(encode_request(version, 0, Some(software), &request)?.bytes)
 }
 
-/// Reads the answer to a question in a version.
-pub(super) fn decode_answer(frame: Bytes, version: i16) -> Result<Advertised, PeerError> {
+/// Decodes the response to an ApiVersions request of `version`.
+pub(super) fn decode_response(frame: Bytes, version: i16) -> Result<Negotiation, PeerError> {
     let mut body = Decoder::new(frame);
     if ResponseHeader::decode(&mut body, ApiKey::ApiVersions, version)?.correlation_id != 0 {
         return Err(PeerError::Correlation);
     }
-    // A peer that does not know the version says so in version 0 (KIP-511).
+    // An `UNSUPPORTED_VERSION` response is encoded in version 0 (KIP-511).
     let code = ErrorCode(i16::from_be_bytes(body.clone().array()?));
     let version = if code == ErrorCode::UNSUPPORTED_VERSION { 0 } else { version };
     let response = ApiVersionsResponse::decode(&mut body, version)?;
@@ -74,10 +74,10 @@ pub(super) fn decode_answer(frame: Bytes, version: i16) -> Result<Advertised, Pe
     let features = features.map(|known| (known.name, range(known.min_version, known.max_version)));
     let versions = Versions { served: served.collect(), features: features.collect() };
     match code {
-        ErrorCode::NONE => Ok(Advertised::Versions(versions)),
+        ErrorCode::NONE => Ok(Negotiation::Versions(versions)),
         ErrorCode::UNSUPPORTED_VERSION => {
             let known = ApiVersionsRequest::VERSIONS;
-            Ok(Advertised::AskAgain(versions.common(ApiKey::ApiVersions, known).unwrap_or(0)))
+            Ok(Negotiation::Downgrade(versions.common(ApiKey::ApiVersions, known).unwrap_or(0)))
         }
         code => Err(PeerError::Refused(code)),
     }

@@ -1,42 +1,42 @@
-//! The one error of the disk seam.
+//! Disk errors and their severity.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// An operation on a path failed.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot {operation} {}: {source}", path.display())]
+#[error("failed to {operation} {}: {source}", path.display())]
 pub struct DiskError {
-    /// What was attempted, as a verb.
+    /// The failed operation, as a verb.
     pub operation: &'static str,
-    /// On which file or directory.
+    /// The affected file or directory.
     pub path: PathBuf,
-    /// What the operating system said.
+    /// The operating system error.
     pub source: io::Error,
 }
 
-/// The verb of operations that make something durable.
+/// The `operation` of all syncs.
 const SYNC: &str = "sync";
 
 /// `ENFILE` and `EMFILE`: too many open files, in the system or in the process.
-const PROCESS_LIMITS: [i32; 2] = [23, 24];
+const FD_LIMIT_ERRORS: [i32; 2] = [23, 24];
 
-/// What a failed operation says about the disk.
+/// The implication of a failed operation for its volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Severity {
-    /// Nothing is known of what is on the medium any more.
+    /// The state of the stored data is unknown.
     Broken,
-    /// There is no space; reads and deletions go on.
+    /// The volume is full. Reads and deletions still work.
     Full,
-    /// The file is gone. A deletion may have been faster; or the volume is.
+    /// The file was deleted concurrently, or the volume is gone.
     Missing,
-    /// The process or the system is short of something else than disk.
+    /// A temporary shortage of another resource, such as memory or file descriptors.
     Passing,
 }
 
-/// Whether the process may open no more files, or the system.
-pub(super) fn is_for_want_of_files(error: &io::Error) -> bool {
-    error.raw_os_error().is_some_and(|code| PROCESS_LIMITS.contains(&code))
+/// Whether the process or the system has run out of file descriptors.
+pub(super) fn is_fd_exhaustion(error: &io::Error) -> bool {
+    error.raw_os_error().is_some_and(|code| FD_LIMIT_ERRORS.contains(&code))
 }
 
 impl DiskError {
@@ -51,26 +51,25 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::NotFound
     }
 
-    /// The file has more bytes than its reader takes.
+    /// Whether the file exceeds the reader's size limit.
     pub fn is_too_large(&self) -> bool {
         self.source.kind() == io::ErrorKind::FileTooLarge
     }
 
-    /// What the failure says about the disk.
+    /// Classifies the error.
     #[must_use]
     pub fn severity(&self) -> Severity {
-        // A sync that failed is never tried again, whatever the reason: the kernel has forgotten
-        // which pages it could not write.
+        // A failed sync is never retried, because the kernel marks the unwritten pages clean.
         if self.operation == SYNC {
             return Severity::Broken;
         }
         if self.is_full() {
             return Severity::Full;
         }
-        let of_the_process = is_for_want_of_files(&self.source);
+        let is_fd_limit = is_fd_exhaustion(&self.source);
         match self.source.kind() {
             io::ErrorKind::OutOfMemory | io::ErrorKind::Interrupted => Severity::Passing,
-            _ if of_the_process => Severity::Passing,
+            _ if is_fd_limit => Severity::Passing,
             io::ErrorKind::NotFound => Severity::Missing,
             _ => Severity::Broken,
         }

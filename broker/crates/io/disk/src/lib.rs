@@ -1,7 +1,7 @@
-//! The seam between logs and storage: [`RealDisk`] for a broker, [`SimDisk`] for the simulator.
+//! A file system abstraction: [`RealDisk`] for brokers, [`SimDisk`] for tests and the simulator.
 //!
-//! Everything that storage does to files goes through these two traits, so that a test can crash
-//! a workload at every step, lose what was not synced and return ENOSPC or EIO.
+//! All log I/O goes through [`Disk`] and [`DiskFile`], so that a test can crash a workload at any
+//! step, drop unsynced writes and inject ENOSPC or EIO.
 
 mod error;
 #[cfg(target_os = "linux")]
@@ -26,13 +26,13 @@ pub use self::volume::Volume;
 
 /// Directories and files of one machine.
 pub trait Disk: Debug + Send + Sync {
-    /// Creates a directory and its parents; an existing one is fine.
+    /// Creates a directory and its parents. Succeeds if it already exists.
     fn create_dir(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Names in a directory, sorted, with what `stat` returns for each.
+    /// Lists a directory, sorted by name.
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, DiskError>;
 
-    /// What is at the path, `None` if nothing is.
+    /// Returns the metadata of a path, or `None` if it does not exist.
     fn metadata(&self, path: &Path) -> Result<Option<Metadata>, DiskError>;
 
     /// Opens a file for positioned reads and writes.
@@ -45,10 +45,10 @@ pub trait Disk: Debug + Send + Sync {
     /// Removes a file. Fails if it is absent.
     fn remove_file(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Removes a directory with everything in it. An absent one is fine.
+    /// Removes a directory recursively. Succeeds if it does not exist.
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Makes the names in a directory durable.
+    /// Makes the entries of a directory durable.
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError>;
 
     /// Takes an exclusive lock on the file, which lasts until the returned value is dropped.
@@ -58,13 +58,13 @@ pub trait Disk: Debug + Send + Sync {
     /// Size of the volume that holds the path.
     fn capacity(&self, path: &Path) -> Result<Capacity, DiskError>;
 
-    /// The volume that holds the path, for syncs; the same one for all its paths. By default, each
-    /// file has to be synced by itself.
+    /// Returns the shared [`Volume`] that holds the path. The default does not support volume-wide
+    /// syncs.
     fn volume(&self, _path: &Path) -> Arc<Volume> {
         Arc::default()
     }
 
-    /// The files that logs keep open.
+    /// Returns the cache of open log files.
     fn open_files(&self) -> Arc<OpenFiles> {
         OpenFiles::of_process()
     }
@@ -84,7 +84,7 @@ pub trait DiskFile: Debug + Send + Sync {
     /// Current length.
     fn size(&self) -> Result<u64, DiskError>;
 
-    /// Cuts or extends (with zeros) the file.
+    /// Truncates the file or extends it with zeros.
     fn truncate(&self, size: u64) -> Result<(), DiskError>;
 
     /// Makes the content and length durable. After a failure the content on disk is unknown and
@@ -98,7 +98,7 @@ pub trait DiskFile: Debug + Send + Sync {
     fn os_file(&self) -> Option<&Arc<File>>;
 }
 
-/// How to open a file. All modes but `Read` also read.
+/// How to open a file. All modes allow reads, and all except `Read` allow writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
     /// Existing file, reads only.
@@ -107,20 +107,20 @@ pub enum OpenMode {
     Write,
     /// Existing file, or a new empty one.
     Create,
-    /// A new empty file in place of whatever is there.
+    /// Creates the file, or truncates an existing one.
     Truncate,
 }
 
-/// A name in a directory.
+/// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// Name without the directory. Names that are not UTF-8 are left out of listings.
     pub name: String,
-    /// What the name stands for.
+    /// The entry's type, size and modification time.
     pub metadata: Metadata,
 }
 
-/// What `stat` returns.
+/// The result of `stat`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metadata {
     /// Directory rather than file.
@@ -131,10 +131,10 @@ pub struct Metadata {
     pub modified_ms: i64,
 }
 
-/// Bytes of a volume.
+/// The size and free space of a volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Capacity {
-    /// All bytes.
+    /// Total size in bytes.
     pub total: u64,
     /// Bytes that this process may still write.
     pub usable: u64,

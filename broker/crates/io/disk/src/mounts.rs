@@ -1,4 +1,4 @@
-//! The file systems of this machine that logs lie on.
+//! Detects file systems on which `syncfs` reliably reports errors.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -10,16 +10,16 @@ use barnabas_bugs::Unpoisoned;
 
 use super::{DiskError, Volume};
 
-/// From this version on, `syncfs` reports what any file of the file system has lost.
+/// The first kernel version whose `syncfs` reports writeback errors for all files.
 const KERNEL_MIN: (u32, u32) = (5, 8);
 const KERNEL: &str = "/proc/sys/kernel/osrelease";
 
-/// Those that are known to report it: ext2 to ext4, XFS, Btrfs, F2FS, tmpfs. One that lies over
-/// others, such as overlayfs, may not.
+/// The magic numbers of file systems known to report them: ext2 to ext4, XFS, Btrfs, F2FS and
+/// tmpfs. Stacked file systems such as overlayfs may not.
 const REPORTING: [u64; 5] = [0xEF53, 0x5846_5342, 0x9123_683E, 0xF2F5_2010, 0x0102_1994];
 
-/// The volume of a path: one for each file system, for as long as the process lives. What goes
-/// wrong is reported to those who have it open at the time.
+/// Returns the volume of a path. Each volume stays open for the life of the process, because errors
+/// are reported only to descriptors that were open when they occurred.
 pub(super) fn volume(path: &Path) -> Arc<Volume> {
     static VOLUMES: LazyLock<Mutex<BTreeMap<u64, Arc<Volume>>>> = LazyLock::new(Mutex::default);
     let Ok(found) = fs::metadata(path) else { return Arc::default() };
@@ -29,9 +29,9 @@ pub(super) fn volume(path: &Path) -> Arc<Volume> {
 }
 
 fn open(path: &Path, device: u64) -> Volume {
-    // The highest directory on it: a partition's own may be deleted.
-    let is_on_it = |dir: &&Path| fs::metadata(dir).is_ok_and(|found| found.dev() == device);
-    let top = path.ancestors().take_while(is_on_it).last().unwrap_or(path).to_path_buf();
+    // Use the topmost directory on the device, because a partition directory may be deleted.
+    let is_on_device = |dir: &&Path| fs::metadata(dir).is_ok_and(|found| found.dev() == device);
+    let top = path.ancestors().take_while(is_on_device).last().unwrap_or(path).to_path_buf();
     match File::open(&top) {
         Ok(dir) if is_reporting(&dir) => Volume::new(move || {
             rustix::fs::syncfs(&dir).map_err(|error| DiskError::new("sync", &top, error.into()))

@@ -1,4 +1,4 @@
-//! Files that logs keep open between two uses: at most so many, whatever the number of logs.
+//! A bounded cache of open log files.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -10,33 +10,31 @@ use rustix::process::{Resource, getrlimit};
 
 use super::{DiskError, DiskFile, Volume};
 
-/// The share of the files that the process may open: an eighth. Connections have three quarters
-/// of them; the rest is for what is opened and closed at once, and for what is being sent.
+/// The cache uses an eighth of the file descriptor limit. Connections use three quarters, and the
+/// rest is for short-lived handles and files being sent.
 const SHARE: u64 = 8;
 const LIMIT_MIN: usize = 32;
-/// Files that have been closed since leave the queue when they are more than this, and than half
-/// of it.
+/// Closed entries are purged once they outnumber the open ones by more than this.
 const STALE: usize = 64;
 
-/// Closes the file that was not used for the longest time, about, when another one is opened and
-/// there are too many. Only opening and closing go through here, not reads and writes.
+/// Limits the number of open files with approximate LRU eviction. Only opens and closes go through
+/// the cache, not reads and writes.
 #[derive(Debug)]
 pub struct OpenFiles {
     limit: usize,
     count: AtomicUsize,
-    /// In the order in which they are looked at. One that was used since the last time goes back
-    /// to the end.
+    /// Eviction candidates. An entry used since the last scan moves to the back (second chance).
     queue: Mutex<VecDeque<Arc<Held>>>,
 }
 
 impl OpenFiles {
-    /// Room for so many.
+    /// Creates a cache for `limit` files.
     #[must_use]
     pub fn new(limit: usize) -> Self {
         Self { limit, count: AtomicUsize::new(0), queue: Mutex::default() }
     }
 
-    /// Those of this process.
+    /// Returns the process-wide cache.
     #[must_use]
     pub fn of_process() -> Arc<Self> {
         static FILES: LazyLock<Arc<OpenFiles>> = LazyLock::new(|| {
@@ -47,44 +45,44 @@ impl OpenFiles {
         Arc::clone(&FILES)
     }
 
-    /// How many are open.
+    /// The number of open files.
     #[must_use]
     pub fn count(&self) -> usize {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// How many there may be.
+    /// The maximum number of open files.
     #[must_use]
     pub fn limit(&self) -> usize {
         self.limit
     }
 
-    fn add(&self, held: &Arc<Held>, kept: &mut Kept) {
-        if !kept.is_queued {
-            kept.is_queued = true;
+    fn add(&self, entry: &Arc<Held>, state: &mut EntryState) {
+        if !state.is_queued {
+            state.is_queued = true;
             let mut queue = self.queue.lock().unpoisoned();
             if queue.len() > STALE + 2 * self.count() {
-                queue.retain(|held| !held.leave_if_closed());
+                queue.retain(|entry| !entry.dequeue_if_closed());
             }
-            queue.push_back(Arc::clone(held));
+            queue.push_back(Arc::clone(entry));
         }
-        self.make_room(self.limit);
+        self.evict_to(self.limit);
     }
 
-    /// The process may open no more: closes half of the files.
+    /// Closes half of the files. Called when file descriptors run out.
     pub(super) fn shrink(&self) {
-        self.make_room(self.count() / 2);
+        self.evict_to(self.count() / 2);
     }
 
-    /// Closes files until there are no more than `most`, or all others are in use.
-    fn make_room(&self, most: usize) {
-        // The first round may find all of them used.
-        let mut looks = 2 * self.queue.lock().unpoisoned().len();
-        while self.count() > most && looks > 0 {
-            looks -= 1;
-            let Some(held) = self.queue.lock().unpoisoned().pop_front() else { return };
-            if !held.close_if_unused() {
-                self.queue.lock().unpoisoned().push_back(held);
+    /// Closes files until at most `max` are open, or all remaining files are in use.
+    fn evict_to(&self, max: usize) {
+        // Two rounds, because the first may only clear the `was_used` flags.
+        let mut scans_left = 2 * self.queue.lock().unpoisoned().len();
+        while self.count() > max && scans_left > 0 {
+            scans_left -= 1;
+            let Some(entry) = self.queue.lock().unpoisoned().pop_front() else { return };
+            if !entry.close_if_unused() {
+                self.queue.lock().unpoisoned().push_back(entry);
             }
         }
     }
@@ -94,44 +92,44 @@ impl OpenFiles {
 #[derive(Debug, Default)]
 pub struct Held {
     was_used: AtomicBool,
-    kept: Mutex<Kept>,
+    state: Mutex<EntryState>,
 }
 
-/// A file for one use.
+/// A file borrowed from the cache for one operation.
 #[derive(Clone, Debug)]
 pub struct Opened {
     /// The open file.
     pub file: Arc<dyn DiskFile>,
-    /// Another one when it was closed and opened again.
+    /// Changes each time the file is reopened.
     pub handle: u32,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
-    open: Option<Open>,
-    /// Counts how often it was opened.
+struct EntryState {
+    open: Option<OpenEntry>,
+    /// The number of times the file was opened.
     handle: u32,
     is_queued: bool,
-    /// A sync failed before it was closed: what is on the medium is unknown.
+    /// The sync before eviction failed, so the stored content is unknown.
     is_lost: bool,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenEntry {
     file: Arc<dyn DiskFile>,
     volume: Arc<Volume>,
     files: Arc<OpenFiles>,
 }
 
-impl Open {
-    /// Somebody reads, writes or sends it: it would stay open.
+impl OpenEntry {
+    /// Whether a read, write or send holds the file, in which case eviction would not close it.
     fn is_in_use(&self) -> bool {
         let is_sent = self.file.os_file().is_some_and(|file| Arc::strong_count(file) > 1);
         is_sent || Arc::strong_count(&self.file) > 1
     }
 }
 
-impl Drop for Open {
+impl Drop for OpenEntry {
     fn drop(&mut self) {
         self.files.count.fetch_sub(1, Ordering::Relaxed);
     }
@@ -146,60 +144,59 @@ impl Held {
         path: impl FnOnce() -> PathBuf,
         open: impl FnOnce(&Path) -> Result<Arc<dyn DiskFile>, DiskError>,
     ) -> Result<Opened, DiskError> {
-        let mut kept = self.kept.lock().unpoisoned();
-        if let Some(open) = &kept.open {
-            // Not when it is opened: what is used once goes before what is used again and again.
+        let mut state = self.state.lock().unpoisoned();
+        if let Some(open) = &state.open {
+            // Set only on a cache hit, so that files used once are evicted first.
             if !self.was_used.load(Ordering::Relaxed) {
                 self.was_used.store(true, Ordering::Relaxed);
             }
-            return Ok(Opened { file: Arc::clone(&open.file), handle: kept.handle });
+            return Ok(Opened { file: Arc::clone(&open.file), handle: state.handle });
         }
         let path = path();
-        if kept.is_lost {
+        if state.is_lost {
             return Err(lost(&path));
         }
         let file = open(&path)?;
         files.count.fetch_add(1, Ordering::Relaxed);
-        let (volume, files_of) = (Arc::clone(volume), Arc::clone(files));
-        kept.open = Some(Open { file: Arc::clone(&file), volume, files: files_of });
-        kept.handle = kept.handle.wrapping_add(1);
-        files.add(self, &mut kept);
-        Ok(Opened { file, handle: kept.handle })
+        let (volume, cache) = (Arc::clone(volume), Arc::clone(files));
+        state.open = Some(OpenEntry { file: Arc::clone(&file), volume, files: cache });
+        state.handle = state.handle.wrapping_add(1);
+        files.add(self, &mut state);
+        Ok(Opened { file, handle: state.handle })
     }
 
     /// Drops the handle; readers that hold a clone keep the file open until they are done.
     pub fn close(&self) {
-        self.kept.lock().unpoisoned().open = None;
+        self.state.lock().unpoisoned().open = None;
     }
 
-    /// Whether it is closed now and has left the queue. What another thread works with stays:
-    /// its file would stay open anyway.
+    /// Returns whether the file is now closed and dequeued. Skips files that are in use.
     fn close_if_unused(&self) -> bool {
-        let Some(mut kept) = self.try_kept() else { return false };
-        if let Some(open) = &kept.open {
+        let Some(mut state) = self.try_lock_state() else { return false };
+        if let Some(open) = &state.open {
             if self.was_used.swap(false, Ordering::Relaxed) || open.is_in_use() {
                 return false;
             }
-            // Whoever syncs it next has to know if that fails.
+            // A failure must be reported to the next user of the file.
             let is_lost = !open.volume.syncs() && open.file.sync().is_err();
-            kept.is_lost = is_lost;
+            state.is_lost = is_lost;
         }
-        kept.open = None;
-        kept.is_queued = false;
+        state.open = None;
+        state.is_queued = false;
         true
     }
 
-    fn leave_if_closed(&self) -> bool {
-        let Some(mut kept) = self.try_kept() else { return false };
-        let is_closed = kept.open.is_none();
-        kept.is_queued &= !is_closed;
+    fn dequeue_if_closed(&self) -> bool {
+        let Some(mut state) = self.try_lock_state() else { return false };
+        let is_closed = state.open.is_none();
+        state.is_queued &= !is_closed;
         is_closed
     }
 
-    /// Who has it may wait for the queue: nobody who has the queue waits for it.
-    fn try_kept(&self) -> Option<MutexGuard<'_, Kept>> {
-        match self.kept.try_lock() {
-            Ok(kept) => Some(kept),
+    /// Does not block, to avoid a deadlock: the holder of this lock may be waiting for the queue.
+    fn try_lock_state(&self) -> Option<MutexGuard<'_, EntryState>> {
+        match self.state.try_lock() {
+            Ok(state) => Some(state),
             Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
             Err(TryLockError::WouldBlock) => None,
         }

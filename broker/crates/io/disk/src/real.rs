@@ -9,7 +9,7 @@ use std::time::UNIX_EPOCH;
 
 use rustix::fs::FlockOperation;
 
-use super::error::is_for_want_of_files;
+use super::error::is_fd_exhaustion;
 use super::{
     Capacity, Disk, DiskError, DiskFile, Entry, Lock, LockGuard, Metadata, OpenFiles, OpenMode,
 };
@@ -17,7 +17,7 @@ use super::{
 /// Linux's limit on the slices of one vectored write.
 const SLICES_MAX: usize = 1024;
 
-/// Files of this machine.
+/// The local file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RealDisk;
 
@@ -29,7 +29,7 @@ impl Disk for RealDisk {
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, DiskError> {
         let failed = |error| DiskError::new("list", dir, error);
         let mut entries = Vec::new();
-        for entry in opened(|| fs::read_dir(dir)).map_err(failed)? {
+        for entry in open_with_retry(|| fs::read_dir(dir)).map_err(failed)? {
             let entry = entry.map_err(failed)?;
             let Ok(name) = entry.file_name().into_string() else { continue };
             match entry.path().metadata() {
@@ -56,7 +56,7 @@ impl Disk for RealDisk {
         options.read(true).write(mode != OpenMode::Read);
         options.create(matches!(mode, OpenMode::Create | OpenMode::Truncate));
         options.truncate(mode == OpenMode::Truncate);
-        let file = opened(|| options.open(path));
+        let file = open_with_retry(|| options.open(path));
         let file = file.map_err(|error| DiskError::new("open", path, error))?;
         Ok(Arc::new(RealFile { path: path.to_path_buf(), file: Arc::new(file) }))
     }
@@ -77,8 +77,8 @@ impl Disk for RealDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        // Without a handle nothing was synced, and it can be tried again.
-        let dir = opened(|| File::open(path));
+        // Reported as "open", because no sync was attempted and a retry is safe.
+        let dir = open_with_retry(|| File::open(path));
         let dir = dir.map_err(|error| DiskError::new("open", path, error))?;
         dir.sync_all().map_err(|error| DiskError::new("sync", path, error))
     }
@@ -91,7 +91,7 @@ impl Disk for RealDisk {
             .write(true)
             .open(path)
             .map_err(failed)?;
-        // The second kind is what a JVM takes and respects; the first also excludes this process.
+        // The JVM uses `fcntl` locks. `flock` also excludes other lockers in this process.
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)
             .and_then(|()| rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive))
             .map_err(|error| failed(error.into()))?;
@@ -113,10 +113,10 @@ impl Disk for RealDisk {
     }
 }
 
-/// Opens something. If the process may open no more, logs give up some of theirs.
-fn opened<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
+/// Calls `open`. If file descriptors are exhausted, evicts cached files and retries once.
+fn open_with_retry<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
     match open() {
-        Err(error) if is_for_want_of_files(&error) => {
+        Err(error) if is_fd_exhaustion(&error) => {
             OpenFiles::of_process().shrink();
             open()
         }
@@ -201,7 +201,7 @@ impl DiskFile for RealFile {
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError> {
         let flags = rustix::fs::FallocateFlags::KEEP_SIZE;
         match rustix::fs::fallocate(&*self.file, flags, position, len) {
-            // A file system without it (tmpfs has it, some network ones do not) works as well.
+            // Preallocation is optional, and some network file systems do not support it.
             Ok(()) | Err(rustix::io::Errno::OPNOTSUPP) => Ok(()),
             Err(error) => Err(self.failed("allocate", error)),
         }

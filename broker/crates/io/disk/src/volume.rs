@@ -11,52 +11,51 @@ use super::DiskError;
 
 type SyncAll = dyn Fn() -> Result<(), DiskError> + Send + Sync;
 
-/// A file system that holds logs. Where it can be synced as a whole, that also reports what went
-/// wrong with files that were closed since they were written: a file that is opened again may
-/// know nothing of it.
+/// A file system that holds logs. A volume-wide sync, where supported, also reports writeback
+/// errors of files that have been closed. Syncing a reopened file may miss those errors.
 pub struct Volume {
-    /// Grows when a sync begins, which covers what was written at an earlier time.
+    /// A logical clock, incremented when a sync starts.
     now: AtomicU64,
-    /// What was written until then is durable.
+    /// Writes up to this logical time are durable.
     covered: AtomicU64,
-    /// After a failure the kernel takes what it could not write for written.
+    /// Permanent, because the kernel marks unwritten pages clean after a failed sync.
     has_failed: AtomicBool,
     syncing: Mutex<()>,
     sync: Option<Box<SyncAll>>,
 }
 
 impl Volume {
-    /// A file system that `sync` makes durable as a whole, failures included.
+    /// Creates a volume. `sync` must flush the whole file system and report all write errors.
     pub(super) fn new(sync: impl Fn() -> Result<(), DiskError> + Send + Sync + 'static) -> Self {
         Self { sync: Some(Box::new(sync)), ..Self::default() }
     }
 
-    /// Whether it can be synced as a whole.
+    /// Whether volume-wide syncs are supported.
     #[must_use]
     pub fn syncs(&self) -> bool {
         self.sync.is_some()
     }
 
-    /// The time as [`Volume::covers`] counts it. To be read after a write.
+    /// The logical time for [`Volume::covers`]. Read it after a write.
     pub fn now(&self) -> u64 {
         self.now.load(Ordering::SeqCst)
     }
 
-    /// Whether what was written until then is durable.
+    /// Whether writes up to `time` are durable.
     pub fn covers(&self, time: u64) -> bool {
         time <= self.covered.load(Ordering::SeqCst)
     }
 
-    /// Makes everything durable that was written until now, once for all who ask meanwhile. The
-    /// path is for the error.
+    /// Makes all earlier writes durable. Concurrent callers share a sync. `path` appears in errors.
     ///
     /// # Errors
-    /// If anything was not written. From then on it always fails.
+    ///
+    /// Fails if any write was lost. All later syncs then fail too.
     pub fn sync(&self, path: &Path) -> Result<(), DiskError> {
         self.sync_until(self.now(), path)
     }
 
-    /// The same for what was written until then.
+    /// Like [`Volume::sync`], for writes up to the logical time `until`.
     pub fn sync_until(&self, until: u64, path: &Path) -> Result<(), DiskError> {
         let _syncing = self.syncing.lock().unpoisoned();
         if self.covers(until) {
@@ -66,16 +65,16 @@ impl Volume {
         if self.has_failed.load(Ordering::SeqCst) {
             return Err(lost());
         }
-        let begun = self.now.fetch_add(1, Ordering::SeqCst);
+        let started = self.now.fetch_add(1, Ordering::SeqCst);
         let sync = self.sync.as_ref().ok_or_else(lost)?;
         sync().inspect_err(|_| self.has_failed.store(true, Ordering::SeqCst))?;
-        self.covered.store(begun, Ordering::SeqCst);
+        self.covered.store(started, Ordering::SeqCst);
         Ok(())
     }
 }
 
 impl Default for Volume {
-    /// One of which each file has to be synced by itself.
+    /// A volume whose files must be synced individually.
     fn default() -> Self {
         Self {
             now: AtomicU64::new(1),
@@ -100,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sync_covers_what_was_written_before_it_began() {
+    fn sync_covers_only_earlier_writes() {
         let count = Arc::new(AtomicU64::new(0));
         let counted = Arc::clone(&count);
         let volume = Volume::new(move || {
@@ -111,12 +110,12 @@ mod tests {
         assert!(!volume.covers(written));
         volume.sync(Path::new("/")).unwrap();
         assert!(volume.covers(written));
-        assert!(!volume.covers(volume.now()), "what is written from here on is not");
+        assert!(!volume.covers(volume.now()), "later writes must not be covered");
         assert_eq!(count.load(Ordering::SeqCst), 1);
     }
 
     #[test]
-    fn what_was_lost_once_is_never_called_durable() {
+    fn sync_failure_is_permanent() {
         let calls = AtomicU64::new(0);
         let volume = Volume::new(move || match calls.fetch_add(1, Ordering::SeqCst) {
             0 => Err(DiskError::new("sync", Path::new("/"), std::io::Error::other("lost"))),

@@ -1,4 +1,4 @@
-//! Which batches of a response a consumer does not get to see. Pure.
+//! Filters control batches and aborted transactions for `read_committed`.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -7,14 +7,14 @@ use barnabas_wire::api::fetch::AbortedTransaction;
 
 /// The aborted transactions among the batches of one partition in a response.
 #[derive(Debug, Default)]
-pub(super) struct Aborted {
-    /// By their first offsets.
+pub(super) struct AbortedFilter {
+    /// Sorted by first offset.
     upcoming: VecDeque<AbortedTransaction>,
-    /// Producers whose transaction was aborted, and whose marker has not come yet.
+    /// Producers with an aborted transaction whose marker has not been reached yet.
     open: BTreeSet<i64>,
 }
 
-impl Aborted {
+impl AbortedFilter {
     pub(super) fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| transaction.first_offset);
         Self { upcoming: transactions.into(), open: BTreeSet::new() }
@@ -57,7 +57,7 @@ mod tests {
     #[test]
     fn an_aborted_transaction_is_hidden_up_to_its_marker() {
         let transaction = AbortedTransaction { producer_id: 7, first_offset: 2 };
-        let mut aborted = Aborted::new(vec![transaction]);
+        let mut aborted = AbortedFilter::new(vec![transaction]);
         let hidden = [
             batch(0, 7, false),
             batch(1, 7, true),

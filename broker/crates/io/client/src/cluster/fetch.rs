@@ -1,4 +1,4 @@
-//! Reads partitions from their leaders, as long as somebody wants records.
+//! Fetches records from partition leaders.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,41 +13,41 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
-use super::aborted::Aborted;
+use super::aborted::AbortedFilter;
 use super::error::{ClientError, Rejection, Result};
 use super::{Client, EARLIEST, Isolation, Metadata};
 use crate::PeerAddress;
 
-/// How long a broker waits for new records, ms.
+/// `fetch.max.wait.ms`.
 const WAIT_MS: i32 = 500;
 const RESPONSE_MAX: i32 = 16 << 20;
 const PARTITION_MAX: i32 = 1 << 20;
-/// Largest batch after decompression, bytes.
+/// The maximum size of a decompressed batch, in bytes.
 const BATCH_MAX: usize = 256 << 20;
-/// How long no leader may answer before that is a failure.
-const SILENCE_MAX: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(200);
+/// Retries stop after this long without a response from any leader.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 
-/// Where a reader is in a partition.
+/// The fetch position in a partition.
 #[derive(Clone, Copy, Debug)]
-struct Progress {
+struct Position {
     next: i64,
-    /// Where it ends; never, if there is none.
+    /// The exclusive end offset, or `None` to keep fetching.
     until: Option<i64>,
 }
 
-impl Progress {
+impl Position {
     fn is_done(&self) -> bool {
         self.until.is_some_and(|until| self.next >= until)
     }
 }
 
-/// Where records go.
+/// Receives the records of a [`Fetcher`].
 pub trait Sink {
     /// The error type of the sink and of [`Fetcher::run`].
     type Error: From<ClientError> + From<io::Error>;
 
-    /// Takes a record of a batch with this codec. Breaks when no more are wanted.
+    /// Handles a record from a batch compressed with `codec`. Returns `Break` to stop fetching.
     fn take(
         &mut self,
         topic: &str,
@@ -56,8 +56,7 @@ pub trait Sink {
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>>;
 
-    /// Is done when what was taken is where it belongs. The reader asks for no more until then. A
-    /// failure that may pass would let it go on without these records: it has to be another one.
+    /// Called after each response. No further request is sent until it completes.
     fn flush(&mut self) -> impl Future<Output = Result<(), Self::Error>>;
 }
 
@@ -79,11 +78,10 @@ pub struct Fetcher<'a> {
     topic: &'a str,
     metadata: Metadata,
     isolation: Isolation,
-    partitions: BTreeMap<i32, Progress>,
-    /// Which partition is the first one of a request.
-    turn: usize,
-    /// When a broker answered last.
-    answered: Instant,
+    partitions: BTreeMap<i32, Position>,
+    /// Rotates the order of partitions in requests.
+    rotation: usize,
+    last_response: Instant,
     on_skip: fn(&str, i32, Range<i64>),
 }
 
@@ -95,15 +93,15 @@ impl<'a> Fetcher<'a> {
         metadata: Metadata,
         isolation: Isolation,
     ) -> Self {
-        let (partitions, answered) = (BTreeMap::new(), Instant::now());
+        let (partitions, last_response) = (BTreeMap::new(), Instant::now());
         Self {
             client,
             topic,
             metadata,
             isolation,
             partitions,
-            turn: 0,
-            answered,
+            rotation: 0,
+            last_response,
             on_skip: |_, _, _| {},
         }
     }
@@ -114,30 +112,30 @@ impl<'a> Fetcher<'a> {
         Self { on_skip, ..self }
     }
 
-    /// Reads a partition from an offset on, up to another one if there is one.
+    /// Assigns a partition, to be read from `next` up to the optional, exclusive offset `until`.
     pub fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
-        self.partitions.insert(partition, Progress { next, until });
+        self.partitions.insert(partition, Position { next, until });
     }
 
-    /// Passes records on until no more are wanted, or all partitions are read to their ends.
+    /// Delivers records until the sink breaks or all partitions reach their end offsets.
     pub async fn run<S: Sink>(&mut self, sink: &mut S) -> Result<(), S::Error> {
         loop {
             let error = match self.read(sink).await {
-                Err(FetchError::Client(ClientError::Rejected(refusal)))
-                    if refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE =>
+                Err(FetchError::Client(ClientError::Rejected(rejection)))
+                    if rejection.code == ErrorCode::OFFSET_OUT_OF_RANGE =>
                 {
-                    self.skip_deleted(refusal).await?;
+                    self.skip_deleted(rejection).await?;
                     continue;
                 }
                 Err(FetchError::Client(error)) => error,
                 Err(FetchError::Sink(error)) => return Err(error),
                 Ok(()) => return Ok(()),
             };
-            if !may_pass(&error) || self.answered.elapsed() > SILENCE_MAX {
+            if !is_retriable(&error) || self.last_response.elapsed() > RETRY_TIMEOUT {
                 return Err(error.into());
             }
-            sleep(PAUSE).await;
-            // The brokers that are left know the new leaders.
+            sleep(RETRY_BACKOFF).await;
+            // Leaders may have changed.
             let topic = [self.topic.to_owned()];
             if let Ok(metadata) = self.client.metadata(Some(&topic)).await {
                 self.metadata = metadata;
@@ -145,72 +143,73 @@ impl<'a> Fetcher<'a> {
         }
     }
 
-    /// Goes on with the first records that are left: a large topic loses its oldest ones while it
-    /// is read.
-    async fn skip_deleted(&mut self, refusal: Rejection) -> Result<()> {
-        let left = self.partitions.iter().filter(|(_, progress)| !progress.is_done());
-        let wanted = left.map(|(index, _)| ((self.topic.to_owned(), *index), EARLIEST)).collect();
-        let starts = self.client.offsets(&self.metadata, &wanted, self.isolation).await?;
+    /// Advances to the log start offsets, because retention may delete records during a long read.
+    async fn skip_deleted(&mut self, rejection: Rejection) -> Result<()> {
+        let unfinished = self.partitions.iter().filter(|(_, position)| !position.is_done());
+        let timestamps =
+            unfinished.map(|(index, _)| ((self.topic.to_owned(), *index), EARLIEST)).collect();
+        let starts = self.client.offsets(&self.metadata, &timestamps, self.isolation).await?;
         let mut has_skipped = false;
         for ((topic, index), start) in starts {
-            if let Some(progress) = self.partitions.get_mut(&index)
-                && progress.next < start
+            if let Some(position) = self.partitions.get_mut(&index)
+                && position.next < start
             {
-                (self.on_skip)(&topic, index, progress.next..start);
-                progress.next = start;
+                (self.on_skip)(&topic, index, position.next..start);
+                position.next = start;
                 has_skipped = true;
             }
         }
-        if has_skipped { Ok(()) } else { Err(refusal.into()) }
+        if has_skipped { Ok(()) } else { Err(rejection.into()) }
     }
 
     async fn read<S: Sink>(&mut self, sink: &mut S) -> Result<(), FetchError<S::Error>> {
-        let mut waiting = FuturesUnordered::new();
+        let mut in_flight = FuturesUnordered::new();
         let mut leaders = BTreeMap::new();
-        for (partition, _) in self.partitions.iter().filter(|(_, progress)| !progress.is_done()) {
+        for (partition, _) in self.partitions.iter().filter(|(_, position)| !position.is_done()) {
             let leader = self.metadata.leader(self.topic, *partition)?;
             leaders.insert(leader.id, leader.clone());
         }
         for leader in leaders.into_values() {
             if let Some(request) = self.request(leader.id) {
-                waiting.push(fetch(self.client, leader, request));
+                in_flight.push(fetch(self.client, leader, request));
             }
         }
-        while let Some((leader, response)) = waiting.next().await {
-            let is_enough = self.take(response?, sink)?.is_break();
+        while let Some((leader, response)) = in_flight.next().await {
+            let should_stop = self.take(response?, sink)?.is_break();
             sink.flush().await.map_err(FetchError::Sink)?;
-            // Brokers were not silent while that took its time.
-            self.answered = Instant::now();
-            if is_enough {
+            // Time spent in the sink is excluded from the retry timeout.
+            self.last_response = Instant::now();
+            if should_stop {
                 return Ok(());
             }
             if let Some(request) = self.request(leader.id) {
-                waiting.push(fetch(self.client, leader, request));
+                in_flight.push(fetch(self.client, leader, request));
             }
         }
         Ok(())
     }
 
-    /// Asks a leader for what is not read yet; none when all of that is.
+    /// Builds a request for the leader's unfinished partitions, if there are any.
     fn request(&mut self, leader: i32) -> Option<FetchRequest> {
         let is_led = |partition: i32| {
             self.metadata.leader(self.topic, partition).is_ok_and(|found| found.id == leader)
         };
-        let left = self.partitions.iter();
-        let left = left.filter(|(partition, progress)| !progress.is_done() && is_led(**partition));
-        let partition = |(partition, progress): (&i32, &Progress)| FetchPartition {
+        let unfinished = self.partitions.iter();
+        let unfinished =
+            unfinished.filter(|(partition, position)| !position.is_done() && is_led(**partition));
+        let partition = |(partition, position): (&i32, &Position)| FetchPartition {
             partition: *partition,
-            fetch_offset: progress.next,
+            fetch_offset: position.next,
             partition_max_bytes: PARTITION_MAX,
             ..FetchPartition::default()
         };
-        let mut partitions: Vec<FetchPartition> = left.map(partition).collect();
+        let mut partitions: Vec<FetchPartition> = unfinished.map(partition).collect();
         if partitions.is_empty() {
             return None;
         }
-        // In a large topic, the first ones fill the answer.
-        self.turn = (self.turn + 1) % partitions.len();
-        partitions.rotate_left(self.turn);
+        // Without rotation, the first partitions could fill every response.
+        self.rotation = (self.rotation + 1) % partitions.len();
+        partitions.rotate_left(self.rotation);
         let topic = self.topic.to_owned();
         Some(FetchRequest {
             max_wait_ms: WAIT_MS,
@@ -228,7 +227,7 @@ impl<'a> Fetcher<'a> {
         sink: &mut S,
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
         Rejection::check(self.topic, response.error_code, None)?;
-        self.answered = Instant::now();
+        self.last_response = Instant::now();
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             if self.take_partition(partition, sink)?.is_break() {
                 return Ok(ControlFlow::Break(()));
@@ -244,10 +243,10 @@ impl<'a> Fetcher<'a> {
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
         let (topic, index) = (self.topic, data.partition_index);
         Rejection::check(format!("{topic}-{index}"), data.error_code, None)?;
-        let Some(progress) = self.partitions.get_mut(&index) else {
+        let Some(position) = self.partitions.get_mut(&index) else {
             return Ok(ControlFlow::Continue(()));
         };
-        let mut aborted = Aborted::new(data.aborted_transactions.unwrap_or_default());
+        let mut aborted = AbortedFilter::new(data.aborted_transactions.unwrap_or_default());
         let records = data.records.as_ref().and_then(Records::bytes).cloned();
         for batch in Batches::new(records.unwrap_or_default()) {
             let corrupt = |error: BatchError| {
@@ -256,11 +255,11 @@ impl<'a> Fetcher<'a> {
             let batch = batch.map_err(corrupt)?;
             if !aborted.hides(&batch.header) {
                 let codec = batch.header.codec().map_err(corrupt)?;
-                let records = open(&batch).map_err(corrupt)?;
+                let records = decompress(&batch).map_err(corrupt)?;
                 for record in batch.records(&records) {
                     let record = record.map_err(corrupt)?;
-                    let is_past = progress.until.is_some_and(|until| record.offset >= until);
-                    if record.offset < progress.next || is_past {
+                    let is_past = position.until.is_some_and(|until| record.offset >= until);
+                    if record.offset < position.next || is_past {
                         continue;
                     }
                     let flow = sink.take(topic, index, codec, &record);
@@ -269,25 +268,25 @@ impl<'a> Fetcher<'a> {
                     }
                 }
             }
-            progress.next = progress.next.max(batch.header.next_offset());
+            position.next = position.next.max(batch.header.next_offset());
         }
         Ok(ControlFlow::Continue(()))
     }
 }
 
-/// The records of a batch that arrived whole.
-fn open(batch: &RecordBatch) -> Result<bytes::Bytes, BatchError> {
+/// Verifies the checksum and decompresses the records.
+fn decompress(batch: &RecordBatch) -> Result<bytes::Bytes, BatchError> {
     batch.verify()?;
     batch.decompress(BATCH_MAX)
 }
 
-/// Whether other leaders, or the same ones in a moment, may answer.
-fn may_pass(error: &ClientError) -> bool {
+/// Fetches are idempotent, so connection errors are retriable too.
+fn is_retriable(error: &ClientError) -> bool {
     let is_broken = matches!(error, ClientError::Unreachable(_) | ClientError::NoResponse(_));
     is_broken || error.is_transient()
 }
 
-/// Later versions name topics by their ids.
+/// Uses versions up to 12, because later ones identify topics by ID.
 async fn fetch(
     client: &Client,
     leader: PeerAddress,
@@ -336,7 +335,7 @@ mod tests {
         }
     }
 
-    /// The first offset that is left.
+    /// The log start offset.
     const START: i64 = 5;
 
     /// A broker that has two records.
@@ -360,7 +359,7 @@ mod tests {
             let mut body = Decoder::new(frame.into());
             let header = RequestHeader::decode(&mut body).unwrap();
             let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-            let answer = match key {
+            let response = match key {
                 ApiKey::ApiVersions => encode_response(key, version, id, &versions()),
                 ApiKey::ListOffsets => encode_response(key, version, id, &starts()),
                 _ => {
@@ -369,7 +368,7 @@ mod tests {
                     encode_response(key, version, id, &fetched(offset))
                 }
             };
-            stream.write_all(&answer.unwrap().bytes).await.unwrap();
+            stream.write_all(&response.unwrap().bytes).await.unwrap();
         }
     }
 
@@ -407,7 +406,7 @@ mod tests {
         FetchResponse { responses: vec![topic], ..FetchResponse::default() }
     }
 
-    /// A topic with so many partitions on one broker.
+    /// A topic with `count` partitions on one broker.
     fn metadata(count: i32) -> Metadata {
         let partition = |partition_index| MetadataResponsePartition {
             partition_index,
@@ -422,23 +421,23 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn records_that_were_deleted_meanwhile_are_skipped() {
+    async fn skips_deleted_records() {
         let client = Client::new(Arc::new(Broker), ClientConfig::new("test", Vec::new()));
         let mut output = String::new();
-        let mut reader = Fetcher::new(&client, "t", metadata(1), Isolation::Committed);
-        reader.add(0, 2, Some(START + 2));
-        reader.run(&mut output).await.unwrap();
+        let mut fetcher = Fetcher::new(&client, "t", metadata(1), Isolation::Committed);
+        fetcher.add(0, 2, Some(START + 2));
+        fetcher.run(&mut output).await.unwrap();
         assert_eq!(output, "5=a 6=b ");
     }
 
     #[tokio::test]
-    async fn each_partition_has_its_turn() {
+    async fn rotates_partitions_between_requests() {
         let client = Client::new(Arc::new(Broker), ClientConfig::new("test", Vec::new()));
-        let mut reader = Fetcher::new(&client, "t", metadata(3), Isolation::Committed);
+        let mut fetcher = Fetcher::new(&client, "t", metadata(3), Isolation::Committed);
         for index in 0..3 {
-            reader.add(index, 0, None);
+            fetcher.add(index, 0, None);
         }
-        let mut first = || reader.request(1).unwrap().topics[0].partitions[0].partition;
+        let mut first = || fetcher.request(1).unwrap().topics[0].partitions[0].partition;
         let mut seen = [first(), first(), first()];
         seen.sort_unstable();
         assert_eq!(seen, [0, 1, 2]);

@@ -12,14 +12,14 @@ use crate::PeerAddress;
 /// A topic name and a partition index.
 pub type Partition = (String, i32);
 
-/// What a broker says about its cluster.
+/// A snapshot of cluster metadata.
 #[derive(Clone, Debug, Default)]
 pub struct Metadata {
-    /// The brokers that serve, by id.
+    /// The live brokers, by ID.
     pub brokers: BTreeMap<i32, PeerAddress>,
-    /// The one that changes topics and users.
+    /// The broker advertised as the controller.
     pub controller: Option<PeerAddress>,
-    /// Topics, by name, each with its partitions by number. Some may have an error in their place.
+    /// Topics by name, with partitions sorted by index. An entry may carry an error code instead.
     pub topics: BTreeMap<String, MetadataResponseTopic>,
 }
 
@@ -42,7 +42,7 @@ impl From<MetadataResponse> for Metadata {
 }
 
 impl Metadata {
-    /// A topic that has to exist.
+    /// Returns a topic. Fails if it is missing or has an error code.
     pub fn topic(&self, name: &str) -> Result<&MetadataResponseTopic> {
         let Some(topic) = self.topics.get(name) else {
             let code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -54,13 +54,13 @@ impl Metadata {
         Ok(topic)
     }
 
-    /// All partitions of a topic that has to exist.
+    /// Returns the partitions of a topic. Fails like [`Metadata::topic`].
     pub fn partitions(&self, topic: &str) -> Result<Vec<Partition>> {
         let partitions = self.topic(topic)?.partitions.iter();
         Ok(partitions.map(|it| (topic.to_owned(), it.partition_index)).collect())
     }
 
-    /// The broker that leads a partition.
+    /// Returns the leader of a partition. A missing leader is a transient error.
     pub fn leader(&self, topic: &str, partition: i32) -> Result<&PeerAddress> {
         let partitions = &self.topic(topic)?.partitions;
         let at = partitions.binary_search_by_key(&partition, |it| it.partition_index);
@@ -72,7 +72,7 @@ impl Metadata {
         leader.ok_or_else(|| ClientError::no_leader(topic, partition))
     }
 
-    /// A broker that serves.
+    /// Returns a live broker.
     pub fn broker(&self, id: i32) -> Result<&PeerAddress> {
         let known = || self.brokers.keys().map(i32::to_string).collect::<Vec<_>>().join(", ");
         self.brokers.get(&id).ok_or_else(|| ClientError::UnknownBroker { id, known: known() })
@@ -128,8 +128,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// A topic `t` whose partitions have these leaders; there are the brokers 1 and 2, of which 2
-    /// is the controller.
+    /// Metadata with broker 1, broker 2 (the controller) and a topic `t` with the given leaders.
     pub(crate) fn response(leaders: &[i32]) -> MetadataResponse {
         let broker = |node_id| MetadataResponseBroker {
             node_id,
@@ -160,7 +159,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn partitions_are_found_in_whatever_order_they_come() {
+    fn finds_leaders_of_unsorted_partitions() {
         let mut response = response(&[1, 2, 1]);
         response.topics[0].partitions.reverse();
         let metadata = Metadata::from(response);
@@ -169,7 +168,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn reports_missing_resources() {
         let metadata = led_by(&[2, -1]);
         assert_eq!(metadata.leader("t", 0).unwrap().host, "b2");
         let error = |found: Result<&PeerAddress>| found.unwrap_err();

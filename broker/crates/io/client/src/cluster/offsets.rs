@@ -1,4 +1,4 @@
-//! Where partitions begin and end, and where a time is in them.
+//! Offset lookup by timestamp (ListOffsets).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,22 +10,22 @@ use super::error::{ClientError, Rejection, Result};
 use super::{Client, Metadata, Partition, retry};
 use crate::PeerAddress;
 
-/// The timestamp that stands for the end of a log.
+/// The sentinel timestamp for the end of a log.
 pub const LATEST: i64 = -1;
-/// The timestamp that stands for the beginning of a log.
+/// The sentinel timestamp for the log start offset.
 pub const EARLIEST: i64 = -2;
 
-/// Which records of transactions a reader gets.
+/// A consumer's `isolation.level`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Isolation {
-    /// All.
+    /// `read_uncommitted`.
     Uncommitted,
-    /// Those of committed transactions.
+    /// `read_committed`: hides open and aborted transactions.
     Committed,
 }
 
 impl Isolation {
-    /// The number in requests.
+    /// The wire value.
     pub fn code(self) -> i8 {
         match self {
             Self::Uncommitted => 0,
@@ -35,26 +35,26 @@ impl Isolation {
 }
 
 impl Client {
-    /// The offsets of timestamps, ms, or of [`LATEST`] and [`EARLIEST`]. A time after the last
-    /// record has the offset -1.
+    /// Looks up offsets for timestamps in milliseconds, [`LATEST`] or [`EARLIEST`]. A timestamp
+    /// after the last record yields -1. `metadata` provides the leaders for the first attempt.
     pub async fn offsets(
         &self,
         metadata: &Metadata,
-        wanted: &BTreeMap<Partition, i64>,
+        timestamps: &BTreeMap<Partition, i64>,
         isolation: Isolation,
     ) -> Result<BTreeMap<Partition, i64>> {
-        let topics: BTreeSet<&String> = wanted.keys().map(|(topic, _)| topic).collect();
+        let topics: BTreeSet<&String> = timestamps.keys().map(|(topic, _)| topic).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let mut is_first = true;
         retry(ClientError::is_transient, || {
             let (is_first, topics) = (std::mem::take(&mut is_first), &topics);
             async move {
                 if is_first {
-                    return self.offsets_at_leaders(metadata, wanted, isolation).await;
+                    return self.offsets_at_leaders(metadata, timestamps, isolation).await;
                 }
-                // Others may lead by now.
+                // Leaders may have changed.
                 let metadata = self.metadata(Some(topics)).await?;
-                self.offsets_at_leaders(&metadata, wanted, isolation).await
+                self.offsets_at_leaders(&metadata, timestamps, isolation).await
             }
         })
         .await
@@ -63,17 +63,18 @@ impl Client {
     async fn offsets_at_leaders(
         &self,
         metadata: &Metadata,
-        wanted: &BTreeMap<Partition, i64>,
+        timestamps: &BTreeMap<Partition, i64>,
         isolation: Isolation,
     ) -> Result<BTreeMap<Partition, i64>> {
-        let questions = questions(metadata, wanted, isolation, self.config.operation_timeout_ms)?;
-        let answers = questions.into_iter().map(|(to, request)| self.send(to, request));
+        let requests = requests(metadata, timestamps, isolation, self.config.operation_timeout_ms)?;
+        let responses = requests.into_iter().map(|(to, request)| self.send(to, request));
         let mut found = BTreeMap::new();
-        for topic in try_join_all(answers).await?.into_iter().flat_map(|answer| answer.topics) {
+        for topic in try_join_all(responses).await?.into_iter().flat_map(|response| response.topics)
+        {
             for partition in topic.partitions {
                 let index = partition.partition_index;
-                let what = format!("{}-{index}", topic.name);
-                let checked = Rejection::check(what, partition.error_code, None);
+                let resource = format!("{}-{index}", topic.name);
+                let checked = Rejection::check(resource, partition.error_code, None);
                 checked.map_err(Rejection::by_leader)?;
                 found.insert((topic.name.clone(), index), partition.offset);
             }
@@ -83,15 +84,15 @@ impl Client {
 }
 
 /// One request for each leader.
-fn questions<'a>(
+fn requests<'a>(
     metadata: &'a Metadata,
-    wanted: &BTreeMap<Partition, i64>,
+    timestamps: &BTreeMap<Partition, i64>,
     isolation: Isolation,
     timeout_ms: i32,
 ) -> Result<Vec<(&'a PeerAddress, ListOffsetsRequest)>> {
     let mut leaders: BTreeMap<&PeerAddress, BTreeMap<&str, Vec<ListOffsetsPartition>>> =
         BTreeMap::new();
-    for ((topic, index), timestamp) in wanted {
+    for ((topic, index), timestamp) in timestamps {
         let partition = ListOffsetsPartition {
             partition_index: *index,
             timestamp: *timestamp,
@@ -118,17 +119,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_leader_is_asked_once_for_all_that_it_leads() {
+    fn sends_one_request_per_leader() {
         let metadata = led_by(&[1, 2, 1]);
-        let wanted = (0..3).map(|index| (("t".to_owned(), index), LATEST)).collect();
-        let questions = questions(&metadata, &wanted, Isolation::Committed, 0).unwrap();
-        let asked: Vec<(i32, Vec<i32>)> = questions
+        let timestamps = (0..3).map(|index| (("t".to_owned(), index), LATEST)).collect();
+        let requests = requests(&metadata, &timestamps, Isolation::Committed, 0).unwrap();
+        let requested: Vec<(i32, Vec<i32>)> = requests
             .iter()
             .map(|(to, request)| {
                 let partitions = request.topics[0].partitions.iter();
                 (to.id, partitions.map(|partition| partition.partition_index).collect())
             })
             .collect();
-        assert_eq!(asked, [(1, vec![0, 2]), (2, vec![1])]);
+        assert_eq!(requested, [(1, vec![0, 2]), (2, vec![1])]);
     }
 }

@@ -1,15 +1,15 @@
-//! Which partition a record goes to: the one that Java's clients choose for its key. Pure.
+//! Partition selection, compatible with the Java producer for keyed records.
 
-/// Chooses partitions.
+/// Hashes keys with murmur2. Records without a key stick to one partition per batch.
 #[derive(Debug)]
 pub struct Partitioner {
     partitions: u32,
-    /// Where records without a key go, until the next batch.
+    /// Selects the sticky partition.
     current: u32,
 }
 
 impl Partitioner {
-    /// `random` decides where records without a key begin.
+    /// Creates a partitioner. `random` selects the first sticky partition.
     pub fn new(partitions: i32, random: u32) -> Self {
         Self { partitions: partitions.unsigned_abs().max(1), current: random >> 1 }
     }
@@ -20,7 +20,7 @@ impl Partitioner {
         i32::try_from(hash % self.partitions).unwrap_or_default()
     }
 
-    /// Records without a key go on elsewhere.
+    /// Advances the sticky partition.
     pub fn next_batch(&mut self) {
         self.current = self.current.wrapping_add(1);
     }
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_have_the_hashes_of_java() {
+    fn hashes_match_the_java_client() {
         let hashes: [(&str, i32); 4] = [
             ("21", -973_932_308),
             ("foobar", -790_332_482),

@@ -14,8 +14,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 type Address = (String, u16);
 type Failures = Arc<Mutex<BTreeMap<Address, Arc<io::Error>>>>;
 
-/// A dialer that remembers its last failure for each address. The connections above it pass on
-/// only what kind of failure it was.
+/// A dialer that stores the last I/O error for each address, because `PeerError` keeps only the
+/// error kind.
 #[derive(Debug)]
 pub(super) struct ErrorRecorder {
     inner: Arc<dyn Dialer>,
@@ -27,7 +27,7 @@ impl ErrorRecorder {
         Self { inner, failed: Failures::default() }
     }
 
-    /// Why the last connection to an address failed, if it had an error.
+    /// Returns the error of the last connection to an address, if any.
     pub(super) fn last(&self, host: &str, port: u16) -> Option<Arc<io::Error>> {
         self.failed.lock().unpoisoned().get(&(host.to_owned(), port)).cloned()
     }
@@ -41,7 +41,7 @@ impl Dialer for ErrorRecorder {
             let stream = dialed.map_err(|error| record(&self.failed, &address, error))?;
             self.failed.lock().unpoisoned().remove(&address);
             let failed = Arc::clone(&self.failed);
-            Ok(Box::new(Watched { stream, address, failed }) as Box<dyn PeerStream>)
+            Ok(Box::new(RecordingStream { stream, address, failed }) as Box<dyn PeerStream>)
         })
     }
 }
@@ -55,19 +55,19 @@ fn record(failed: &Failures, address: &Address, error: io::Error) -> io::Error {
 
 /// Records read errors. With TLS 1.3, a broker rejects a client certificate only after the client
 /// has finished its handshake.
-struct Watched {
+struct RecordingStream {
     stream: Box<dyn PeerStream>,
     address: Address,
     failed: Failures,
 }
 
-impl PeerStream for Watched {
+impl PeerStream for RecordingStream {
     fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
         self.stream.renewal()
     }
 }
 
-impl AsyncRead for Watched {
+impl AsyncRead for RecordingStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -78,7 +78,7 @@ impl AsyncRead for Watched {
     }
 }
 
-impl AsyncWrite for Watched {
+impl AsyncWrite for RecordingStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -1,14 +1,14 @@
-//! What is left after a crash.
+//! Computes the disk state after a crash.
 
 use super::random::Random;
 use super::tree::{Node, Tree, apply};
 
-/// How much a crash takes.
+/// The kind of a simulated crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CrashKind {
-    /// The process was killed: what the kernel has stays.
+    /// The process was killed. The page cache survives.
     Kill,
-    /// The machine lost power: what was not synced may be lost, whole or in part.
+    /// The machine lost power. Unsynced changes may be fully or partly lost.
     Power,
 }
 

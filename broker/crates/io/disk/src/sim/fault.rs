@@ -1,24 +1,24 @@
-//! Failures on command.
+//! Fault injection.
 
 use std::io;
 use std::path::Path;
 
-/// Which operations fail, how and how often.
+/// A rule that makes matching operations fail.
 #[derive(Clone, Debug)]
 pub struct Fault {
-    /// Operation by the verb of [`crate::DiskError`]: `write`, `sync`, `read`, `open`, …
+    /// The operation, as named in [`crate::DiskError`]: `write`, `sync`, `read`, `open`, …
     pub operation: &'static str,
-    /// Part of the path, empty for every path.
+    /// A substring of the path. An empty string matches every path.
     pub path: &'static str,
-    /// Matching operations that still succeed.
+    /// The number of matching operations that succeed first.
     pub after: u64,
-    /// Operations that then fail.
+    /// The number of operations that then fail.
     pub times: u64,
-    /// The way in which the operations fail.
+    /// The error to return.
     pub kind: FaultKind,
 }
 
-/// What the operating system answers.
+/// The injected operating system error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultKind {
     /// No space left on the device.
@@ -28,7 +28,7 @@ pub enum FaultKind {
 }
 
 impl Fault {
-    pub(super) fn strike(&mut self, operation: &str, path: &Path) -> Option<io::Error> {
+    pub(super) fn trigger(&mut self, operation: &str, path: &Path) -> Option<io::Error> {
         if operation != self.operation || !path.to_string_lossy().contains(self.path) {
             return None;
         }

@@ -1,20 +1,20 @@
-//! A file's content: what is durable, and the changes since.
+//! A file's durable content and its unsynced changes.
 
 use super::random::Random;
 
-/// The unit that a device writes whole.
+/// The atomic write unit of a device, in bytes.
 const SECTOR: usize = 512;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inode {
     content: Vec<u8>,
     durable: Vec<u8>,
-    unsynced: Vec<Change>,
+    unsynced: Vec<FileChange>,
     pub(super) modified_ms: i64,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Change {
+pub(super) enum FileChange {
     Write { position: u64, bytes: Vec<u8> },
     Resize(u64),
 }
@@ -31,15 +31,15 @@ impl Inode {
         len
     }
 
-    pub(super) fn growth(&self, change: &Change) -> u64 {
+    pub(super) fn growth(&self, change: &FileChange) -> u64 {
         let end = match change {
-            Change::Write { position, bytes } => position + bytes.len() as u64,
-            Change::Resize(_) => 0,
+            FileChange::Write { position, bytes } => position + bytes.len() as u64,
+            FileChange::Resize(_) => 0,
         };
         end.saturating_sub(self.size())
     }
 
-    pub(super) fn apply(&mut self, change: Change, now_ms: i64) {
+    pub(super) fn apply(&mut self, change: FileChange, now_ms: i64) {
         change.apply(&mut self.content);
         self.unsynced.push(change);
         self.modified_ms = now_ms;
@@ -68,8 +68,7 @@ impl Inode {
         Self { durable: self.content.clone(), unsynced: Vec::new(), ..self.clone() }
     }
 
-    /// The content after the power went: each change since the last sync reached the medium whole,
-    /// torn or not at all, in any order.
+    /// The content after a power loss. Each unsynced change is independently kept, torn or lost.
     pub(super) fn after_power_loss(&self, random: &mut Random) -> Self {
         let mut content = self.durable.clone();
         for change in &self.unsynced {
@@ -88,7 +87,7 @@ impl Inode {
     }
 }
 
-impl Change {
+impl FileChange {
     fn apply(&self, content: &mut Vec<u8>) {
         match self {
             Self::Resize(size) => content.resize(index(*size), 0),
@@ -103,8 +102,7 @@ impl Change {
         }
     }
 
-    /// A part of the change: a resize that did not happen, a write of which the end is missing or
-    /// of which a sector in the middle is zero.
+    /// Returns a torn write, which lacks its end or has one zeroed sector. A resize is atomic.
     pub(super) fn tear(&self, random: &mut Random) -> Self {
         match self {
             Self::Resize(size) => Self::Resize(*size),

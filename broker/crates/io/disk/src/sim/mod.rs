@@ -1,7 +1,7 @@
-//! A disk in memory that loses what was not synced, tears writes and fails on command.
+//! An in-memory disk that loses unsynced data, tears writes and injects faults.
 //!
-//! Every mutating operation has a number, from 1. [`SimDisk::crash_at`] stops the machine in the
-//! middle of one; [`SimDisk::restart`] yields the disk that the next process finds.
+//! Mutating operations are numbered from 1. [`SimDisk::crash_at`] crashes during a given operation,
+//! and [`SimDisk::restart`] returns the disk state after the crash.
 
 mod crash;
 mod fault;
@@ -20,7 +20,7 @@ use barnabas_bugs::Unpoisoned;
 pub use self::crash::CrashKind;
 use self::crash::survivors;
 pub use self::fault::{Fault, FaultKind};
-use self::inode::{Change, Inode};
+use self::inode::{FileChange, Inode};
 use self::random::Random;
 use self::tree::Tree;
 use super::{
@@ -28,15 +28,15 @@ use super::{
     Volume,
 };
 
-/// Files that logs may keep open, by seed: enough, so that each is synced by itself; or so few that
-/// they are closed and opened again all the time.
+/// Open file limits, selected by seed. The high limit exercises per-file syncs, and the low limit
+/// constant eviction.
 const OPEN_FILES: [usize; 4] = [1000, 1000, 1000, 5];
 
 /// The simulated disk; clones share it.
 #[derive(Clone, Debug)]
 pub struct SimDisk {
     state: Arc<Mutex<SimState>>,
-    /// By their directory: each one in the root is a volume.
+    /// Volumes by path. Each top-level directory is a volume.
     volumes: Arc<Mutex<BTreeMap<PathBuf, Arc<Volume>>>>,
     files: Arc<OpenFiles>,
     /// How many files logs may keep open.
@@ -65,7 +65,7 @@ struct SimState {
 struct VolumeLimit {
     /// The size that the volume reports.
     total: u64,
-    /// The bytes that its files may have together.
+    /// The maximum total size of the volume's files, in bytes.
     capacity: u64,
 }
 
@@ -95,7 +95,7 @@ impl SimDisk {
         Self::of_process(Arc::new(Mutex::new(state)), open_files)
     }
 
-    /// What a process remembers of the disk ends with it.
+    /// Wraps `state` with new per-process caches.
     fn of_process(state: Arc<Mutex<SimState>>, open_files: usize) -> Self {
         let files = Arc::new(OpenFiles::new(open_files));
         Self { state, volumes: Arc::default(), files, open_files }
@@ -119,18 +119,18 @@ impl SimDisk {
         self.state.lock().unpoisoned().trace.clone().unwrap_or_default()
     }
 
-    /// Saves the memory of the trace in a long simulation.
+    /// Disables the trace, to save memory in a long simulation.
     pub fn keep_no_trace(&self) {
         self.state.lock().unpoisoned().trace = None;
     }
 
-    /// Crashes in the middle of the operation with this number: it takes effect in part or not at
-    /// all, and it and everything after it fails.
+    /// Schedules a crash during the given operation, which takes partial or no effect. That
+    /// operation and all later ones fail.
     pub fn crash_at(&self, operation: u64) {
         self.state.lock().unpoisoned().crash_at = Some(operation);
     }
 
-    /// Takes back what [`SimDisk::crash_at`] asked for.
+    /// Cancels [`SimDisk::crash_at`].
     pub fn never_crash(&self) {
         self.state.lock().unpoisoned().crash_at = None;
     }
@@ -141,7 +141,7 @@ impl SimDisk {
         self.state.lock().unpoisoned().crashed
     }
 
-    /// The disk after a crash now, as the next process finds it.
+    /// Crashes now and returns the disk state after the restart.
     #[must_use]
     pub fn restart(&self, kind: CrashKind, seed: u64) -> Self {
         let mut state = self.state.lock().unpoisoned();
@@ -159,7 +159,7 @@ impl SimDisk {
         self.state.lock().unpoisoned().faults.push(fault);
     }
 
-    /// Takes all injected faults away.
+    /// Removes all injected faults.
     pub fn heal(&self) {
         self.state.lock().unpoisoned().faults.clear();
     }
@@ -169,7 +169,7 @@ impl SimDisk {
         self.state.lock().unpoisoned().capacity = bytes;
     }
 
-    /// Leaves so many bytes free on the volume.
+    /// Limits the capacity to the current usage plus `bytes`.
     pub fn limit_growth(&self, bytes: u64) {
         let mut state = self.state.lock().unpoisoned();
         state.capacity = state.tree.bytes().saturating_add(bytes);
@@ -183,7 +183,7 @@ impl SimDisk {
         state.limits.insert(volume.to_path_buf(), VolumeLimit { total, capacity });
     }
 
-    /// Takes back all limits of [`SimDisk::limit_volume`].
+    /// Removes all limits set by [`SimDisk::limit_volume`].
     pub fn unlimit_volumes(&self) {
         self.state.lock().unpoisoned().limits.clear();
     }
@@ -200,22 +200,23 @@ impl SimDisk {
         self.state.lock().unpoisoned().failures
     }
 
-    /// Sets the time that files get when they are written.
+    /// Sets the modification time for later writes.
     pub fn set_time(&self, now_ms: i64) {
         self.state.lock().unpoisoned().now_ms = now_ms;
     }
 
-    /// Flips one bit of a file, as rot does.
+    /// Flips one bit of a file to simulate corruption.
     ///
     /// # Panics
-    /// If the file does not exist or is shorter.
+    ///
+    /// Panics if the file does not exist or is too short.
     pub fn flip_bit(&self, path: &Path, position: u64, bit: u8) {
         let mut state = self.state.lock().unpoisoned();
         let inode = state.tree.file(path).unwrap_or_else(|| panic!("no file {}", path.display()));
         state.tree.inode_mut(inode).flip(position, bit);
     }
 
-    /// Makes all names and all files durable.
+    /// Makes all directory entries and files durable.
     pub fn sync_all(&self) {
         self.state.lock().unpoisoned().tree.sync(Path::new("/"));
     }
@@ -241,13 +242,13 @@ impl SimDisk {
         &self,
         operation: &'static str,
         path: &Path,
-        look: impl FnOnce(&SimState) -> io::Result<T>,
+        inspect: impl FnOnce(&SimState) -> io::Result<T>,
     ) -> Result<T, DiskError> {
         let mut state = self.state.lock().unpoisoned();
         let failed = |error| DiskError::new(operation, path, error);
         state.check_alive().map_err(failed)?;
         state.check_faults(operation, path).map_err(failed)?;
-        look(&state).map_err(failed)
+        inspect(&state).map_err(failed)
     }
 }
 
@@ -281,7 +282,7 @@ impl SimState {
 
     fn check_faults(&mut self, operation: &str, path: &Path) -> io::Result<()> {
         for fault in &mut self.faults {
-            if let Some(error) = fault.strike(operation, path) {
+            if let Some(error) = fault.trigger(operation, path) {
                 self.failures += 1;
                 return Err(error);
             }
@@ -344,7 +345,7 @@ impl Disk for SimDisk {
         let inode = match existing {
             Some(inode) if mode != OpenMode::Truncate => inode,
             Some(inode) => {
-                self.change(inode, path, "truncate", Change::Resize(0))?;
+                self.change(inode, path, "truncate", FileChange::Resize(0))?;
                 inode
             }
             None if creates => {
@@ -419,7 +420,7 @@ impl SimDisk {
         inode: u64,
         path: &Path,
         operation: &'static str,
-        change: Change,
+        change: FileChange,
     ) -> Result<(), DiskError> {
         let torn = change.clone();
         self.mutate(
@@ -448,12 +449,12 @@ struct SimFile {
 }
 
 impl SimFile {
-    fn look<T>(
+    fn inspect<T>(
         &self,
         operation: &'static str,
-        look: impl FnOnce(&Inode) -> T,
+        inspect: impl FnOnce(&Inode) -> T,
     ) -> Result<T, DiskError> {
-        self.disk.observe(operation, &self.path, |state| Ok(look(state.tree.inode(self.inode))))
+        self.disk.observe(operation, &self.path, |state| Ok(inspect(state.tree.inode(self.inode))))
     }
 }
 
@@ -463,20 +464,20 @@ impl DiskFile for SimFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], position: u64) -> Result<usize, DiskError> {
-        self.look("read", |inode| inode.read(buffer, position))
+        self.inspect("read", |inode| inode.read(buffer, position))
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], position: u64) -> Result<(), DiskError> {
         let bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
-        self.disk.change(self.inode, &self.path, "write", Change::Write { position, bytes })
+        self.disk.change(self.inode, &self.path, "write", FileChange::Write { position, bytes })
     }
 
     fn size(&self) -> Result<u64, DiskError> {
-        self.look("stat", Inode::size)
+        self.inspect("stat", Inode::size)
     }
 
     fn truncate(&self, size: u64) -> Result<(), DiskError> {
-        self.disk.change(self.inode, &self.path, "truncate", Change::Resize(size))
+        self.disk.change(self.inode, &self.path, "truncate", FileChange::Resize(size))
     }
 
     fn sync(&self) -> Result<(), DiskError> {

@@ -1,4 +1,4 @@
-//! Names: what the process sees, and what the medium has of it.
+//! The directory tree, in its visible and its durable state.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use super::inode::Inode;
 use crate::{Entry, Metadata};
 
-/// `durable` becomes `live` by applying `pending` in order: a journal, of which a crash keeps a
-/// prefix and a sync of a directory commits everything up to its last change.
+/// `pending` is the journal that turns `durable` into `live`. A crash keeps a prefix of it. Syncing
+/// a directory commits it up to that directory's last change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     pub(super) live: Names,
@@ -145,7 +145,7 @@ impl Tree {
         files.map(|(path, _)| path.clone()).collect()
     }
 
-    /// Makes all names durable, and all files below a directory.
+    /// Makes all directory entries durable, and all files below `dir`.
     pub(super) fn sync(&mut self, dir: &Path) {
         for change in self.pending.drain(..) {
             apply(&mut self.durable, &change);
@@ -214,7 +214,7 @@ pub(super) fn apply(names: &mut Names, change: &NameChange) {
     }
 }
 
-/// A path and everything in it: paths are ordered by their components.
+/// Iterates over a path and its descendants, which are adjacent because paths sort by component.
 fn below<'a>(names: &'a Names, path: &'a Path) -> impl Iterator<Item = (&'a PathBuf, &'a Node)> {
     let from = (Bound::Included(path), Bound::Unbounded);
     names.range::<Path, _>(from).take_while(move |(name, _)| name.starts_with(path))
