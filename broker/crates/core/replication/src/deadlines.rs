@@ -1,4 +1,4 @@
-//! Deadlines of many waiting things, earliest first.
+//! A deadline queue, earliest first.
 
 use std::collections::BTreeSet;
 
@@ -15,12 +15,12 @@ impl<I> Default for Deadlines<I> {
 }
 
 impl<I: Copy + Ord> Deadlines<I> {
-    /// Adds a deadline. The same id may wait for several.
+    /// Adds a deadline. An id may have several.
     pub fn insert(&mut self, deadline_ms: i64, id: I) {
         self.queue.insert((deadline_ms, id));
     }
 
-    /// Removes exactly this deadline; says whether it was there.
+    /// Removes this deadline and returns whether it was present.
     pub fn remove(&mut self, deadline_ms: i64, id: I) -> bool {
         self.queue.remove(&(deadline_ms, id))
     }

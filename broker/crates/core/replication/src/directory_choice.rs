@@ -1,63 +1,64 @@
-//! In which log directory a partition is, or goes (`LogManager.getOrCreateLog`, KIP-858).
+//! Log directory selection for a partition (`LogManager.getOrCreateLog`, KIP-858).
 
 /// A log directory that is online.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirectoryCandidate {
-    /// The partition's directory was found in it.
+    /// The log directory contains the partition.
     pub has_it: bool,
-    /// A copy was found in it that was to take the place of the partition elsewhere.
+    /// The log directory contains a future replica of the partition.
     pub has_copy: bool,
-    /// It gets no new partitions if there is another.
+    /// Cordoned directories get new partitions only as a last resort.
     pub is_cordoned: bool,
-    /// Partitions in it.
+    /// Number of partitions in the directory.
     pub load: usize,
 }
 
 /// The log directory of a partition in the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AssignedDirectory {
-    /// There is none yet.
+    /// Not assigned yet.
     None,
-    /// One that is online: an index.
+    /// Index of an online directory.
     Online(usize),
-    /// One that is not online, or that this broker does not have any more.
+    /// An offline or removed directory.
     Elsewhere,
 }
 
-/// What is known of a partition that has no log yet.
+/// A partition whose log is not open yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnplacedPartition {
     /// The log directory in the metadata.
     pub assigned: AssignedDirectory,
-    /// Chosen by AlterReplicaLogDirs before the replica was there: an index.
+    /// Directory index requested by AlterReplicaLogDirs before the replica existed.
     pub preferred: Option<usize>,
     /// The partition was here, or may have been, before this process started.
     pub is_old: bool,
-    /// There are log directories of which nobody knows what is in them.
+    /// Some log directories are offline and their contents unknown.
     pub some_are_absent: bool,
     /// As far as is known, no other broker has all records.
     pub is_only_copy: bool,
 }
 
-/// Where a partition's log is opened: an index.
+/// Where to open a partition's log. Values are directory indexes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DirectoryChoice {
-    /// It is there.
+    /// The log exists in this directory.
     Found(usize),
-    /// The copy is there, and the log itself is nowhere. The copy had all records: only then is it
-    /// reported to the controller.
+    /// Only the future replica exists. It is complete, because its directory is reported to the
+    /// controller only after it has caught up.
     Copy(usize),
-    /// It is made there.
+    /// Create the log in this directory.
     New(usize),
-    /// It may be in a directory that is not online: a new log would pass for the whole of it.
+    /// The log may be in an offline directory, so a new log would be mistaken for a complete
+    /// replica.
     Unknown,
-    /// It is in a directory that `log.dirs` does not name any more, and nowhere else: an empty log
-    /// would lead.
+    /// The only replica is in a directory removed from `log.dirs`, so a new, empty log would become
+    /// the leader.
     TakenAway,
 }
 
-/// Decides. Of several directories that have the partition the assigned one counts, else the
-/// first.
+/// Selects the log directory. If several contain the partition, prefers the assigned directory,
+/// then the first.
 #[must_use]
 pub fn choose_directory(
     partition: &UnplacedPartition,
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_the_controller_knows_of_stands_in_for_a_log_that_is_lost() {
+    fn assigned_future_replica_replaces_lost_log() {
         let mut dirs = dirs([0, 0, 0]);
         dirs[1].has_copy = true;
         let lost = |assigned| UnplacedPartition {
@@ -149,14 +150,14 @@ mod tests {
         assert_eq!(
             choose_directory(&lost(Elsewhere), &dirs),
             DirectoryChoice::Unknown,
-            "it was not finished"
+            "the copy is incomplete"
         );
         dirs[0].has_it = true;
         assert_eq!(choose_directory(&assigned(Online(1)), &dirs), DirectoryChoice::Found(0));
     }
 
     #[test]
-    fn a_new_partition_goes_where_it_is_wanted_or_where_the_fewest_are() {
+    fn new_partition_uses_preferred_or_least_loaded_directory() {
         let mut dirs = dirs([5, 2, 2]);
         assert_eq!(choose_directory(&PARTITION, &dirs), DirectoryChoice::New(1));
         assert_eq!(choose_directory(&assigned(Online(0)), &dirs), DirectoryChoice::New(0));
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_only_copy_is_not_made_anew_but_where_somebody_wants_it() {
+    fn only_replica_is_recreated_only_on_request() {
         let dirs = dirs([0, 0, 0]);
         let only = |assigned| UnplacedPartition { assigned, is_only_copy: true, ..PARTITION };
         assert_eq!(choose_directory(&only(Elsewhere), &dirs), DirectoryChoice::TakenAway);
@@ -193,14 +194,14 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_made_anew_that_may_be_in_an_absent_directory() {
+    fn does_not_recreate_log_that_may_be_offline() {
         let dirs = dirs([0, 0, 0]);
         let absent = |assigned| UnplacedPartition { assigned, some_are_absent: true, ..PARTITION };
         assert_eq!(choose_directory(&absent(Elsewhere), &dirs), DirectoryChoice::Unknown);
         assert_eq!(
             choose_directory(&assigned(Elsewhere), &dirs),
             DirectoryChoice::New(0),
-            "its directory was taken away"
+            "its directory was removed"
         );
         assert_eq!(choose_directory(&absent(Online(1)), &dirs), DirectoryChoice::New(1));
         let unassigned = absent(AssignedDirectory::None);

@@ -1,11 +1,10 @@
-//! The follower's side: what to fetch from one source broker (`kafka.server.ReplicaFetcherThread`,
+//! Follower fetch state for one source broker (`kafka.server.ReplicaFetcherThread`,
 //! `org.apache.kafka.clients.FetchSessionHandler`).
 //!
-//! One [`Fetcher`] keeps the partitions that this broker follows at another one. The shell sends
-//! its [requests](Fetcher::request) one at a time, does for each partition what
-//! [`Fetcher::answered`] returns, and reports where the partition then is. Partitions may come, go
-//! and change their leader epoch while a request is under way: its answer then changes nothing of
-//! theirs.
+//! The shell sends the [requests](Fetcher::request) of a [`Fetcher`] one at a time, runs the task
+//! that [`Fetcher::answered`] returns for each partition, and reports the new position. The
+//! response is ignored for partitions that were added, removed or changed leader epoch while the
+//! request was in flight.
 
 mod partition;
 mod session;
@@ -21,15 +20,15 @@ pub use timeout::FetchTimeout;
 
 use crate::deadlines::Deadlines;
 use crate::ids::LeaderEpoch;
-use partition::{FetchState, Followed};
+use partition::{FetchState, FollowedPartition};
 use session::Session;
 
-/// Pauses after failures: doubled each time from the first to the longest.
+/// Exponential backoff after failures.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
-    /// The first pause, ms.
+    /// Initial delay, ms.
     pub first_ms: i64,
-    /// The longest pause, ms: `replica.fetch.backoff.ms`.
+    /// Maximum delay, ms: `replica.fetch.backoff.ms`.
     pub longest_ms: i64,
 }
 
@@ -37,15 +36,15 @@ pub struct Backoff {
 #[derive(Debug)]
 pub struct Fetcher<K> {
     backoff: Backoff,
-    partitions: BTreeMap<K, Followed>,
+    partitions: BTreeMap<K, FollowedPartition>,
     delayed: Deadlines<K>,
     /// Partitions that wait for the follower throttle, the longest waiting first.
     held: BTreeMap<u64, K>,
     session: Session<K>,
-    /// Partitions whose place in the session is no longer what the leader knows.
+    /// Partitions whose session state must be resent to the leader.
     dirty: BTreeSet<K>,
     ready: usize,
-    /// The broker could not be reached so often in a row.
+    /// Consecutive request failures.
     failures: u32,
     paused_until_ms: i64,
 }
@@ -67,17 +66,16 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// Starts to fetch a partition, or goes on in a new leader epoch. The same epoch again changes
-    /// nothing.
+    /// Starts fetching a partition, or restarts in a new leader epoch. No-op for the same epoch.
     pub fn follow(&mut self, key: K, position: FetchPosition) {
         let known = self.partitions.get(&key);
         if known.is_some_and(|known| known.position.leader_epoch >= position.leader_epoch) {
             return;
         }
-        self.set(key, Followed::new(position));
+        self.set(key, FollowedPartition::new(position));
     }
 
-    /// Stops to fetch a partition.
+    /// Stops fetching a partition.
     pub fn unfollow(&mut self, key: &K) {
         if let Some(followed) = self.partitions.remove(key) {
             self.leave(*key, &followed);
@@ -113,7 +111,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         })
     }
 
-    /// When the next request can be made, if none can now and nothing else happens.
+    /// The earliest time at which a request can be sent.
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         if self.ready > 0 {
@@ -122,30 +120,30 @@ impl<K: Copy + Ord> Fetcher<K> {
         self.delayed.next().map(|next| next.max(self.paused_until_ms))
     }
 
-    /// Whether partitions wait that the request under way does not cover. It may be given up for
-    /// them with [`Fetcher::supersede`]: it can take as long as `replica.fetch.wait.max.ms`.
+    /// Whether the in-flight request omits fetchable partitions. That request can take
+    /// `replica.fetch.wait.max.ms`, so the caller may abandon it with [`Fetcher::supersede`].
     #[must_use]
     pub fn has_new(&self) -> bool {
         let is_new = |key: &K| {
-            self.partitions
-                .get(key)
-                .is_some_and(|followed| followed.is_ready() && self.session.asked(key).is_none())
+            self.partitions.get(key).is_some_and(|followed| {
+                followed.is_ready() && self.session.requested(key).is_none()
+            })
         };
         self.dirty.iter().any(is_new)
     }
 
-    /// The answer to the request under way is not waited for: the next one starts a new session.
+    /// Abandons the in-flight request. The next request starts a new session.
     pub fn supersede(&mut self) {
         self.session.abandon();
     }
 
-    /// The broker answered the request under way with this session id.
+    /// Records the session id of a successful response.
     pub fn session_answered(&mut self, session_id: i32) {
         self.failures = 0;
         self.session.answered(session_id);
     }
 
-    /// The request under way failed as a whole.
+    /// Handles a request-level failure.
     pub fn session_failed(&mut self, failure: SessionFailure, now_ms: i64) {
         match failure {
             SessionFailure::NotFound => self.session.forget(),
@@ -159,27 +157,27 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// The broker may be reached again, or elsewhere: it is tried at once.
+    /// Clears the backoff because the broker may be reachable again or has a new address.
     pub fn retry_now(&mut self) {
         self.failures = 0;
         self.paused_until_ms = i64::MIN;
     }
 
-    /// What the request under way was answered for a partition. Returns what to do about it, and
-    /// the position that was asked for; `None` when the partition moved on in the meantime.
+    /// Handles one partition of a response. Returns the requested position and the task to run, or
+    /// `None` if the partition's state has changed since the request.
     pub fn answered(
         &mut self,
         key: K,
-        answer: FetchAnswer,
+        response: FetchAnswer,
         now_ms: i64,
     ) -> Option<(FetchPosition, FetchTask)> {
-        let asked = self.session.asked(&key)?;
+        let requested = self.session.requested(&key)?;
         let mut followed = self.partitions.get(&key).copied()?;
-        if !followed.is_ready() || followed.position != asked {
+        if !followed.is_ready() || followed.position != requested {
             return None;
         }
-        let task = match answer {
-            FetchAnswer::Fetched => return Some((asked, FetchTask::Store)),
+        let task = match response {
+            FetchAnswer::Fetched => return Some((requested, FetchTask::Store)),
             FetchAnswer::Diverging(epoch, end_offset) => {
                 followed.state = FetchState::Busy;
                 FetchTask::Truncate(epoch, end_offset)
@@ -194,21 +192,20 @@ impl<K: Copy + Ord> Fetcher<K> {
             }
             FetchAnswer::Failed(FetchFailure::Later) => {
                 self.delay_one(key, followed, now_ms);
-                return Some((asked, FetchTask::Nothing));
+                return Some((requested, FetchTask::Nothing));
             }
         };
         self.set(key, followed);
-        Some((asked, task))
+        Some((requested, task))
     }
 
-    /// The partition is at a new position: records were appended, or the log was cut. Ignored if
-    /// the partition went on to another leader epoch.
+    /// Updates the position after an append or truncation. Ignored if the leader epoch has changed.
     pub fn moved(&mut self, key: K, position: FetchPosition) {
         if let Some(followed) = self.current(&key, position.leader_epoch) {
             if followed.position == position && followed.is_ready() && followed.failures == 0 {
                 return;
             }
-            self.set(key, Followed::new(position));
+            self.set(key, FollowedPartition::new(position));
         }
     }
 
@@ -221,7 +218,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// What was to be done about a partition failed: it is tried again after a pause.
+    /// Backs off a partition whose task failed.
     pub fn delay(&mut self, key: K, leader_epoch: LeaderEpoch, now_ms: i64) {
         if let Some(followed) = self.current(&key, leader_epoch) {
             self.delay_one(key, followed, now_ms);
@@ -233,8 +230,8 @@ impl<K: Copy + Ord> Fetcher<K> {
         if let Some(mut followed) = self.current(&key, leader_epoch)
             && followed.is_ready()
         {
-            let turn = self.held.last_key_value().map_or(0, |(last, _)| last + 1);
-            followed.state = FetchState::Held { turn };
+            let ticket = self.held.last_key_value().map_or(0, |(last, _)| last + 1);
+            followed.state = FetchState::Held { ticket };
             self.set(key, followed);
         }
     }
@@ -249,12 +246,12 @@ impl<K: Copy + Ord> Fetcher<K> {
         if let Some(followed) = self.partitions.get(&key).copied()
             && matches!(followed.state, FetchState::Held { .. })
         {
-            self.set(key, Followed { state: FetchState::Fetching, ..followed });
+            self.set(key, FollowedPartition { state: FetchState::Fetching, ..followed });
         }
     }
 
-    /// The partition cannot take anything before a time. Its leader hears nothing of it till then,
-    /// and does not hold appends back for it.
+    /// Suspends fetching until `until_ms`. The leader sees no fetches meanwhile and stops delaying
+    /// appends for this replica.
     pub fn suspend(&mut self, key: K, leader_epoch: LeaderEpoch, until_ms: i64) {
         if let Some(mut followed) = self.current(&key, leader_epoch) {
             followed.state = FetchState::Delayed { until_ms };
@@ -278,7 +275,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         (self.partitions.len(), failed.count())
     }
 
-    /// How often in a row the partition was delayed after a failure.
+    /// The partition's consecutive failures.
     #[must_use]
     pub fn failures(&self, key: &K) -> u32 {
         self.partitions.get(key).map_or(0, |followed| followed.failures)
@@ -290,38 +287,38 @@ impl<K: Copy + Ord> Fetcher<K> {
         self.partitions.contains_key(key)
     }
 
-    fn current(&self, key: &K, leader_epoch: LeaderEpoch) -> Option<Followed> {
+    fn current(&self, key: &K, leader_epoch: LeaderEpoch) -> Option<FollowedPartition> {
         let followed = self.partitions.get(key).copied();
         followed.filter(|followed| followed.position.leader_epoch == leader_epoch)
     }
 
-    fn delay_one(&mut self, key: K, mut followed: Followed, now_ms: i64) {
+    fn delay_one(&mut self, key: K, mut followed: FollowedPartition, now_ms: i64) {
         let until_ms = now_ms + self.backoff.after(followed.failures);
         followed.failures += 1;
         followed.state = FetchState::Delayed { until_ms };
         self.set(key, followed);
     }
 
-    fn set(&mut self, key: K, followed: Followed) {
+    fn set(&mut self, key: K, followed: FollowedPartition) {
         if let Some(before) = self.partitions.insert(key, followed) {
             self.leave(key, &before);
         }
         match followed.state {
             FetchState::Fetching => self.ready += 1,
             FetchState::Delayed { until_ms } => self.delayed.insert(until_ms, key),
-            FetchState::Held { turn } => drop(self.held.insert(turn, key)),
+            FetchState::Held { ticket } => drop(self.held.insert(ticket, key)),
             FetchState::Busy | FetchState::Failed => {}
         }
         self.dirty.insert(key);
     }
 
-    fn leave(&mut self, key: K, before: &Followed) {
+    fn leave(&mut self, key: K, before: &FollowedPartition) {
         match before.state {
             FetchState::Fetching => self.ready -= 1,
             FetchState::Delayed { until_ms } => {
                 self.delayed.remove(until_ms, key);
             }
-            FetchState::Held { turn } => drop(self.held.remove(&turn)),
+            FetchState::Held { ticket } => drop(self.held.remove(&ticket)),
             FetchState::Busy | FetchState::Failed => {}
         }
     }

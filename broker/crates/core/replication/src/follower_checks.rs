@@ -1,7 +1,7 @@
-//! When a broker looks for followers that fell behind (`ReplicaManager`'s isr-expiration).
+//! Schedule of the checks for lagging followers (`ReplicaManager`'s isr-expiration).
 
-/// A check that comes so much later than it should means that this broker was suspended or
-/// overloaded: what it did not hear in that time says nothing about the others.
+/// A check delayed by more than this means that this broker was paused or overloaded, so followers
+/// are not blamed for missing fetches in that period.
 const LATE_MS: i64 = 300;
 
 /// The schedule of [`Partition::tick`](crate::Partition::tick).
@@ -9,18 +9,18 @@ const LATE_MS: i64 = 300;
 pub struct FollowerChecks {
     period_ms: i64,
     due_ms: i64,
-    /// All partitions have their turn less often than those where followers may lack records.
+    /// Interval between checks of all partitions, rather than only those where followers may lag.
     long_period_ms: i64,
     all_due_ms: i64,
     awake_since_ms: i64,
 }
 
-/// What to look at.
+/// The scope of one check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerCheck {
-    /// Since when this broker would have heard of a live follower.
+    /// End of this broker's last pause.
     pub awake_since_ms: i64,
-    /// Whether all partitions have their turn.
+    /// Whether to check all partitions.
     pub all: bool,
 }
 
@@ -45,7 +45,7 @@ impl FollowerChecks {
         self.due_ms
     }
 
-    /// The check that is due.
+    /// Starts the due check and schedules the next.
     pub fn begin(&mut self, now_ms: i64) -> FollowerCheck {
         if now_ms - self.due_ms > LATE_MS {
             self.awake_since_ms = now_ms;
@@ -64,22 +64,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn silent_followers_are_looked_for_more_often_than_slow_ones() {
+    fn checks_silent_followers_more_often_than_slow_ones() {
         let mut checks = FollowerChecks::new(30_000, 1_200, 0);
         let mut now_ms = 0;
-        let mut turns = Vec::new();
-        while turns.len() < 2 {
+        let mut full_checks = Vec::new();
+        while full_checks.len() < 2 {
             now_ms = checks.deadline();
             if checks.begin(now_ms).all {
-                turns.push(now_ms);
+                full_checks.push(now_ms);
             }
         }
-        assert_eq!(turns, [15_000, 30_000]);
+        assert_eq!(full_checks, [15_000, 30_000]);
         assert_eq!(checks.deadline() - now_ms, 150);
     }
 
     #[test]
-    fn a_broker_that_stood_still_judges_by_what_it_heard_since() {
+    fn paused_broker_restarts_silence_window() {
         let mut checks = FollowerChecks::new(30_000, 1_200, 0);
         assert_eq!(checks.begin(150 + LATE_MS).awake_since_ms, 0, "a little late");
         let now_ms = checks.deadline() + LATE_MS + 1;

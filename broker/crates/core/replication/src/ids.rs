@@ -1,4 +1,4 @@
-//! The numbers of the replication protocol that must not be mixed up.
+//! Newtypes for the ids and epochs of the replication protocol.
 
 use std::fmt;
 
@@ -21,11 +21,11 @@ number! {
     NodeId(i32)
 }
 number! {
-    /// Counts the leaders of a partition; -1 before the first.
+    /// A partition's leader epoch; -1 before the first leader.
     LeaderEpoch(i32)
 }
 number! {
-    /// Counts the changes of a partition's metadata record; -1 before the first.
+    /// The version of a partition's metadata; -1 before the first record.
     PartitionEpoch(i32)
 }
 number! {

@@ -1,10 +1,9 @@
-//! A partition replica's state: log end, high watermark, ISR, waiting requests, fetch sessions.
+//! A partition replica's state: log end, high watermark, ISR, delayed requests, fetch sessions.
 //!
-//! Nothing here reads a log, a clock or a socket. The shell owns a [`Partition`] beside each log
-//! and reports to it what happened (appended, fetched, new metadata, an answer of the controller,
-//! time passed); it keeps one [`ProducePurgatory`] and one [`FetchPurgatory`] for the requests that
-//! have to wait, and one [`SessionCache`] for incremental fetches. All times are milliseconds on
-//! any clock that does not go back.
+//! This crate does no I/O and reads no clock. The shell owns one [`Partition`] per log and reports
+//! events to it (appends, fetches, metadata, controller responses, ticks). The shell also keeps a
+//! [`ProducePurgatory`] and a [`FetchPurgatory`] for delayed requests and a [`SessionCache`] for
+//! incremental fetches. Times are milliseconds on a monotonic clock.
 
 mod deadlines;
 mod directory_choice;

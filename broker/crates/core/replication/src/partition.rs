@@ -28,26 +28,26 @@ use tail::Tail;
 /// A cleaned offset or removal bound that is not known. No record lies below it.
 pub const UNKNOWN_OFFSET: i64 = -1;
 
-/// What does not change while the broker runs.
+/// Static broker settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Config {
     /// This broker.
     pub node: NodeId,
     /// `replica.lag.time.max.ms`.
     pub replica_lag_time_max_ms: i64,
-    /// An in-sync follower that holds appends back and has not fetched for so long, ms, leaves
-    /// the ISR before `replica.lag.time.max.ms`: see [`Partition::tick`].
+    /// Time without a fetch, ms, after which a follower that delays appends leaves the ISR, ahead
+    /// of `replica.lag.time.max.ms`. See [`Partition::tick`].
     pub replica_silence_max_ms: i64,
 }
 
-/// Where the log stood when it was opened.
+/// The log's offsets when it was opened.
 #[derive(Clone, Copy, Debug)]
 pub struct LogBounds {
     /// First offset that can be read.
     pub start_offset: i64,
     /// The next offset to be written.
     pub end_offset: i64,
-    /// High watermark of the checkpoint: a hint, clamped to the two others.
+    /// Checkpointed high watermark, clamped to the start and end offsets.
     pub high_watermark: i64,
 }
 
@@ -60,7 +60,7 @@ pub enum RecoveryState {
     Recovering,
 }
 
-/// What the metadata image says about the partition.
+/// The partition's state in the metadata image.
 #[derive(Clone, Debug)]
 pub struct Metadata {
     /// The leader, if there is one.
@@ -71,7 +71,7 @@ pub struct Metadata {
     pub partition_epoch: PartitionEpoch,
     /// Assigned replicas, the preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// Of those, the ones that a reassignment has added and that may still lack records.
+    /// Replicas being added by a reassignment, which may still lack records.
     pub adding: Vec<NodeId>,
     /// In-sync replicas. May be empty (KIP-966).
     pub isr: Vec<NodeId>,
@@ -79,44 +79,44 @@ pub struct Metadata {
     pub recovery_state: RecoveryState,
 }
 
-/// What the leader knows of the other brokers from its metadata image.
+/// Broker registrations in the leader's metadata image.
 pub trait Brokers {
     /// Registration epoch of a broker that is neither fenced nor shutting down.
     fn active_epoch(&self, node: NodeId) -> Option<BrokerEpoch>;
 }
 
-/// A follower's Fetch, after the log answered without divergence.
+/// A follower's Fetch that was read without divergence.
 #[derive(Clone, Copy, Debug)]
 pub struct FollowerFetch {
     /// The fetching replica.
     pub replica: NodeId,
-    /// Its registration as it sees it; -1 when it did not say (before Fetch v15).
+    /// The follower's broker epoch; -1 before Fetch v15.
     pub broker_epoch: BrokerEpoch,
     /// Whether the request carried a current leader epoch.
     pub has_leader_epoch: bool,
-    /// The leader epoch in which it was read. What a deposed leader found out says nothing when
-    /// it leads again: its log and the follower's may have been cut in between.
+    /// The leader epoch at the time of the read. Reads from earlier epochs are invalid, because
+    /// either log may have been truncated since.
     pub leader_epoch: LeaderEpoch,
-    /// The next offset it needs: its log end.
+    /// The follower's log end offset.
     pub fetch_offset: i64,
-    /// The first offset that it has.
+    /// The follower's log start offset.
     pub log_start_offset: i64,
-    /// How far it has compacted its log, or [`UNKNOWN_OFFSET`].
+    /// The follower's cleaned offset, or [`UNKNOWN_OFFSET`].
     pub cleaned_offset: i64,
     /// The leader's log end when this fetch was read.
     pub leader_end_offset: i64,
 }
 
-/// What changed, as the shell has to know it.
+/// State changes that the shell must act on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Effects {
     /// The high watermark moved: notify both purgatories.
     pub high_watermark_advanced: bool,
-    /// Send this to the controller and report the answer with [`Partition::alter_answered`].
+    /// A request for the controller. Pass the response to [`Partition::alter_answered`].
     pub alter_partition: Option<AlterPartition>,
-    /// What the controller committed of the ISR.
+    /// The ISR change that the controller committed.
     pub isr_change: Option<IsrChange>,
-    /// The log of a follower starts elsewhere: [`Partition::low_watermark`] may have moved.
+    /// A follower's log start offset changed, so [`Partition::low_watermark`] may have moved.
     pub follower_start_moved: bool,
 }
 
@@ -129,18 +129,18 @@ pub enum IsrChange {
     Shrunk,
 }
 
-/// What new metadata made of this replica.
+/// The effect of new metadata on this replica's role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoleChange {
-    /// Older than what is known: ignored.
+    /// The metadata is outdated and was ignored.
     Stale,
     /// The same leader; membership or ISR may have changed.
     Unchanged,
     /// This replica leads in a new epoch, which starts at the log's end. Waiting requests of the
     /// previous epoch must be interrupted, and the epoch be written to the epoch cache.
     Leader,
-    /// This replica leads on in a new epoch, without another leader in between. As `Leader`, but
-    /// appends that wait to be acknowledged wait on.
+    /// This replica remains leader in the next epoch. Like `Leader`, but pending acknowledgements
+    /// are not interrupted.
     LeadsOn,
     /// This replica follows (or the partition has no leader): waiting requests must be interrupted.
     Follower,
@@ -151,18 +151,18 @@ pub enum RoleChange {
 pub enum Ack {
     /// The high watermark reached the offset.
     Done,
-    /// It did, but with fewer replicas in sync than `min.insync.replicas` asks for.
+    /// The offset was reached, but the ISR is below `min.insync.replicas`.
     NotEnoughReplicas,
-    /// It did not yet.
+    /// The high watermark has not reached the offset.
     Pending,
-    /// This replica does not lead any more, or has not led all the time: it may lose the append.
+    /// This replica lost leadership after the append, which may be truncated.
     NotLeader,
 }
 
-/// The replica on this broker: its role, epochs and offsets.
+/// The local replica's role, epochs and offsets.
 ///
-/// Invariant: `0 <= high watermark <= log end`. The high watermark never goes back but by
-/// [`Partition::truncated`].
+/// Invariant: `0 <= high watermark <= log end`. Only [`Partition::truncated`] lowers the high
+/// watermark.
 #[derive(Debug)]
 pub struct Partition {
     config: Config,
@@ -175,7 +175,7 @@ pub struct Partition {
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     tail: Tail,
-    /// Where the synced part of the log ends, if only that counts.
+    /// End of the synced part of the log, if that limits the high watermark.
     synced: Option<i64>,
     leading: Option<Leader>,
     cleaned_offset: i64,
@@ -183,7 +183,7 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// A replica that knows its log but not yet its role.
+    /// Creates a replica with no role yet.
     #[must_use]
     pub fn new(config: Config, log: LogBounds, min_insync_replicas: usize) -> Self {
         Self {
@@ -203,7 +203,7 @@ impl Partition {
         }
     }
 
-    /// Takes over what the metadata image says now.
+    /// Applies the partition's current metadata.
     pub fn apply_metadata(&mut self, metadata: &Metadata, now_ms: i64) -> RoleChange {
         if metadata.leader_epoch < self.leader_epoch
             || metadata.partition_epoch < self.partition_epoch
@@ -211,7 +211,8 @@ impl Partition {
             return RoleChange::Stale;
         }
         let new_epoch = metadata.leader_epoch > self.leader_epoch;
-        // Each change of the leader takes an epoch: the next one leaves no room for another.
+        // Every leader change bumps the epoch, so consecutive epochs rule out an intervening
+        // leader.
         let is_next = metadata.leader_epoch.0 == self.leader_epoch.0.saturating_add(1);
         let changed = metadata.partition_epoch > self.partition_epoch;
         self.partition_epoch = metadata.partition_epoch;
@@ -241,7 +242,8 @@ impl Partition {
         change
     }
 
-    /// Leads no longer, and knows of no other leader: another process has this replica's place.
+    /// Resigns leadership without a known successor, because another process has replaced this
+    /// broker.
     pub fn step_down(&mut self) {
         (self.leader, self.leading) = (None, None);
     }
@@ -254,9 +256,9 @@ impl Partition {
         self.raise_high_watermark(now_ms)
     }
 
-    /// Whether this replica's appends count towards the high watermark only once they are synced:
-    /// then nobody reads, and no acks=all acknowledges, what a power cut could take from it. What
-    /// the log holds now is synced. Returns whether the high watermark moved.
+    /// Sets whether the high watermark is limited to synced records, so that records a power
+    /// failure could lose are neither read nor acknowledged with acks=all. Assumes that the log is
+    /// currently synced. Returns whether the high watermark moved.
     pub fn count_synced_only(&mut self, only: bool, now_ms: i64) -> bool {
         let end_offset = self.tail.end_offset();
         self.synced = only.then(|| self.synced.unwrap_or(end_offset));
@@ -271,10 +273,12 @@ impl Partition {
         self.raise_high_watermark(now_ms)
     }
 
-    /// A follower of ours fetched.
+    /// Records a follower's fetch.
     ///
     /// # Errors
-    /// When this is not the leader, or the fetch is not from a current replica. Nothing changes.
+    ///
+    /// Fails without effect if this replica is not the leader or the sender is not a current
+    /// replica.
     pub fn follower_fetched(
         &mut self,
         fetch: &FollowerFetch,
@@ -296,7 +300,7 @@ impl Partition {
     /// Brokers registered, were fenced or unfenced. Returns whether the high watermark moved.
     pub fn brokers_changed(&mut self, brokers: &dyn Brokers, now_ms: i64) -> bool {
         let Some(leading) = &mut self.leading else { return false };
-        leading.look_up(brokers);
+        leading.refresh_eligibility(brokers);
         self.raise_high_watermark(now_ms)
     }
 
@@ -305,12 +309,12 @@ impl Partition {
         self.leading.is_none() && self.tail.raise(offset)
     }
 
-    /// The controller answered the [`AlterPartition`] that was sent for this partition. An answer
-    /// to one that metadata has overtaken changes nothing.
+    /// Handles the controller's response to `sent`. Ignored if newer metadata has superseded the
+    /// request.
     pub fn alter_answered(
         &mut self,
         sent: &AlterPartition,
-        answer: AlterPartitionAnswer,
+        response: AlterPartitionAnswer,
         brokers: &dyn Brokers,
         now_ms: i64,
     ) -> Effects {
@@ -320,11 +324,12 @@ impl Partition {
             return Effects::default();
         }
         let before = leading.committed_len();
-        let (partition_epoch, alter_partition) = leading.answered(answer, epochs, brokers);
+        let (partition_epoch, alter_partition) = leading.answered(response, epochs, brokers);
         self.partition_epoch = partition_epoch;
         let committed = leading.committed();
         if self.adding.iter().all(|replica| committed.contains(replica)) {
-            // That ends the reassignment. The controller counts them from here on.
+            // The reassignment is complete, so the added replicas now count towards the minimum
+            // ISR.
             self.adding.clear();
         }
         let isr_change = match leading.committed_len().cmp(&before) {
@@ -336,23 +341,22 @@ impl Partition {
         Effects { high_watermark_advanced, alter_partition, isr_change, ..Effects::default() }
     }
 
-    /// Looks for replicas that fell behind; to be called every half `replica.lag.time.max.ms`,
-    /// and every eighth of `replica_silence_max_ms` for those that do not fetch at all.
+    /// Checks for lagging followers. Call every half `replica.lag.time.max.ms`, and every eighth of
+    /// `replica_silence_max_ms` to detect silent followers.
     ///
-    /// A live follower fetches at least every `replica.fetch.wait.max.ms`. One that does not, while
-    /// appends wait for it, is stopped or cut off; it leaves the ISR early if that helps, with
-    /// `min.insync.replicas` still met, and if at least half of the replicas stay. `awake_since_ms`
-    /// is when this broker itself last was suspended or overloaded: what it did not hear then says
-    /// nothing about the followers.
+    /// A live follower fetches at least every `replica.fetch.wait.max.ms`. A silent follower that
+    /// delays appends leaves the ISR early, provided that `min.insync.replicas` and at least half
+    /// of the replicas remain. Silence before `awake_since_ms`, the end of this broker's own last
+    /// pause, is ignored.
     pub fn tick(&mut self, brokers: &dyn Brokers, now_ms: i64, awake_since_ms: i64) -> Effects {
         let epochs = (self.leader_epoch, self.partition_epoch);
         let end_offset = self.tail.end_offset();
         let half = self.replicas.len().div_ceil(2);
         let silence_max_ms = self.config.replica_silence_max_ms;
-        let is_new_to_us = now_ms - awake_since_ms < silence_max_ms;
+        let recently_paused = now_ms - awake_since_ms < silence_max_ms;
         let shrink = Shrink {
             now_ms,
-            heard_since_ms: if is_new_to_us { i64::MIN } else { now_ms - silence_max_ms },
+            silence_cutoff_ms: if recently_paused { i64::MIN } else { now_ms - silence_max_ms },
             keep: half.max(self.effective_min_isr()),
         };
         let Some(leading) = &mut self.leading else { return Effects::default() };
@@ -367,7 +371,7 @@ impl Partition {
         self.raise_high_watermark(now_ms)
     }
 
-    /// The log was cut at its end, as a follower has to.
+    /// Records that the log was truncated to `end_offset`.
     pub fn truncated(&mut self, end_offset: i64) {
         self.synced = self.synced.map(|synced| synced.min(end_offset));
         self.cleaned_offset = self.cleaned_offset.min(end_offset);
@@ -379,10 +383,11 @@ impl Partition {
         self.tail.start_at_least(offset);
     }
 
-    /// Checks the leader epoch that a client sent (KIP-320); -1 means it sent none.
+    /// Checks a client's leader epoch (KIP-320); -1 skips the check.
     ///
     /// # Errors
-    /// When the client is behind or ahead of this broker.
+    ///
+    /// Fails if the epoch differs from this broker's.
     pub fn check_epoch(&self, current: LeaderEpoch) -> Result<(), EpochError> {
         if current.0 < 0 || current == self.leader_epoch {
             Ok(())
@@ -393,18 +398,18 @@ impl Partition {
         }
     }
 
-    /// Whether an append with acks=all may begin.
+    /// Checks that an append with acks=all is allowed.
     ///
     /// # Errors
-    /// When the committed ISR is smaller than `min.insync.replicas`. Nothing must be written then.
+    ///
+    /// Fails if the committed ISR is below `min.insync.replicas`. The caller must not append.
     pub fn check_min_isr(&self) -> Result<(), NotEnoughReplicas> {
         let in_sync = self.leading.as_ref().map_or(0, Leader::committed_len);
         let min = self.effective_min_isr();
         if in_sync < min { Err(NotEnoughReplicas { in_sync, min }) } else { Ok(()) }
     }
 
-    /// How an append of this epoch that ended at `required_offset` (exclusive) and asked for
-    /// acks=all stands.
+    /// The status of an acks=all append in `epoch` that ends at `required_offset` (exclusive).
     #[must_use]
     pub fn ack(&self, epoch: LeaderEpoch, required_offset: i64) -> Ack {
         if !self.leads_since(epoch) && !is_seeded(Bug::StaleLeaderAppends) {
@@ -417,8 +422,8 @@ impl Partition {
         if in_sync < self.effective_min_isr() { Ack::NotEnoughReplicas } else { Ack::Done }
     }
 
-    /// Whether this replica has led without a break since an epoch, up to now: what it appended in
-    /// that epoch stays.
+    /// Whether this replica has led continuously since `epoch`, so that its appends from that epoch
+    /// are intact.
     #[must_use]
     pub fn leads_since(&self, epoch: LeaderEpoch) -> bool {
         let since = self.leading.as_ref().map(Leader::since);
@@ -437,7 +442,7 @@ impl Partition {
         self.leader
     }
 
-    /// Epoch of that leader.
+    /// The current leader epoch.
     #[must_use]
     pub fn leader_epoch(&self) -> LeaderEpoch {
         self.leader_epoch
@@ -467,8 +472,8 @@ impl Partition {
         self.is_in_isr
     }
 
-    /// Whether appends wait for this follower of ours, which fetches from this offset: it is in
-    /// sync or about to be. Throttles must let it pass (KIP-73).
+    /// Whether a follower at `fetch_offset` is in sync or about to be. Appends wait for such a
+    /// follower, so it must not be throttled (KIP-73).
     #[must_use]
     pub fn is_awaited(&self, follower: NodeId, fetch_offset: i64) -> bool {
         let end_offset = self.tail.end_offset();
@@ -488,7 +493,7 @@ impl Partition {
         self.tail.end_offset()
     }
 
-    /// Whether LATEST can be answered: the high watermark reached this leader epoch (KIP-207).
+    /// Whether LATEST can be served: the high watermark has reached this leader epoch (KIP-207).
     #[must_use]
     pub fn is_caught_up_with_epoch(&self) -> bool {
         self.leading
@@ -496,14 +501,14 @@ impl Partition {
             .is_some_and(|leading| self.tail.high_watermark() >= leading.epoch_start())
     }
 
-    /// How much has become readable, for the waiting fetches.
+    /// Readable byte counters for delayed fetches.
     #[must_use]
     pub fn progress(&self) -> Progress {
         self.tail.progress()
     }
 
-    /// Replicas count once they have been added: a partition with one replica that gets more would
-    /// take no records before a second one has all of them. Apache Kafka counts them at once.
+    /// Excludes adding replicas, unlike Apache Kafka. Otherwise a single-replica partition that
+    /// gains replicas would reject writes until a second replica caught up.
     fn effective_min_isr(&self) -> usize {
         if is_seeded(Bug::IgnoreMinIsr) {
             return 1;

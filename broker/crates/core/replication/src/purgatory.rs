@@ -1,8 +1,7 @@
-//! Requests that wait for a partition: produce with acks=all, fetch with too few bytes.
+//! Delayed requests: produce with acks=all, and fetch with too few bytes.
 //!
-//! Both are driven by events. A waiting request is looked at when one of its partitions changed or
-//! its deadline passed, never otherwise. `K` names a partition, `T` is what the shell needs to
-//! finish the request and is handed back exactly once.
+//! A request is checked only when one of its partitions changes or its deadline passes. `K` is the
+//! partition key. `T` is the shell's completion token, returned exactly once.
 
 mod fetch;
 mod produce;
@@ -13,6 +12,6 @@ mod waits;
 pub use fetch::{Bound, FetchPurgatory, FetchWait, WaitingFetch};
 pub use produce::{AckOutcome, ProducePurgatory, ProduceWait, WaitingProduce};
 
-/// Names a waiting request, so that it can be cancelled.
+/// Identifies a delayed request for cancellation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WaitId(u64);

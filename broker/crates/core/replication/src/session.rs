@@ -1,11 +1,11 @@
 //! Incremental fetch sessions (KIP-227, `kafka.server.FetchManager`).
 //!
-//! A session remembers which partitions a client fetches and what was last sent to it, so that
-//! requests carry only changes and responses only news.
+//! A session caches a client's partitions and the state last sent for each, so that requests and
+//! responses carry only changes.
 //!
-//! A fetch reads only the *active* partitions of its session. One that was read to its end and has
-//! had no news for a while is *idle*: the shell [watches](SessionWatch) it, and it costs nothing
-//! until it changes or a request names it.
+//! A fetch reads only the *active* partitions of its session. A partition that was read to its end
+//! and stays unchanged becomes *idle*: the shell [watches](SessionWatch) it, and it costs nothing
+//! until it changes or a request lists it.
 
 mod shard;
 mod state;
@@ -17,39 +17,39 @@ pub use state::{Answered, FetchPartition};
 use std::sync::Arc;
 
 use shard::Shard;
-use state::{Noted, Session};
+use state::{Inclusion, Session};
 
-/// Names a session; 0 is "no session".
+/// A fetch session id; 0 means no session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub i32);
 
-/// Where a partition stands in the line of its session. An idle partition keeps its place.
+/// A partition's position in its session's read order. Idle partitions keep their position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinePlace(u64);
 
-/// Learns of changes of the idle partitions of one session.
+/// Collects changes to the idle partitions of one session.
 pub trait SessionWatch: Default {
     /// The partitions that have changed since the last call.
     fn take_changed(&self) -> Vec<LinePlace>;
 }
 
-/// No session is made for more partitions: the client goes on with full requests.
+/// Maximum partitions per session. Larger fetches fall back to full requests.
 pub(crate) const SESSION_PARTITIONS_MAX: usize = 100_000;
 
-/// Sessions idle or alive for less are not evicted by their equals, in milliseconds
+/// Minimum age or idle time, ms, before a session of equal priority can evict a session
 /// (`FetchSessionCache`'s MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
 const EVICTION_MS: i64 = 120_000;
 
 const SHARDS: usize = 8;
 
-/// What a Fetch request says of sessions.
+/// The session fields of a Fetch request.
 #[derive(Debug)]
 pub struct SessionRequest<K> {
     /// `session_id`.
     pub id: SessionId,
-    /// `session_epoch`: 0 asks for a new session, -1 for none, else the next of a session.
+    /// `session_epoch`: 0 for a new session, -1 for none, otherwise the session's next epoch.
     pub epoch: i32,
-    /// Whether a follower asks (it may displace consumers).
+    /// Whether the sender is a follower, which may evict consumer sessions.
     pub follower: bool,
     /// Whether partitions are named by topic id (Fetch v13 and later).
     pub uses_topic_ids: bool,
@@ -59,7 +59,7 @@ pub struct SessionRequest<K> {
     pub forgotten: Vec<K>,
 }
 
-/// What to read for a request, in order.
+/// The partitions to read for a request, in order.
 #[derive(Debug)]
 pub struct FetchPlan<K, W> {
     /// All partitions of the request, or the active ones of its session.
@@ -68,32 +68,32 @@ pub struct FetchPlan<K, W> {
     pub watch: Option<Arc<W>>,
     /// Whether the session has further partitions, which are idle.
     pub has_idle: bool,
-    kind: Kind,
+    kind: FetchKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum FetchKind {
     Sessionless,
     Full { follower: bool, uses_topic_ids: bool },
     Incremental { id: SessionId, next_epoch: i32 },
 }
 
 impl<K, W> FetchPlan<K, W> {
-    fn complete(partitions: Vec<(K, FetchPartition)>, kind: Kind) -> Self {
+    fn complete(partitions: Vec<(K, FetchPartition)>, kind: FetchKind) -> Self {
         Self { partitions, watch: None, has_idle: false, kind }
     }
 
-    /// The session that goes on when the answer is empty.
+    /// The session id to return in an empty response.
     #[must_use]
     pub fn session_id(&self) -> SessionId {
         match self.kind {
-            Kind::Incremental { id, .. } => id,
-            Kind::Sessionless | Kind::Full { .. } => SessionId(0),
+            FetchKind::Incremental { id, .. } => id,
+            FetchKind::Sessionless | FetchKind::Full { .. } => SessionId(0),
         }
     }
 }
 
-/// How to answer.
+/// The session's part of a Fetch response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SessionAnswer {
     /// `session_id` of the response.
@@ -123,11 +123,11 @@ pub enum SessionError {
 #[derive(Debug)]
 pub struct SessionCache<K, W> {
     shards: Vec<Shard<K, W>>,
-    /// Ids count up from a start that the shell draws, so that a client of a previous incarnation
-    /// does not hit another's session.
+    /// Starts at a random value, so that ids from before a restart do not match another client's
+    /// session.
     next_id: u32,
-    /// How often access rights have changed.
-    rights: u64,
+    /// Incremented on every ACL change.
+    acl_version: u64,
 }
 
 impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
@@ -136,13 +136,14 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     pub fn new(slots: usize, random: u32) -> Self {
         let shards = if slots < SHARDS { 1 } else { SHARDS };
         let shards = (0..shards).map(|_| Shard::new(slots / shards)).collect();
-        Self { shards, next_id: random, rights: 0 }
+        Self { shards, next_id: random, acl_version: 0 }
     }
 
-    /// Finds out what a request fetches.
+    /// Determines the partitions to read.
     ///
     /// # Errors
-    /// When it refers to a session that is not there or not in that state.
+    ///
+    /// Fails if the session does not exist or does not match the request.
     pub fn plan(
         &mut self,
         request: SessionRequest<K>,
@@ -156,19 +157,20 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         }
         let kind = if request.epoch == 0 {
             let SessionRequest { follower, uses_topic_ids, .. } = request;
-            Kind::Full { follower, uses_topic_ids }
+            FetchKind::Full { follower, uses_topic_ids }
         } else {
-            Kind::Sessionless
+            FetchKind::Sessionless
         };
         Ok(FetchPlan::complete(request.partitions, kind))
     }
 
-    /// Adds the idle partitions that have changed since to the end of a plan.
+    /// Appends the idle partitions that have changed to `plan`.
     ///
     /// # Errors
-    /// When the session went on without this request in the meantime.
+    ///
+    /// Fails if the session was removed or a later request advanced it.
     pub fn extend(&mut self, plan: &mut FetchPlan<K, W>) -> Result<(), SessionError> {
-        if let Kind::Incremental { id, next_epoch } = plan.kind {
+        if let FetchKind::Incremental { id, next_epoch } = plan.kind {
             let session = self.session_at(id, next_epoch)?;
             plan.partitions.extend(session.activate_changed());
             plan.has_idle = session.idle_len() > 0;
@@ -176,54 +178,56 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         Ok(())
     }
 
-    /// Finds out what the response includes; `answers` are those of the plan's partitions in order.
+    /// Determines the partitions to include in the response. `results` are in plan order.
     ///
     /// # Errors
-    /// When the session went on without this request in the meantime.
+    ///
+    /// Fails if the session was removed or a later request advanced it.
     ///
     /// # Panics
-    /// When there are not as many answers as partitions.
+    ///
+    /// Panics unless there is one result per partition.
     pub fn answer(
         &mut self,
         plan: &FetchPlan<K, W>,
-        answers: &[Answered],
+        results: &[Answered],
         now_ms: i64,
     ) -> Result<SessionAnswer, SessionError> {
-        assert_eq!(plan.partitions.len(), answers.len(), "one answer for each partition");
+        assert_eq!(plan.partitions.len(), results.len(), "expected one result per partition");
         match plan.kind {
-            Kind::Sessionless => Ok(SessionAnswer::all(SessionId(0), answers.len())),
-            Kind::Full { follower, uses_topic_ids } => {
-                let id = self.create(plan, answers, follower, uses_topic_ids, now_ms);
-                Ok(SessionAnswer::all(id, answers.len()))
+            FetchKind::Sessionless => Ok(SessionAnswer::all(SessionId(0), results.len())),
+            FetchKind::Full { follower, uses_topic_ids } => {
+                let id = self.create(plan, results, follower, uses_topic_ids, now_ms);
+                Ok(SessionAnswer::all(id, results.len()))
             }
-            Kind::Incremental { id, next_epoch } => {
+            FetchKind::Incremental { id, next_epoch } => {
                 let session = self.session_at(id, next_epoch)?;
-                let (mut included, mut quiet) = (Vec::with_capacity(answers.len()), Vec::new());
-                for ((key, _), answered) in plan.partitions.iter().zip(answers) {
-                    let noted = session.note_answer(key, answered);
-                    if let Noted::Quiet(place) = noted {
+                let (mut included, mut quiet) = (Vec::with_capacity(results.len()), Vec::new());
+                for ((key, _), result) in plan.partitions.iter().zip(results) {
+                    let inclusion = session.record_result(key, result);
+                    if let Inclusion::Quiet(place) = inclusion {
                         quiet.push((included.len(), place));
                     }
-                    included.push(noted == Noted::Included);
+                    included.push(inclusion == Inclusion::Included);
                 }
                 Ok(SessionAnswer { session_id: id, included, quiet })
             }
         }
     }
 
-    /// These partitions of an answered plan are not read until its watch reports them. They stay
-    /// active if the session has gone on: the next request may have taken such a report already.
+    /// Skips these partitions of a completed plan until the watch reports a change. No-op if the
+    /// session has advanced, because the next request may have consumed such a report.
     pub fn set_idle(&mut self, plan: &FetchPlan<K, W>, watched: &[LinePlace]) {
-        if let Kind::Incremental { id, next_epoch } = plan.kind
+        if let FetchKind::Incremental { id, next_epoch } = plan.kind
             && let Ok(session) = self.session_at(id, next_epoch)
         {
             watched.iter().for_each(|place| session.set_idle(*place));
         }
     }
 
-    /// Access rights have changed: the next fetch of each session reads its idle partitions, too.
+    /// Makes the next fetch of each session read its idle partitions too, after an ACL change.
     pub fn rights_changed(&mut self) {
-        self.rights += 1;
+        self.acl_version += 1;
     }
 
     /// Ends a session.
@@ -231,25 +235,25 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         self.shard_of(id).remove(id);
     }
 
-    /// How many sessions there are.
+    /// Number of sessions.
     #[must_use]
     pub fn len(&self) -> usize {
         self.shards.iter().map(Shard::len).sum()
     }
 
-    /// Whether there is none.
+    /// Whether there are no sessions.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// How many partitions all sessions remember.
+    /// Number of cached partitions in all sessions.
     #[must_use]
     pub fn partitions(&self) -> usize {
         self.shards.iter().map(Shard::partitions).sum()
     }
 
-    /// How many of those are idle.
+    /// Number of idle partitions in all sessions.
     #[must_use]
     pub fn idle_partitions(&self) -> usize {
         self.shards.iter().map(Shard::idle_partitions).sum()
@@ -269,7 +273,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         request: &SessionRequest<K>,
         now_ms: i64,
     ) -> Result<FetchPlan<K, W>, SessionError> {
-        let (id, rights) = (request.id, self.rights);
+        let (id, acl_version) = (request.id, self.acl_version);
         let session = self.session_at(id, request.epoch)?;
         if session.uses_topic_ids != request.uses_topic_ids {
             return Err(SessionError::TopicIds);
@@ -277,18 +281,18 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         let too_large = session.len() + request.partitions.len() > SESSION_PARTITIONS_MAX;
         session.activate_changed();
         session.update(request);
-        if too_large || session.rights != rights {
-            session.rights = rights;
+        if too_large || session.acl_version != acl_version {
+            session.acl_version = acl_version;
             session.activate_all();
         }
         if session.is_empty() || too_large {
             let partitions = session.plan();
             self.remove(id);
-            return Ok(FetchPlan::complete(partitions, Kind::Sessionless));
+            return Ok(FetchPlan::complete(partitions, FetchKind::Sessionless));
         }
         session.last_used_ms = now_ms;
         session.epoch = next_epoch(session.epoch);
-        let kind = Kind::Incremental { id, next_epoch: session.epoch };
+        let kind = FetchKind::Incremental { id, next_epoch: session.epoch };
         let (watch, has_idle) = (Some(Arc::clone(&session.watch)), session.idle_len() > 0);
         Ok(FetchPlan { partitions: session.plan(), watch, has_idle, kind })
     }
@@ -296,20 +300,20 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     fn create(
         &mut self,
         plan: &FetchPlan<K, W>,
-        answers: &[Answered],
+        results: &[Answered],
         follower: bool,
         uses_topic_ids: bool,
         now_ms: i64,
     ) -> SessionId {
         let id = self.unused_id();
-        let (size, rights) = (plan.partitions.len(), self.rights);
+        let (size, acl_version) = (plan.partitions.len(), self.acl_version);
         let shard = self.shard_of(id);
-        if size > SESSION_PARTITIONS_MAX || !shard.make_room(follower, size, now_ms) {
+        if size > SESSION_PARTITIONS_MAX || !shard.try_free_slot(follower, size, now_ms) {
             return SessionId(0);
         }
-        let mut session = Session::new(follower, uses_topic_ids, rights, now_ms);
-        for ((key, partition), answered) in plan.partitions.iter().zip(answers) {
-            session.add(key, *partition, answered);
+        let mut session = Session::new(follower, uses_topic_ids, acl_version, now_ms);
+        for ((key, partition), result) in plan.partitions.iter().zip(results) {
+            session.add(key, *partition, result);
         }
         shard.insert(id, session);
         id

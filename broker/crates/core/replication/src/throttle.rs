@@ -1,12 +1,12 @@
 //! A limit on the bytes that replicas outside of the ISR may take (KIP-73,
 //! `kafka.server.ReplicationQuotaManager`).
 
-/// A bucket that holds the bytes of one second.
+/// A token bucket with a burst of one second.
 #[derive(Debug)]
 pub struct Throttle {
     /// Bytes per second; `i64::MAX` is no limit.
     rate: i64,
-    /// Bytes that may still go; negative after more went than was left.
+    /// Remaining bytes; negative when overdrawn.
     left: i64,
     refilled_ms: i64,
 }
@@ -18,14 +18,15 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Sets the limit, in bytes per second; `i64::MAX` lifts it. A full bucket starts a new limit.
+    /// Sets the limit in bytes per second; `i64::MAX` removes it. A new limit starts with a full
+    /// bucket.
     pub fn set_rate(&mut self, rate: i64, now_ms: i64) {
         if rate != self.rate {
             *self = Self { rate, left: rate, refilled_ms: now_ms };
         }
     }
 
-    /// Bytes went.
+    /// Records transferred bytes.
     pub fn record(&mut self, bytes: u64, now_ms: i64) {
         if self.rate < i64::MAX {
             self.refill(now_ms);
@@ -33,7 +34,7 @@ impl Throttle {
         }
     }
 
-    /// For how long nothing may go, ms; 0 when something may.
+    /// Time until the next transfer is allowed, ms.
     pub fn wait_ms(&mut self, now_ms: i64) -> i64 {
         if self.rate == i64::MAX {
             return 0;
@@ -47,7 +48,7 @@ impl Throttle {
         i64::try_from(wait).unwrap_or(i64::MAX)
     }
 
-    /// Bytes that may go now; `i64::MAX` without a limit.
+    /// Bytes that may be transferred now; `i64::MAX` without a limit.
     pub fn available(&mut self, now_ms: i64) -> i64 {
         if self.rate < i64::MAX {
             self.refill(now_ms);
@@ -71,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn more_than_the_limit_is_waited_off() {
+    fn exceeding_limit_causes_delay() {
         let mut throttle = Throttle::default();
         throttle.record(u64::MAX, 0);
         assert_eq!(throttle.wait_ms(0), 0, "no limit");
@@ -88,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_average_of_a_long_time_is_the_limit() {
+    fn long_term_rate_equals_limit() {
         let mut throttle = Throttle::default();
         throttle.set_rate(10_000, 0);
         let (mut sent, mut now) = (0_u64, 0);

@@ -2,32 +2,31 @@
 
 use crate::ids::LeaderEpoch;
 
-/// From where a partition is to be fetched.
+/// The fetch position of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchPosition {
     /// The leader epoch under which this broker follows.
     pub leader_epoch: LeaderEpoch,
     /// The end of the follower's log.
     pub offset: i64,
-    /// Epoch of the last record before it; -1 for none.
+    /// Epoch of the last record before `offset`; -1 for none.
     pub last_epoch: LeaderEpoch,
     /// The start of the follower's log.
     pub log_start_offset: i64,
-    /// The high watermark that the follower knows, if it wants to hear at once when it moves; else
-    /// `i64::MAX`.
+    /// The follower's high watermark if it needs immediate updates, otherwise `i64::MAX`.
     pub high_watermark: i64,
     /// How far the follower has compacted its log, or [`crate::UNKNOWN_OFFSET`].
     pub cleaned_offset: i64,
 }
 
-/// What the leader said of a partition, as far as it decides what is next.
+/// The outcome of a fetch for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchAnswer {
-    /// Records, or that there are none.
+    /// Success, with or without records.
     Fetched,
-    /// The follower's last epoch ends elsewhere: the epoch that the leader knows, and its end.
+    /// The logs diverge. Holds the leader's diverging epoch and its end offset.
     Diverging(LeaderEpoch, i64),
-    /// The fetch of the partition failed; the kind of failure decides what the follower does next.
+    /// The partition returned an error.
     Failed(FetchFailure),
 }
 
@@ -38,27 +37,26 @@ pub enum FetchFailure {
     OutOfRange,
     /// FENCED_LEADER_EPOCH: metadata with a newer leader is on the way.
     Fenced,
-    /// Anything else: the leader is not ready yet, or has trouble.
+    /// Any other error, such as a leader that is not ready. Retried after a backoff.
     Later,
 }
 
-/// What the shell has to do about a partition.
+/// The action that the shell must take for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchTask {
-    /// Append the records, take over the high watermark and the log start, then report with
+    /// Append the records, update the high watermark and log start offset, then call
     /// [`super::Fetcher::moved`].
     Store,
-    /// Cut the log as [`crate::truncation`] says for this epoch and end, then report.
+    /// Truncate the log to [`crate::truncation`] of this epoch and end offset, then report.
     Truncate(LeaderEpoch, i64),
-    /// Ask the leader for the bounds of its log; start anew where it starts, or cut where it
-    /// ends, then report.
+    /// Query the leader's log bounds, restart at its start or truncate to its end, then report.
     Reset,
-    /// Nothing: it is tried again later, or not before the next leader epoch.
+    /// No action. Fetching resumes after a backoff or in the next leader epoch.
     Nothing,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Followed {
+pub(super) struct FollowedPartition {
     pub(super) position: FetchPosition,
     pub(super) state: FetchState,
     pub(super) failures: u32,
@@ -72,14 +70,14 @@ pub(super) enum FetchState {
     },
     /// Waits for the follower throttle, at this place in the queue.
     Held {
-        turn: u64,
+        ticket: u64,
     },
-    /// The shell cuts or resets the log.
+    /// The shell is truncating or resetting the log.
     Busy,
     Failed,
 }
 
-impl Followed {
+impl FollowedPartition {
     pub(super) fn new(position: FetchPosition) -> Self {
         Self { position, state: FetchState::Fetching, failures: 0 }
     }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use super::FetchPosition;
 
-/// What to send.
+/// The session fields and partitions of a Fetch request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetcherRequest<K> {
     /// `session_id`.
     pub session_id: i32,
-    /// `session_epoch`: 0 asks for a new session, and ends the one with that id.
+    /// `session_epoch`: 0 closes `session_id` and requests a new session.
     pub session_epoch: i32,
     /// New and changed partitions; all of them in the first request of a session.
     pub partitions: Vec<(K, FetchPosition)>,
@@ -17,29 +17,29 @@ pub struct FetcherRequest<K> {
     pub forgotten: Vec<K>,
 }
 
-/// How a request failed as a whole.
+/// A request-level fetch failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SessionFailure {
     /// FETCH_SESSION_ID_NOT_FOUND.
     NotFound,
-    /// Another error code: the session's state is doubtful.
+    /// Any other error code. The session state is unknown.
     Refused,
-    /// No answer.
+    /// No response.
     Unreachable,
 }
 
 #[derive(Debug)]
 pub(super) struct Session<K> {
     id: i32,
-    /// 0 before the first answer.
+    /// 0 before the first response.
     epoch: i32,
-    /// What the leader was asked for last, for each partition of the session.
-    asked: BTreeMap<K, FetchPosition>,
+    /// The last requested position of each partition in the session.
+    requested: BTreeMap<K, FetchPosition>,
 }
 
 impl<K> Default for Session<K> {
     fn default() -> Self {
-        Self { id: 0, epoch: 0, asked: BTreeMap::new() }
+        Self { id: 0, epoch: 0, requested: BTreeMap::new() }
     }
 }
 
@@ -49,24 +49,24 @@ impl<K: Copy + Ord> Session<K> {
         self.epoch > 0
     }
 
-    pub(super) fn asked(&self, key: &K) -> Option<FetchPosition> {
-        self.asked.get(key).copied()
+    pub(super) fn requested(&self, key: &K) -> Option<FetchPosition> {
+        self.requested.get(key).copied()
     }
 
     pub(super) fn full(
         &mut self,
         partitions: impl Iterator<Item = (K, FetchPosition)>,
     ) -> FetcherRequest<K> {
-        self.asked = partitions.collect();
+        self.requested = partitions.collect();
         FetcherRequest {
             session_id: self.id,
             session_epoch: 0,
-            partitions: self.asked.iter().map(|(key, position)| (*key, *position)).collect(),
+            partitions: self.requested.iter().map(|(key, position)| (*key, *position)).collect(),
             forgotten: Vec::new(),
         }
     }
 
-    /// `changed`: where partitions are now, `None` for those that are not fetched.
+    /// `changed` holds the new positions, with `None` for partitions no longer fetched.
     pub(super) fn incremental(
         &mut self,
         changed: impl Iterator<Item = (K, Option<FetchPosition>)>,
@@ -74,12 +74,12 @@ impl<K: Copy + Ord> Session<K> {
         let (mut partitions, mut forgotten) = (Vec::new(), Vec::new());
         for (key, now) in changed {
             match now {
-                Some(position) if self.asked.insert(key, position) != Some(position) => {
+                Some(position) if self.requested.insert(key, position) != Some(position) => {
                     partitions.push((key, position));
                 }
                 Some(_) => {}
                 None => {
-                    if self.asked.remove(&key).is_some() {
+                    if self.requested.remove(&key).is_some() {
                         forgotten.push(key);
                     }
                 }
@@ -90,7 +90,7 @@ impl<K: Copy + Ord> Session<K> {
 
     pub(super) fn answered(&mut self, session_id: i32) {
         if session_id == 0 {
-            // The leader has no room for a session, or closed it.
+            // The leader has no free session slot, or closed the session.
             (self.id, self.epoch) = (0, 0);
         } else {
             self.id = session_id;
@@ -98,12 +98,12 @@ impl<K: Copy + Ord> Session<K> {
         }
     }
 
-    /// The next request ends this session, if there is one, and asks for a new one.
+    /// Makes the next request close this session and open a new one.
     pub(super) fn abandon(&mut self) {
         self.epoch = 0;
     }
 
-    /// There is no such session any more.
+    /// Resets the state after the leader has dropped the session.
     pub(super) fn forget(&mut self) {
         (self.id, self.epoch) = (0, 0);
     }

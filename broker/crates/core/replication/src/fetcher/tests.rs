@@ -45,7 +45,7 @@ fn a_session_carries_only_changes() {
 }
 
 #[test]
-fn a_lost_session_is_asked_for_again() {
+fn recreates_lost_session() {
     let mut fetcher = in_session();
     fetcher.request(1).unwrap();
     fetcher.session_failed(SessionFailure::NotFound, 2);
@@ -62,7 +62,7 @@ fn a_lost_session_is_asked_for_again() {
 }
 
 #[test]
-fn an_unreachable_broker_is_tried_less_and_less_often() {
+fn backs_off_from_unreachable_broker() {
     let mut fetcher = in_session();
     let mut now = 0;
     for pause in [20, 40, 80, 100, 100] {
@@ -82,7 +82,7 @@ fn an_unreachable_broker_is_tried_less_and_less_often() {
 }
 
 #[test]
-fn a_partition_in_trouble_does_not_hold_up_the_others() {
+fn failing_partition_does_not_block_others() {
     let mut fetcher = in_session();
     let later = FetchAnswer::Failed(FetchFailure::Later);
     assert_eq!(fetcher.answered(1, later, 0), Some((at(5, 10), FetchTask::Nothing)));
@@ -109,14 +109,14 @@ fn truncation_and_reset_take_the_partition_out_until_they_are_done() {
     assert_eq!((fetcher.request(1), fetcher.next_deadline()), (None, None));
     fetcher.moved(1, at(5, 4));
     let next = fetcher.request(2).unwrap();
-    assert_eq!((next.session_id, next.session_epoch), (7, 0), "the empty session was given up");
+    assert_eq!((next.session_id, next.session_epoch), (7, 0), "the empty session was abandoned");
     assert_eq!(next.partitions, [(1, at(5, 4))]);
     fetcher.delay(2, LeaderEpoch(5), 2);
     assert_eq!(fetcher.request(22).unwrap().partitions.len(), 2);
 }
 
 #[test]
-fn a_partition_that_can_take_nothing_is_not_heard_of_for_a_while() {
+fn suspended_partition_leaves_session_temporarily() {
     let mut fetcher = in_session();
     assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 0), Some((at(5, 10), FetchTask::Store)));
     fetcher.suspend(1, LeaderEpoch(4), 5_000);
@@ -140,10 +140,10 @@ fn a_fenced_partition_waits_for_the_next_epoch() {
 }
 
 #[test]
-fn answers_of_another_time_change_nothing() {
+fn ignores_stale_responses() {
     let mut fetcher = in_session();
     fetcher.follow(1, at(6, 10));
-    assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 0), None, "asked in another epoch");
+    assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 0), None, "requested in another epoch");
     fetcher.moved(1, at(5, 12));
     assert_eq!(fetcher.request(1).unwrap().partitions, [(1, at(6, 10))]);
     fetcher.unfollow(&2);
@@ -153,7 +153,7 @@ fn answers_of_another_time_change_nothing() {
 }
 
 #[test]
-fn new_partitions_may_cut_a_wait_short() {
+fn new_partitions_supersede_in_flight_request() {
     let mut fetcher = in_session();
     fetcher.request(1).unwrap();
     assert!(!fetcher.has_new());
@@ -166,7 +166,7 @@ fn new_partitions_may_cut_a_wait_short() {
 }
 
 #[test]
-fn a_follower_is_cut_where_both_logs_agree() {
+fn follower_truncates_to_divergence_point() {
     use crate::{LogEpochs, truncation};
 
     struct Log(Vec<(i32, i64)>, i64);
@@ -185,16 +185,20 @@ fn a_follower_is_cut_where_both_logs_agree() {
     }
 
     let log = Log(vec![(1, 0), (3, 10), (5, 20)], 30);
-    let cut = |epoch, end| truncation((LeaderEpoch(epoch), end), &log);
-    assert_eq!(cut(5, 25), 25, "the leader has less of the last epoch");
-    assert_eq!(cut(3, 15), 15);
-    assert_eq!(cut(3, 40), 20, "the follower's epoch ends first");
-    assert_eq!(cut(4, 18), 20, "an epoch unknown here: to the end of the one below, then again");
-    assert_eq!(cut(0, 7), 7, "nothing that old: as the leader says");
+    let truncate_at = |epoch, end| truncation((LeaderEpoch(epoch), end), &log);
+    assert_eq!(truncate_at(5, 25), 25, "the leader has less of the last epoch");
+    assert_eq!(truncate_at(3, 15), 15);
+    assert_eq!(truncate_at(3, 40), 20, "the follower's epoch ends first");
+    assert_eq!(
+        truncate_at(4, 18),
+        20,
+        "an epoch unknown here: to the end of the one below, then again"
+    );
+    assert_eq!(truncate_at(0, 7), 7, "no epoch that old: uses the leader's offset");
 }
 
 #[test]
-fn a_follower_out_of_range_fits_its_log_to_the_leader_s() {
+fn out_of_range_follower_resets_to_leader_bounds() {
     use crate::Fit;
     assert_eq!(Fit::new(10, 0, 7), Fit::Cut(7));
     assert_eq!(Fit::new(10, 12, 20), Fit::StartAt(12));

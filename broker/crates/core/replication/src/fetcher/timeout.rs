@@ -2,10 +2,10 @@
 
 use barnabas_bugs::{Bug, is_seeded};
 
-/// The first timeout unless one is configured, ms. A leader whose host is gone does not reset the
-/// connection, and must not keep its followers from the process that takes over its address.
+/// The default initial timeout, ms. Short, because a dead host does not reset its connections and
+/// followers must reach the process that takes over its address.
 const FIRST_MS: i64 = 5_000;
-/// The limit for doubling it, ms.
+/// Maximum adaptive timeout, ms.
 const LONGEST_MS: i64 = 320_000;
 
 /// The time without a byte from the leader, beyond `replica.fetch.wait.max.ms`, after which a

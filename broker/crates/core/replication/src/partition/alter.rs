@@ -7,17 +7,17 @@ use super::RecoveryState;
 /// One partition of an AlterPartition request. At most one is in flight per partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterPartition {
-    /// Epoch of the asking leader.
+    /// Epoch of the requesting leader.
     pub leader_epoch: LeaderEpoch,
     /// Epoch of the metadata that the change builds on.
     pub partition_epoch: PartitionEpoch,
-    /// The wanted ISR, each with the broker epoch that the leader has seen.
+    /// The proposed ISR, with the broker epochs last seen by the leader.
     pub new_isr: Vec<(NodeId, BrokerEpoch)>,
-    /// Always recovered: a leader asks only once its log is as it should be.
+    /// Always `Recovered`: a leader sends the request only after recovery.
     pub recovery_state: RecoveryState,
 }
 
-/// The partition as the controller has it after the change.
+/// The partition state committed by the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlteredPartition {
     /// Epoch of the leader.
@@ -30,7 +30,7 @@ pub struct AlteredPartition {
     pub recovery_state: RecoveryState,
 }
 
-/// How the controller answered, by what the leader does next
+/// The controller's response, classified by the leader's next action
 /// (`Partition.handleAlterPartitionError`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AlterPartitionAnswer {
@@ -41,6 +41,6 @@ pub enum AlterPartitionAnswer {
     /// UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION,
     /// INVALID_REQUEST, NEW_LEADER_ELECTED: the metadata log will show the outcome.
     AwaitMetadata,
-    /// Anything else: the same again.
+    /// Any other error: resend the request.
     Retry,
 }

@@ -1,4 +1,4 @@
-//! Why a partition refuses.
+//! Partition errors.
 
 /// The client's leader epoch is not this broker's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -14,7 +14,7 @@ pub enum EpochError {
 
 /// The committed ISR is too small for acks=all: NOT_ENOUGH_REPLICAS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{in_sync} replicas are in sync, min.insync.replicas asks for {min}")]
+#[error("{in_sync} replicas are in sync, min.insync.replicas requires {min}")]
 pub struct NotEnoughReplicas {
     /// Size of the committed ISR.
     pub in_sync: usize,
@@ -32,9 +32,9 @@ pub enum FollowerFetchError {
     /// The fetch is from an earlier registration of that broker: NOT_LEADER_OR_FOLLOWER.
     #[error("the fetch is from an earlier registration of the broker")]
     StaleBrokerEpoch,
-    /// Not an assigned replica, and it sent a leader epoch: UNKNOWN_LEADER_EPOCH (it may know a
-    /// reassignment that this broker does not know yet).
-    #[error("the fetching broker is not a replica that this leader knows yet")]
+    /// The sender is not an assigned replica but sent a leader epoch: UNKNOWN_LEADER_EPOCH. This
+    /// broker may not have seen a reassignment yet.
+    #[error("the fetching broker is not yet a known replica")]
     UnknownReplicaWithEpoch,
     /// Not an assigned replica: NOT_LEADER_OR_FOLLOWER.
     #[error("the fetching broker is not a replica")]

@@ -1,11 +1,11 @@
-//! What the leader knows of one follower (`kafka.cluster.Replica`).
+//! The leader's view of one follower (`kafka.cluster.Replica`).
 
 use barnabas_bugs::{Bug, is_seeded};
 
 use super::{Brokers, FollowerFetch, FollowerFetchError, UNKNOWN_OFFSET};
 use crate::ids::{BrokerEpoch, NodeId};
 
-/// A follower as its fetches show it. Unknown until its first fetch under this leader.
+/// Follower state derived from its fetches in this leader epoch.
 #[derive(Debug, Default)]
 pub(super) struct Follower {
     end_offset: Option<i64>,
@@ -21,7 +21,7 @@ pub(super) struct Follower {
 }
 
 impl Follower {
-    /// A follower of a leader that begins: members of the ISR get the benefit of the doubt.
+    /// Initial state under a new leader. ISR members are assumed to be caught up.
     pub(super) fn new(in_sync: bool, now_ms: i64) -> Self {
         Self {
             last_caught_up_ms: if in_sync { now_ms } else { 0 },
@@ -57,41 +57,40 @@ impl Follower {
         Ok(())
     }
 
-    /// It has fetched from the same offset again, at the log's end, and nobody looked.
+    /// Records a repeated fetch at the log end that skipped this idle partition.
     pub(super) fn fetched_idle(&mut self, at_ms: i64) {
         self.last_caught_up_ms = self.last_caught_up_ms.max(at_ms);
         self.last_fetch_ms = self.last_fetch_ms.max(at_ms);
     }
 
-    /// Whether its last fetch was from this offset, by this process.
+    /// Whether the last fetch had this offset and broker epoch.
     pub(super) fn is_at(&self, offset: i64, broker_epoch: BrokerEpoch) -> bool {
         self.end_offset == Some(offset) && self.broker_epoch == Some(broker_epoch)
     }
 
-    /// Whether a fetch from this offset keeps up with the leader: it is at the log's end, or where
-    /// that was at the fetch before.
+    /// Whether `fetch_offset` has reached the leader's log end, now or as of the previous fetch.
     pub(super) fn keeps_up(&self, fetch_offset: i64, leader_end: i64) -> bool {
         fetch_offset >= leader_end
             || self.end_offset.is_some() && fetch_offset >= self.leader_end_at_last_fetch
     }
 
-    /// Whether it needs one or two fetches more to join the ISR, as far as its log goes.
-    pub(super) fn is_arriving(&self) -> bool {
+    /// Whether the follower is within one or two fetches of joining the ISR.
+    pub(super) fn is_nearly_caught_up(&self) -> bool {
         self.kept_up
     }
 
-    /// Notes whether the follower may join the ISR as far as its registration goes.
-    pub(super) fn look_up(&mut self, node: NodeId, brokers: &dyn Brokers) {
+    /// Updates ISR eligibility from the broker's registration.
+    pub(super) fn refresh_eligibility(&mut self, node: NodeId, brokers: &dyn Brokers) {
         let registered = brokers.active_epoch(node);
         let fetched = self.broker_epoch;
         self.eligible = registered.is_some_and(|registered| {
             fetched.is_some_and(|fetched| fetched.0 == -1 || fetched == registered)
         });
-        // Leader and controller both look at the registration: either would hide this bug.
+        // Leader and controller both check the registration; either check would mask this bug.
         self.eligible |= is_seeded(Bug::IgnoreBrokerEpochs);
     }
 
-    /// As it was when last [looked up](Self::look_up).
+    /// ISR eligibility as of the last [`Self::refresh_eligibility`].
     pub(super) fn is_eligible(&self) -> bool {
         self.eligible
     }
@@ -123,7 +122,7 @@ impl Follower {
         self.end_offset == Some(leader_end) || now_ms - self.last_caught_up_ms <= lag_max_ms
     }
 
-    /// Whether the follower holds appends back and has not been heard of since `since_ms`.
+    /// Whether the follower is behind and has not fetched since `since_ms`.
     pub(super) fn is_silent(&self, leader_end: i64, since_ms: i64) -> bool {
         self.end_offset != Some(leader_end) && self.last_fetch_ms < since_ms
     }

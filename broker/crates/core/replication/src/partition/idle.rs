@@ -1,4 +1,4 @@
-//! Readers at the end of the log, whose fetches need not look at the partition until it changes.
+//! Idle partitions: fetches at the log end skip the partition until it changes.
 
 use super::Partition;
 use crate::ids::{BrokerEpoch, NodeId};
@@ -15,8 +15,8 @@ impl Partition {
             && follower.is_none_or(is_settled)
     }
 
-    /// When a follower for which the partition is idle has last fetched. To be called before the
-    /// log grows: the follower would count as silent since the partition became idle.
+    /// Records a follower's last fetch of an idle partition. Call before appending, or the follower
+    /// appears silent since the partition became idle.
     pub fn follower_fetched_idle(&mut self, follower: (NodeId, BrokerEpoch), at_ms: i64) {
         let end_offset = self.end_offset();
         if let Some(leading) = &mut self.leading {

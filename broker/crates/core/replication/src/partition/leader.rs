@@ -12,35 +12,35 @@ use super::{
     Metadata, RecoveryState,
 };
 
-/// State that lives as long as one leader epoch on this broker.
+/// Leader state for one leader epoch.
 #[derive(Debug)]
 pub(super) struct Leader {
     config: Config,
-    /// The first epoch of those in a row that this replica has led.
+    /// The first epoch of this replica's uninterrupted leadership.
     since: LeaderEpoch,
     epoch_start: i64,
     followers: BTreeMap<NodeId, Follower>,
     committed: BTreeSet<NodeId>,
-    pending: Option<Pending>,
+    pending: Option<PendingIsrChange>,
     recovery_state: RecoveryState,
 }
 
-/// An AlterPartition that is not answered yet, or whose outcome the metadata log will show.
+/// An ISR change awaiting an AlterPartition response or a metadata update.
 #[derive(Debug)]
-enum Pending {
+enum PendingIsrChange {
     Expand(NodeId),
     Shrink(BTreeSet<NodeId>),
 }
 
 type Epochs = (LeaderEpoch, PartitionEpoch);
 
-/// When a replica has to leave the ISR.
+/// Criteria for shrinking the ISR.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Shrink {
     pub(super) now_ms: i64,
-    /// Members that hold appends back and did not fetch since then leave early ...
-    pub(super) heard_since_ms: i64,
-    /// ... if so many members are left, this one included.
+    /// Members that delay appends and have not fetched since this time are removed early.
+    pub(super) silence_cutoff_ms: i64,
+    /// Minimum ISR size, including the leader, after an early removal.
     pub(super) keep: usize,
 }
 
@@ -69,7 +69,7 @@ impl Leader {
         }
     }
 
-    /// The same leader epoch with other members or another ISR.
+    /// Applies a replica or ISR change within the same leader epoch.
     pub(super) fn apply_metadata(&mut self, metadata: &Metadata, changed: bool) {
         self.followers.retain(|replica, _| metadata.replicas.contains(replica));
         for replica in &metadata.replicas {
@@ -79,7 +79,7 @@ impl Leader {
         }
         self.committed = metadata.isr.iter().copied().collect();
         self.recovery_state = metadata.recovery_state;
-        // A change of the partition decides whatever was pending.
+        // A new partition epoch supersedes any pending change.
         if changed {
             self.pending = None;
         }
@@ -101,12 +101,13 @@ impl Leader {
         self.committed.len()
     }
 
-    /// Size of the committed ISR plus the replica being added; a pending shrink removes nobody yet.
+    /// Size of the committed ISR plus the replica being added. Ignores a pending shrink.
     pub(super) fn maximal_len(&self) -> usize {
-        self.committed.len() + usize::from(matches!(self.pending, Some(Pending::Expand(_))))
+        self.committed.len()
+            + usize::from(matches!(self.pending, Some(PendingIsrChange::Expand(_))))
     }
 
-    /// Returns whether the follower's log starts elsewhere than before.
+    /// Returns whether the follower's log start offset changed.
     pub(super) fn record_fetch(
         &mut self,
         fetch: &FollowerFetch,
@@ -114,7 +115,10 @@ impl Leader {
         brokers: &dyn Brokers,
         now_ms: i64,
     ) -> Result<bool, FollowerFetchError> {
-        debug_assert!(fetch.leader_end_offset <= end_offset, "read before the log grew");
+        debug_assert!(
+            fetch.leader_end_offset <= end_offset,
+            "the fetch saw an offset past the log end"
+        );
         let Some(follower) = self.followers.get_mut(&fetch.replica) else {
             return Err(if fetch.has_leader_epoch {
                 FollowerFetchError::UnknownReplicaWithEpoch
@@ -124,11 +128,11 @@ impl Leader {
         };
         let started_at = follower.log_start_offset();
         follower.fetched(fetch, now_ms)?;
-        follower.look_up(fetch.replica, brokers);
+        follower.refresh_eligibility(fetch.replica, brokers);
         Ok(follower.log_start_offset() != started_at)
     }
 
-    /// Whether a follower is in sync at this offset, and no change of the ISR is under way.
+    /// Whether a follower is in sync at this offset, and no change of the ISR is in progress.
     pub(super) fn is_settled(&self, (node, epoch): (NodeId, BrokerEpoch), offset: i64) -> bool {
         self.pending.is_none()
             && self.committed.contains(&node)
@@ -148,30 +152,30 @@ impl Leader {
         }
     }
 
-    /// Registrations changed: who may join the ISR has to be found out anew.
-    pub(super) fn look_up(&mut self, brokers: &dyn Brokers) {
+    /// Updates every follower's ISR eligibility after registrations changed.
+    pub(super) fn refresh_eligibility(&mut self, brokers: &dyn Brokers) {
         for (node, follower) in &mut self.followers {
-            follower.look_up(*node, brokers);
+            follower.refresh_eligibility(*node, brokers);
         }
     }
 
-    /// The largest offset that every replica which counts has reached.
+    /// The lowest log end offset in the maximal ISR.
     ///
-    /// A replica that is about to join counts already, so that the high watermark does not run away
-    /// from it. Apache Kafka counts each that was caught up within `replica.lag.time.max.ms`: there
-    /// appends wait for a follower that comes back until it has fetched all that it missed.
+    /// Includes replicas that are about to join, so that they can reach the high watermark. Apache
+    /// Kafka includes every replica that was caught up within `replica.lag.time.max.ms`, which
+    /// stalls appends while a restarted follower catches up.
     pub(super) fn reached_by_all(&self, end_offset: i64, now_ms: i64) -> i64 {
-        let heard_since_ms = now_ms - self.config.replica_silence_max_ms;
+        let silence_cutoff_ms = now_ms - self.config.replica_silence_max_ms;
         let mut reached = end_offset;
         if is_seeded(Bug::HighWatermarkAlone) {
             return reached;
         }
         for (node, follower) in &self.followers {
-            let counts = self.is_maximal_member(*node)
-                || (follower.is_arriving()
+            let include = self.is_maximal_member(*node)
+                || (follower.is_nearly_caught_up()
                     && follower.is_eligible()
-                    && !follower.is_silent(end_offset, heard_since_ms));
-            if counts {
+                    && !follower.is_silent(end_offset, silence_cutoff_ms));
+            if include {
                 reached = reached.min(follower.end_offset());
             }
         }
@@ -202,7 +206,7 @@ impl Leader {
         if !in_sync || !follower.is_eligible() {
             return None;
         }
-        self.pending = Some(Pending::Expand(node));
+        self.pending = Some(PendingIsrChange::Expand(node));
         self.request(epochs, brokers)
     }
 
@@ -219,7 +223,8 @@ impl Leader {
         let lag_max_ms = self.config.replica_lag_time_max_ms;
         let mut behind =
             self.members(|follower| !follower.is_caught_up(end_offset, shrink.now_ms, lag_max_ms));
-        let silent = self.members(|follower| follower.is_silent(end_offset, shrink.heard_since_ms));
+        let silent =
+            self.members(|follower| follower.is_silent(end_offset, shrink.silence_cutoff_ms));
         let left = self.committed.len() - behind.union(&silent).count();
         if left >= shrink.keep {
             behind.extend(silent);
@@ -227,19 +232,20 @@ impl Leader {
         if behind.is_empty() {
             return None;
         }
-        self.pending = Some(Pending::Shrink(behind));
+        self.pending = Some(PendingIsrChange::Shrink(behind));
         self.request(epochs, brokers)
     }
 
-    /// Takes an answer; returns the partition epoch to go on with and what to send again.
+    /// Handles an AlterPartition response. Returns the new partition epoch and any request to
+    /// resend.
     pub(super) fn answered(
         &mut self,
-        answer: AlterPartitionAnswer,
+        response: AlterPartitionAnswer,
         epochs: Epochs,
         brokers: &dyn Brokers,
     ) -> (PartitionEpoch, Option<AlterPartition>) {
         let (leader_epoch, partition_epoch) = epochs;
-        match answer {
+        match response {
             AlterPartitionAnswer::Committed(altered)
                 if altered.leader_epoch == leader_epoch
                     && altered.partition_epoch >= partition_epoch =>
@@ -268,14 +274,14 @@ impl Leader {
         lags.max().unwrap_or(0).max(0)
     }
 
-    /// The first offset that every follower which `counts` still has, by its last report; `None`
-    /// when one has not reported yet.
+    /// The lowest log start offset of the leader and the followers selected by `include`; `None` if
+    /// any of them has not reported yet.
     pub(super) fn low_watermark(
         &self,
         log_start: i64,
-        counts: impl Fn(NodeId) -> bool,
+        include: impl Fn(NodeId) -> bool,
     ) -> Option<i64> {
-        let counted = self.followers.iter().filter(|(node, _)| counts(**node));
+        let counted = self.followers.iter().filter(|(node, _)| include(**node));
         counted
             .map(|(_, follower)| follower.log_start_offset())
             .try_fold(log_start, |low, start| Some(low.min(start?)))
@@ -301,35 +307,38 @@ impl Leader {
             .map(|(node, follower)| (*node, (follower.end_offset(), follower.last_caught_up_ms())))
     }
 
-    fn members(&self, which: impl Fn(&Follower) -> bool) -> BTreeSet<NodeId> {
+    fn members(&self, predicate: impl Fn(&Follower) -> bool) -> BTreeSet<NodeId> {
         let members = self.followers.iter().filter(|(node, _)| self.committed.contains(node));
-        members.filter(|(_, follower)| which(follower)).map(|(node, _)| *node).collect()
+        members.filter(|(_, follower)| predicate(follower)).map(|(node, _)| *node).collect()
     }
 
     fn is_maximal_member(&self, node: NodeId) -> bool {
         if is_seeded(Bug::ForgetPendingShrink)
-            && let Some(Pending::Shrink(leaving)) = &self.pending
+            && let Some(PendingIsrChange::Shrink(leaving)) = &self.pending
             && leaving.contains(&node)
         {
             return false;
         }
         self.committed.contains(&node)
-            || matches!(self.pending, Some(Pending::Expand(adding)) if adding == node)
+            || matches!(self.pending, Some(PendingIsrChange::Expand(adding)) if adding == node)
     }
 
     fn request(&self, epochs: Epochs, brokers: &dyn Brokers) -> Option<AlterPartition> {
-        let mut wanted = self.committed.clone();
+        let mut proposed = self.committed.clone();
         match self.pending.as_ref()? {
-            Pending::Expand(node) => {
-                wanted.insert(*node);
+            PendingIsrChange::Expand(node) => {
+                proposed.insert(*node);
             }
-            Pending::Shrink(behind) => wanted.retain(|node| !behind.contains(node)),
+            PendingIsrChange::Shrink(behind) => proposed.retain(|node| !behind.contains(node)),
         }
         let (leader_epoch, partition_epoch) = epochs;
         Some(AlterPartition {
             leader_epoch,
             partition_epoch,
-            new_isr: wanted.into_iter().map(|node| (node, self.epoch_of(node, brokers))).collect(),
+            new_isr: proposed
+                .into_iter()
+                .map(|node| (node, self.epoch_of(node, brokers)))
+                .collect(),
             recovery_state: RecoveryState::Recovered,
         })
     }

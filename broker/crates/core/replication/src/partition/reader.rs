@@ -1,16 +1,14 @@
-//! Which replica a consumer reads from (KIP-392, `RackAwareReplicaSelector`), and what followers
-//! have.
+//! Read replica selection (KIP-392, `RackAwareReplicaSelector`), low watermark and follower lag.
 
 use super::Partition;
 use super::leader::Leader;
 use crate::ids::NodeId;
 
 impl Partition {
-    /// The replica that a consumer in `rack` should fetch from instead of this leader: an in-sync
-    /// one of the same rack that has `offset`, the most caught-up of several. `None` when that is
-    /// the leader itself or nobody.
+    /// The most caught-up in-sync follower in `rack` that has `offset`. `None` if the leader is in
+    /// that rack or no follower qualifies.
     ///
-    /// `rack_of` returns the rack of a broker that the consumer can reach, `None` for any other.
+    /// `rack_of` returns `None` for brokers that the consumer cannot reach.
     pub fn preferred_read_replica<'a>(
         &self,
         offset: i64,
@@ -26,13 +24,13 @@ impl Partition {
         near.max_by_key(|(node, caught_up)| (*caught_up, *node)).map(|(node, _)| node)
     }
 
-    /// The first offset that this leader and every follower which `counts` still has: what
-    /// DeleteRecords has to wait for. `None` while it is not known, or when this does not lead.
-    pub fn low_watermark(&self, log_start: i64, counts: impl Fn(NodeId) -> bool) -> Option<i64> {
-        self.leading.as_ref()?.low_watermark(log_start, counts)
+    /// The lowest log start offset of the leader and the followers selected by `include`.
+    /// DeleteRecords waits for it. `None` if unknown or on a follower.
+    pub fn low_watermark(&self, log_start: i64, include: impl Fn(NodeId) -> bool) -> Option<i64> {
+        self.leading.as_ref()?.low_watermark(log_start, include)
     }
 
-    /// How many records the slowest in-sync follower is behind; 0 when this does not lead.
+    /// Lag of the slowest in-sync follower, in records; 0 on a follower.
     #[must_use]
     pub fn max_lag(&self) -> i64 {
         self.leading.as_ref().map_or(0, |leading: &Leader| leading.max_lag(self.end_offset()))

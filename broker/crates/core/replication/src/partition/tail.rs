@@ -4,17 +4,17 @@ use std::collections::VecDeque;
 
 use super::LogBounds;
 
-/// Appends above the high watermark that are tracked separately. While replicas are missing there
-/// may be millions: the last one then stands for all that follow.
-const APART_MAX: usize = 1_024;
+/// Maximum number of individually tracked appends above the high watermark. Millions can accumulate
+/// while replicas are down, so further appends merge into the last entry.
+const TRACKED_APPENDS_MAX: usize = 1_024;
 
-/// Bytes that became readable since the log was opened. Counters only grow while the epoch lasts,
-/// so that a waiting fetch can compute how much was added since it looked.
+/// Bytes that became readable since the log was opened. Monotonic within an epoch, so a delayed
+/// fetch can compute the growth since its read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// Bytes appended: what a follower may read.
+    /// Bytes appended, readable by followers.
     pub log_end_bytes: u64,
-    /// Bytes below the high watermark: what a consumer may read.
+    /// Bytes below the high watermark, readable by consumers.
     pub high_watermark_bytes: u64,
 }
 
@@ -32,8 +32,8 @@ pub(super) struct Tail {
 struct Append {
     end_offset: i64,
     log_end_bytes: u64,
-    /// It stands for several.
-    is_several: bool,
+    /// The entry covers several appends.
+    is_merged: bool,
 }
 
 impl Tail {
@@ -61,15 +61,15 @@ impl Tail {
     }
 
     pub(super) fn append(&mut self, end_offset: i64, bytes: u64) {
-        assert!(end_offset >= self.end_offset, "a log only grows at its end");
+        assert!(end_offset >= self.end_offset, "the log end offset must not decrease");
         self.end_offset = end_offset;
         self.progress.log_end_bytes += bytes;
-        let is_several = self.unreplicated.len() >= APART_MAX;
-        if is_several {
+        let is_merged = self.unreplicated.len() >= TRACKED_APPENDS_MAX;
+        if is_merged {
             self.unreplicated.pop_back();
         }
         let log_end_bytes = self.progress.log_end_bytes;
-        self.unreplicated.push_back(Append { end_offset, log_end_bytes, is_several });
+        self.unreplicated.push_back(Append { end_offset, log_end_bytes, is_merged });
     }
 
     pub(super) fn raise(&mut self, offset: i64) -> bool {
@@ -85,9 +85,9 @@ impl Tail {
             self.unreplicated.pop_front();
         }
         if let Some(append) =
-            self.unreplicated.front().filter(|it| it.is_several && counted < offset)
+            self.unreplicated.front().filter(|it| it.is_merged && counted < offset)
         {
-            // Whoever waits is woken for its part.
+            // Credit a proportional share so that delayed fetches wake up.
             let (part, whole) = (offset.abs_diff(counted), append.end_offset.abs_diff(counted));
             let left = append.log_end_bytes.saturating_sub(*bytes);
             let share = u128::from(left) * u128::from(part) / u128::from(whole);
@@ -104,8 +104,8 @@ impl Tail {
         let tracked = self.unreplicated.back().map_or(self.high_watermark, |last| last.end_offset);
         if tracked < self.end_offset {
             let (end_offset, log_end_bytes) = (self.end_offset, self.progress.log_end_bytes);
-            let is_several = true;
-            self.unreplicated.push_back(Append { end_offset, log_end_bytes, is_several });
+            let is_merged = true;
+            self.unreplicated.push_back(Append { end_offset, log_end_bytes, is_merged });
         }
     }
 
@@ -129,7 +129,7 @@ mod tests {
         for end_offset in 1..=1_000_000 {
             tail.append(end_offset, 10);
         }
-        assert!(tail.unreplicated.len() <= APART_MAX);
+        assert!(tail.unreplicated.len() <= TRACKED_APPENDS_MAX);
         assert!(tail.raise(100));
         assert_eq!(tail.progress().high_watermark_bytes, 1_000, "the first are tracked separately");
         for end_offset in [2_000, 2_001, 500_000] {
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_after_a_cut_becomes_readable() {
+    fn bytes_left_after_truncation_become_readable() {
         let mut tail = tail();
         tail.append(10, 100);
         tail.append(20, 100);

@@ -70,9 +70,9 @@ fn sent(leader: &Partition) -> AlterPartition {
     }
 }
 
-fn answer(leader: &mut Partition, answer: AlterPartitionAnswer, now_ms: i64) -> Effects {
+fn respond(leader: &mut Partition, response: AlterPartitionAnswer, now_ms: i64) -> Effects {
     let sent = sent(leader);
-    leader.alter_answered(&sent, answer, &brokers(&[1, 2, 3]), now_ms)
+    leader.alter_answered(&sent, response, &brokers(&[1, 2, 3]), now_ms)
 }
 
 fn committed(isr: &[i32], partition_epoch: i32) -> AlterPartitionAnswer {
@@ -85,24 +85,24 @@ fn committed(isr: &[i32], partition_epoch: i32) -> AlterPartitionAnswer {
 }
 
 #[test]
-fn what_is_not_synced_does_not_count_where_syncs_are_asked_for() {
+fn high_watermark_waits_for_sync_when_required() {
     let mut alone = leader(&[1], 1);
     assert!(!alone.count_synced_only(true, 0));
     assert!(!alone.appended(10, 100, 0));
     assert_eq!((alone.end_offset(), alone.high_watermark()), (10, 0));
     assert!(alone.synced(7, 0));
     assert_eq!((alone.high_watermark(), alone.ack(alone.leader_epoch(), 10)), (7, Ack::Pending));
-    assert!(!alone.synced(5, 0), "an older sync takes nothing back");
+    assert!(!alone.synced(5, 0), "an older sync is ignored");
     assert!(alone.synced(99, 0), "no sync reaches beyond the log");
     assert_eq!((alone.high_watermark(), alone.ack(alone.leader_epoch(), 10)), (10, Ack::Done));
 
     assert!(!alone.appended(20, 100, 0));
-    assert!(alone.count_synced_only(false, 0), "the config was taken back");
+    assert!(alone.count_synced_only(false, 0), "the config was reverted");
     assert_eq!(alone.high_watermark(), 20);
 }
 
 #[test]
-fn a_cut_log_has_less_that_is_synced() {
+fn truncation_lowers_synced_offset() {
     let mut replica = partition(1, 10);
     replica.count_synced_only(true, 0);
     replica.truncated(4);
@@ -137,20 +137,20 @@ fn min_isr_is_never_more_than_the_replicas() {
 }
 
 #[test]
-fn replicas_that_are_being_added_count_once_they_are_there() {
+fn adding_replicas_count_towards_min_isr_once_added() {
     let mut leader = partition(2, 0);
     let grows =
         |isr, epoch| Metadata { adding: vec![NodeId(2), NodeId(3)], ..metadata(isr, epoch) };
     leader.apply_metadata(&grows(&[1], 1), 0);
     assert!(leader.check_min_isr().is_ok());
     assert!(leader.appended(10, 500, 1));
-    answer(&mut leader, committed(&[1, 2], 2), 2);
+    respond(&mut leader, committed(&[1, 2], 2), 2);
     assert!(leader.check_min_isr().is_ok());
-    answer(&mut leader, committed(&[1, 2, 3], 3), 3);
-    answer(&mut leader, committed(&[1], 4), 4);
-    assert!(leader.check_min_isr().is_err(), "also before metadata says that the move is over");
+    respond(&mut leader, committed(&[1, 2, 3], 3), 3);
+    respond(&mut leader, committed(&[1], 4), 4);
+    assert!(leader.check_min_isr().is_err(), "even before metadata confirms the reassignment");
     leader.apply_metadata(&grows(&[1], 2), 5);
-    assert!(leader.check_min_isr().is_err(), "old news");
+    assert!(leader.check_min_isr().is_err(), "stale metadata");
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn a_follower_that_caught_up_is_added_once() {
     let again = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 2).unwrap();
     assert_eq!(again.alter_partition, None);
     assert_eq!(leader.isr().len(), 2, "not committed yet");
-    answer(&mut leader, committed(&[1, 2, 3], 2), 3);
+    respond(&mut leader, committed(&[1, 2, 3], 2), 3);
     assert_eq!(leader.isr().len(), 3);
     assert_eq!(leader.partition_epoch(), PartitionEpoch(2));
 }
@@ -203,16 +203,16 @@ fn a_replica_being_added_holds_the_high_watermark_already() {
     let effects = leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
     assert!(effects.alter_partition.is_some());
     assert!(!leader.appended(10, 100, 2));
-    answer(&mut leader, AlterPartitionAnswer::AwaitMetadata, 3);
+    respond(&mut leader, AlterPartitionAnswer::AwaitMetadata, 3);
     assert_eq!(leader.high_watermark(), 0);
-    let effects = answer(&mut leader, AlterPartitionAnswer::Refused, 4);
-    assert!(!effects.high_watermark_advanced, "it is caught up and may ask again");
+    let effects = respond(&mut leader, AlterPartitionAnswer::Refused, 4);
+    assert!(!effects.high_watermark_advanced, "the follower is caught up and may still join");
     assert!(leader.brokers_changed(&Cluster(BTreeMap::new()), 5), "fenced");
     assert_eq!(leader.high_watermark(), 10);
 }
 
 #[test]
-fn who_may_not_join_the_isr() {
+fn ineligible_followers_do_not_join_isr() {
     let mut leader = leader(&[1], 1);
     leader.appended(10, 100, 1);
     let behind = leader.follower_fetched(&fetch(2, 9, 10), &brokers(&[1, 2]), 1).unwrap();
@@ -240,15 +240,15 @@ fn a_follower_below_the_start_of_the_epoch_cannot_join() {
 }
 
 #[test]
-fn fetches_of_strangers_and_the_past_change_nothing() {
+fn rejects_unknown_replica_and_stale_broker_epoch() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2]);
     leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
     let old = FollowerFetch { broker_epoch: BrokerEpoch(99), ..fetch(2, 0, 0) };
     let stale = leader.follower_fetched(&old, &brokers, 2);
     assert_eq!(stale, Err(FollowerFetchError::StaleBrokerEpoch));
-    let stranger = leader.follower_fetched(&fetch(9, 0, 0), &brokers, 2);
-    assert_eq!(stranger, Err(FollowerFetchError::UnknownReplicaWithEpoch));
+    let unknown = leader.follower_fetched(&fetch(9, 0, 0), &brokers, 2);
+    assert_eq!(unknown, Err(FollowerFetchError::UnknownReplicaWithEpoch));
     let bare = FollowerFetch { has_leader_epoch: false, ..fetch(9, 0, 0) };
     assert_eq!(
         leader.follower_fetched(&bare, &brokers, 2),
@@ -257,7 +257,7 @@ fn fetches_of_strangers_and_the_past_change_nothing() {
 }
 
 #[test]
-fn a_silent_follower_leaves_and_the_high_watermark_goes_on() {
+fn high_watermark_advances_after_silent_follower_leaves() {
     let mut leader = leader(&[1, 2, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
@@ -265,8 +265,8 @@ fn a_silent_follower_leaves_and_the_high_watermark_goes_on() {
     assert_eq!(leader.tick(&brokers, LAG, LAG).alter_partition, None);
     let effects = leader.tick(&brokers, LAG + 1, LAG);
     assert_eq!(isr_of(&effects.alter_partition.unwrap()), [1, 2]);
-    assert_eq!(leader.high_watermark(), 0, "a pending shrink removes nobody");
-    let effects = answer(&mut leader, committed(&[1, 2], 2), LAG + 2);
+    assert_eq!(leader.high_watermark(), 0, "a pending shrink has no effect");
+    let effects = respond(&mut leader, committed(&[1, 2], 2), LAG + 2);
     assert_eq!(effects.isr_change, Some(IsrChange::Shrunk));
     assert!(effects.high_watermark_advanced);
     assert_eq!(leader.high_watermark(), 10);
@@ -294,7 +294,7 @@ fn a_follower_that_reaches_each_previous_end_stays_in_sync() {
 }
 
 #[test]
-fn who_no_longer_leads_leaves_no_append_waiting() {
+fn losing_leadership_fails_pending_appends() {
     let mut former = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2, 3]);
     let epoch = former.leader_epoch();
@@ -325,17 +325,17 @@ fn shrunk_below_min_isr_an_append_is_not_acknowledged() {
 }
 
 #[test]
-fn answers_of_another_time_are_ignored_and_errors_tried_again() {
+fn ignores_stale_alter_responses_and_retries_errors() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2, 3]);
     let first = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 1).unwrap().alter_partition;
-    let again = answer(&mut leader, AlterPartitionAnswer::Retry, 2);
+    let again = respond(&mut leader, AlterPartitionAnswer::Retry, 2);
     assert_eq!(again.alter_partition, first);
-    answer(&mut leader, committed(&[1], 0), 3);
+    respond(&mut leader, committed(&[1], 0), 3);
     assert_eq!(leader.isr().len(), 2, "an older partition epoch");
-    let overtaken = sent(&leader);
+    let superseded = sent(&leader);
     leader.apply_metadata(&metadata(&[1, 2, 3], 4), 4);
-    leader.alter_answered(&overtaken, committed(&[1, 2], 5), &brokers, 5);
+    leader.alter_answered(&superseded, committed(&[1, 2], 5), &brokers, 5);
     assert_eq!(leader.isr().len(), 3);
 }
 
@@ -367,7 +367,7 @@ fn metadata_moves_the_role_forward_only() {
 }
 
 #[test]
-fn a_follower_that_truncates_takes_its_high_watermark_back() {
+fn truncation_lowers_high_watermark() {
     let mut replica = partition(1, 10);
     let mut moved = metadata(&[1, 2], 2);
     moved.leader = Some(NodeId(2));
@@ -428,11 +428,11 @@ fn a_follower_that_catches_up_under_load_is_not_outrun() {
 }
 
 #[test]
-fn nobody_waits_for_a_follower_that_comes_back_until_it_has_nearly_arrived() {
+fn appends_wait_for_restarted_follower_only_when_nearly_caught_up() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2]);
     leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
-    // It restarts, and is back long before `replica.lag.time.max.ms` has passed.
+    // The follower restarts well within `replica.lag.time.max.ms`.
     leader.apply_metadata(&metadata(&[1], 2), 2);
     leader.brokers_changed(&self::brokers(&[1]), 2);
     assert!(leader.appended(1_000, 100_000, 3));
@@ -469,15 +469,15 @@ fn a_stopped_follower_leaves_early() {
     leader.appended(10, 100, 10 * SILENCE);
     leader.follower_fetched(&fetch(2, 10, 10), &brokers, 10 * SILENCE).unwrap();
     let now = 10 * SILENCE + 1;
-    assert_eq!(leader.tick(&brokers, now, now - 1).alter_partition, None, "it may be our fault");
+    assert_eq!(leader.tick(&brokers, now, now - 1).alter_partition, None, "the leader was paused");
     let alter = leader.tick(&brokers, now, 0).alter_partition.unwrap();
     assert_eq!(isr_of(&alter), [1, 2]);
     let effects = leader.alter_answered(&alter, committed(&[1, 2], 2), &brokers, now);
-    assert!(effects.high_watermark_advanced, "nobody waits for it to join again");
+    assert!(effects.high_watermark_advanced, "appends do not wait for the removed follower");
 }
 
 #[test]
-fn stopped_followers_stay_where_leaving_would_cost_too_much() {
+fn early_removal_keeps_min_isr_and_half_of_replicas() {
     let mut below_min = leader(&[1, 2, 3], 3);
     below_min.appended(10, 100, 1);
     let brokers = brokers(&[1, 2, 3]);
@@ -529,7 +529,7 @@ mod properties {
         Append(i64),
         Fetch { replica: i32, behind: i64 },
         Tick,
-        Answer(bool),
+        Response(bool),
         Later(i64),
     }
 
@@ -538,7 +538,7 @@ mod properties {
             (1..5_i64).prop_map(Event::Append),
             (2..4_i32, 0..4_i64).prop_map(|(replica, behind)| Event::Fetch { replica, behind }),
             Just(Event::Tick),
-            any::<bool>().prop_map(Event::Answer),
+            any::<bool>().prop_map(Event::Response),
             (1..LAG).prop_map(Event::Later),
         ]
     }
@@ -569,16 +569,16 @@ mod properties {
                             .alter_partition;
                     }
                     Event::Tick => sent = leader.tick(&brokers, now, now).alter_partition,
-                    Event::Answer(accepted) => {
+                    Event::Response(accepted) => {
                         if let Some(alter) = in_flight.take() {
-                            let answer = if accepted {
+                            let response = if accepted {
                                 epoch += 1;
                                 committed(&isr_of(&alter), epoch)
                             } else {
                                 AlterPartitionAnswer::Refused
                             };
                             sent = leader
-                                .alter_answered(&alter, answer, &brokers, now)
+                                .alter_answered(&alter, response, &brokers, now)
                                 .alter_partition;
                         }
                     }
@@ -618,14 +618,14 @@ fn a_partition_is_idle_only_for_followers_that_are_in_sync_at_its_end() {
 }
 
 #[test]
-fn followers_of_an_idle_partition_are_judged_by_the_last_fetch_of_their_session() {
+fn idle_partition_uses_last_fetch_time_of_session() {
     let (mut leader, all) = (leader(&[1, 2, 3], 1), brokers(&[1, 2, 3]));
     let now_ms = 2 * LAG;
     for (node, at_ms) in [(2, now_ms - SILENCE / 2), (3, now_ms - 2 * SILENCE)] {
         leader.follower_fetched(&fetch(node, 0, 0), &all, 0).unwrap();
         leader.follower_fetched_idle((NodeId(node), BrokerEpoch(100)), at_ms);
     }
-    // An earlier process of that broker does not speak for it.
+    // A fetch with a stale broker epoch is ignored.
     leader.follower_fetched_idle((NodeId(3), BrokerEpoch(99)), now_ms);
     leader.appended(1, 100, now_ms);
     assert_eq!(isr_of(&leader.tick(&all, now_ms, 0).alter_partition.unwrap()), [1, 2]);

@@ -1,23 +1,20 @@
-//! How far a follower has to cut its log to agree with its leader (KIP-101, KIP-595,
-//! `AbstractFetcherThread.getOffsetTruncationState`).
+//! Follower log truncation (KIP-101, KIP-595, `AbstractFetcherThread.getOffsetTruncationState`).
 
 use crate::ids::LeaderEpoch;
 
-/// What a log knows of its leader epochs.
+/// A log's leader epoch history.
 pub trait LogEpochs {
-    /// The largest known epoch that is not above `epoch`, and the offset after its last record;
-    /// `None` if the log does not know.
+    /// The largest known epoch up to `epoch` and its end offset, if any.
     fn end_of(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, i64)>;
 
     /// The next offset to be written.
     fn end_offset(&self) -> i64;
 }
 
-/// The offset to cut at, when the leader answered that the follower's last epoch ends elsewhere:
-/// `leader` is the epoch that the leader knows and where it ends there.
+/// The truncation offset for the diverging epoch and end offset in `leader`.
 ///
-/// When the follower does not know that epoch it cuts only to where its next lower one ends; its
-/// next fetch then asks with that epoch.
+/// If the follower lacks that epoch, it truncates only to the end of its next lower epoch, which it
+/// sends in the next fetch.
 #[must_use]
 pub fn truncation(leader: (LeaderEpoch, i64), log: &dyn LogEpochs) -> i64 {
     let (leader_epoch, leader_end) = leader;
@@ -30,20 +27,19 @@ pub fn truncation(leader: (LeaderEpoch, i64), log: &dyn LogEpochs) -> i64 {
     .max(0)
 }
 
-/// What a follower does whose log ends outside of its leader's
-/// (`AbstractFetcherThread.fetchOffsetAndTruncate`).
+/// A follower's recovery from OFFSET_OUT_OF_RANGE (`AbstractFetcherThread.fetchOffsetAndTruncate`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fit {
-    /// Cut at this offset: an unclean election made a shorter log the leader's.
+    /// Truncate to this offset: an unclean election chose a leader with a shorter log.
     Cut(i64),
-    /// Drop everything and go on at this offset: retention overtook the follower.
+    /// Truncate fully and restart at this offset: retention overtook the follower.
     StartAt(i64),
-    /// Go on: the leader has the offset after all.
+    /// Continue: the offset is in range again.
     Stay,
 }
 
 impl Fit {
-    /// From the follower's log end and the bounds of the leader's log.
+    /// Compares the follower's log end with the leader's log bounds.
     #[must_use]
     pub fn new(own_end: i64, leader_start: i64, leader_end: i64) -> Self {
         if leader_end < own_end {

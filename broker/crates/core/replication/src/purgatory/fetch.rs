@@ -4,15 +4,15 @@ use super::WaitId;
 use super::waits::{Waiting, Waits};
 use crate::partition::Progress;
 
-/// A fetch request as it begins to wait. One that already has an error, a diverging epoch or a
-/// preferred replica to return must be answered and not wait.
+/// A delayed fetch. Fetches with an error, a diverging epoch or a preferred read replica must not
+/// be delayed.
 #[derive(Debug)]
 pub struct FetchWait<K, T> {
-    /// When it is answered with whatever there is.
+    /// Time at which the fetch completes regardless of `min_bytes`.
     pub deadline_ms: i64,
     /// Bytes that end the wait, summed over the partitions.
     pub min_bytes: u64,
-    /// What it waits for.
+    /// The watched partitions.
     pub partitions: Vec<WaitingFetch<K>>,
     /// Handed back on completion.
     pub token: T,
@@ -27,7 +27,7 @@ pub struct WaitingFetch<K> {
     pub bound: Bound,
     /// Bytes that the read found already.
     pub available: u64,
-    /// No more than this counts (the request's partition limit).
+    /// The request's per-partition limit, which caps `available`.
     pub max_bytes: u64,
     /// [`crate::Partition::progress`] when it was read.
     pub seen: Progress,
@@ -58,15 +58,15 @@ impl<K, T> Default for FetchPurgatory<K, T> {
 }
 
 impl<K: Clone + Ord, T> FetchPurgatory<K, T> {
-    /// Starts to wait.
+    /// Adds a delayed fetch.
     ///
-    /// The caller reports every partition's present progress with [`Self::progressed`] afterwards,
-    /// so that bytes which came between the read and this call are not missed.
+    /// The caller must then call [`Self::progressed`] for every partition, so that bytes appended
+    /// since the read are not missed.
     pub fn wait(&mut self, wait: FetchWait<K, T>) -> WaitId {
         self.waits.insert(wait)
     }
 
-    /// More of a partition can be read. Returns the requests that have enough bytes.
+    /// Records newly readable bytes. Returns the requests that now have enough.
     pub fn progressed(&mut self, partition: &K, progress: Progress) -> Vec<T> {
         tokens(self.waits.take_if(partition, |wait| {
             for waiting in &mut wait.partitions {
@@ -79,29 +79,29 @@ impl<K: Clone + Ord, T> FetchPurgatory<K, T> {
         }))
     }
 
-    /// A partition has changed in another way than by new bytes: leadership or epoch changed, the
-    /// log was truncated or deleted, an error. Returns all requests that wait for it.
+    /// Completes all requests for a partition after a leader or epoch change, truncation, deletion
+    /// or error.
     pub fn interrupted(&mut self, partition: &K) -> Vec<T> {
         tokens(self.waits.take_if(partition, |_| true))
     }
 
-    /// Finishes what has waited long enough.
+    /// Completes the expired requests.
     pub fn expire(&mut self, now_ms: i64) -> Vec<T> {
         tokens(self.waits.take_due(now_ms))
     }
 
-    /// Forgets a request whose client has gone.
+    /// Removes the request of a disconnected client.
     pub fn cancel(&mut self, id: WaitId) -> Option<T> {
         self.waits.remove(id).map(|wait| wait.token)
     }
 
-    /// When [`Self::expire`] has something to do.
+    /// The next time to call [`Self::expire`].
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         self.waits.next_deadline()
     }
 
-    /// How many requests wait.
+    /// Number of delayed requests.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.waits.len()
@@ -136,7 +136,7 @@ impl<K> WaitingFetch<K> {
             Bound::LogEnd | Bound::Both => (self.seen.log_end_bytes, progress.log_end_bytes),
             Bound::HighWatermark => (self.seen.high_watermark_bytes, progress.high_watermark_bytes),
         };
-        // Reports of two appends may overtake each other: an older one adds nothing.
+        // Progress reports may arrive out of order; ignore older ones.
         if after > before {
             self.available = self.available.saturating_add(after - before);
             self.seen = progress;

@@ -5,10 +5,10 @@ use super::waits::{Waiting, Waits};
 use crate::LeaderEpoch;
 use crate::partition::Ack;
 
-/// A produce request as it begins to wait.
+/// A delayed produce request.
 #[derive(Debug)]
 pub struct ProduceWait<K, T> {
-    /// When REQUEST_TIMED_OUT is the answer.
+    /// Time at which the request fails with REQUEST_TIMED_OUT.
     pub deadline_ms: i64,
     /// The partitions that are not acknowledged yet.
     pub partitions: Vec<WaitingProduce<K>>,
@@ -21,16 +21,16 @@ pub struct ProduceWait<K, T> {
 pub struct WaitingProduce<K> {
     /// The key of the partition whose high watermark the produce waits for.
     pub partition: K,
-    /// The epoch in which this broker led it at the append.
+    /// The leader epoch of the append.
     pub leader_epoch: LeaderEpoch,
     /// The high watermark that acknowledges the append (exclusive end of the batch).
     pub required_offset: i64,
 }
 
-/// How the wait of one partition ended.
+/// The result for one partition of a delayed produce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AckOutcome {
-    /// All in-sync replicas have it.
+    /// All in-sync replicas have the records.
     Acknowledged,
     /// NOT_ENOUGH_REPLICAS_AFTER_APPEND: the record is in the log of too few replicas.
     NotEnoughReplicas,
@@ -64,11 +64,10 @@ impl<K, T> Default for ProducePurgatory<K, T> {
 }
 
 impl<K: Clone + Ord, T> ProducePurgatory<K, T> {
-    /// Starts to wait.
+    /// Adds a delayed produce.
     ///
-    /// The caller reports every partition's present state with [`Self::changed`] afterwards, so
-    /// that an advance, or the loss of the leadership, between the append and this call is not
-    /// missed.
+    /// The caller must then call [`Self::changed`] for every partition, so that a high watermark or
+    /// leadership change since the append is not missed.
     pub fn wait(&mut self, wait: ProduceWait<K, T>) -> WaitId {
         self.waits.insert(Wait {
             deadline_ms: wait.deadline_ms,
@@ -97,23 +96,23 @@ impl<K: Clone + Ord, T> ProducePurgatory<K, T> {
         self.settle(partition, |_| Some(AckOutcome::LeadershipLost))
     }
 
-    /// Finishes what has waited long enough.
+    /// Completes the expired requests.
     pub fn expire(&mut self, now_ms: i64) -> Vec<Finished<K, T>> {
         self.waits.take_due(now_ms).into_iter().map(Wait::finish).collect()
     }
 
-    /// Forgets a request whose client has gone.
+    /// Removes the request of a disconnected client.
     pub fn cancel(&mut self, id: WaitId) -> Option<T> {
         self.waits.remove(id).map(|wait| wait.token)
     }
 
-    /// When [`Self::expire`] has something to do.
+    /// The next time to call [`Self::expire`].
     #[must_use]
     pub fn next_deadline(&self) -> Option<i64> {
         self.waits.next_deadline()
     }
 
-    /// How many requests wait.
+    /// Number of delayed requests.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.waits.len()

@@ -70,7 +70,7 @@ fn a_follower_with_readers_wakes_when_the_high_watermark_moves() {
 }
 
 #[test]
-fn a_consumer_does_not_wake_for_what_is_not_replicated() {
+fn consumer_does_not_wake_for_unreplicated_bytes() {
     let mut purgatory = FetchPurgatory::default();
     purgatory.wait(fetch(&["a"], 1, 500));
     let appended = Progress { log_end_bytes: 80, high_watermark_bytes: 0 };
@@ -130,7 +130,7 @@ fn a_produce_ends_when_every_partition_is_settled() {
 }
 
 #[test]
-fn a_leadership_that_was_lost_before_the_wait_began_ends_it() {
+fn detects_leadership_lost_before_wait() {
     let mut purgatory = ProducePurgatory::default();
     purgatory.leadership_lost(&"a");
     purgatory.wait(produce(&[("a", 10)]));
@@ -154,7 +154,7 @@ fn a_settled_partition_keeps_its_outcome() {
 }
 
 #[test]
-fn a_produce_that_waits_too_long_times_out_where_it_is_open() {
+fn produce_times_out_only_pending_partitions() {
     let mut purgatory = ProducePurgatory::default();
     purgatory.wait(produce(&[("a", 10), ("b", 20)]));
     purgatory.changed(&"a", at(10));

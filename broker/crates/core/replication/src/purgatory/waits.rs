@@ -1,16 +1,14 @@
-//! What both purgatories keep: who waits, for which partitions, and until when.
+//! Delayed requests indexed by partition and deadline, shared by both purgatories.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::WaitId;
 use crate::deadlines::Deadlines;
 
-/// A request that waits.
+/// A delayed request.
 pub(super) trait Waiting<K> {
-    /// When it is answered at the latest.
     fn deadline_ms(&self) -> i64;
 
-    /// What it waits for.
     fn partitions<'a>(&'a self) -> impl Iterator<Item = &'a K>
     where
         K: 'a;
@@ -54,26 +52,26 @@ impl<K: Clone + Ord, W: Waiting<K>> Waits<K, W> {
         Some(wait)
     }
 
-    /// Changes all that wait for a partition, oldest first, and takes out those that `ends` says
-    /// have waited enough. No allocation when nobody waits.
+    /// Calls `try_complete` on the partition's requests, oldest first, and removes those for which
+    /// it returns true. Does not allocate if there are none.
     pub(super) fn take_if(
         &mut self,
         partition: &K,
-        mut ends: impl FnMut(&mut W) -> bool,
+        mut try_complete: impl FnMut(&mut W) -> bool,
     ) -> Vec<W> {
-        let mut ended = Vec::new();
+        let mut completed = Vec::new();
         let first = (partition.clone(), WaitId(0));
         let last = (partition.clone(), WaitId(u64::MAX));
         let watching: Vec<WaitId> = self.watchers.range(first..=last).map(|(_, id)| *id).collect();
         for id in watching {
-            if self.waits.get_mut(&id).is_some_and(&mut ends) {
-                ended.extend(self.remove(id));
+            if self.waits.get_mut(&id).is_some_and(&mut try_complete) {
+                completed.extend(self.remove(id));
             }
         }
-        ended
+        completed
     }
 
-    /// Takes out what has waited until its deadline.
+    /// Removes and returns the expired requests.
     pub(super) fn take_due(&mut self, now_ms: i64) -> Vec<W> {
         let mut due = Vec::new();
         while let Some(id) = self.deadlines.pop_due(now_ms) {

@@ -40,10 +40,10 @@ impl<K: Clone + Ord, W: SessionWatch> Shard<K, W> {
         self.sessions.values().map(Session::idle_len).sum()
     }
 
-    /// Whether a session of `size` partitions may be added, after evicting another if need be:
-    /// the least recently used if idle for long, else the smallest that the newcomer may displace
-    /// and that is not larger than it.
-    pub(super) fn make_room(&mut self, follower: bool, size: usize, now_ms: i64) -> bool {
+    /// Returns whether a session of `size` partitions fits, evicting another if needed: the least
+    /// recently used if it is stale, otherwise the smallest evictable session that does not outrank
+    /// the new one.
+    pub(super) fn try_free_slot(&mut self, follower: bool, size: usize, now_ms: i64) -> bool {
         if self.sessions.len() < self.slots {
             return true;
         }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use super::{LinePlace, SessionRequest, SessionWatch};
 use crate::partition::UNKNOWN_OFFSET;
 
-/// A partition may become idle after so many answers without it. That costs about as much as these
-/// reads did, so a partition with rare records costs at most twice as much as it has to.
-const QUIET_ANSWERS: u8 = 3;
+/// Consecutive responses that must omit a partition before it may become idle. Going idle costs
+/// about as much as these reads, so a rarely written partition costs at most twice the optimum.
+const QUIET_RESPONSES: u8 = 3;
 
-/// A partition as a Fetch request names it.
+/// One partition of a Fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchPartition {
     /// `fetch_offset`.
@@ -23,13 +23,13 @@ pub struct FetchPartition {
     pub last_fetched_epoch: i32,
     /// `log_start_offset` of a follower, else -1.
     pub log_start_offset: i64,
-    /// `high_watermark` of a follower that wants to hear at once when it moves, else `i64::MAX`.
+    /// `high_watermark` of a follower that needs immediate updates, otherwise `i64::MAX`.
     pub high_watermark: i64,
     /// `cleaned_offset` of a follower, else -1.
     pub cleaned_offset: i64,
 }
 
-/// What was found out for a partition, as far as sessions care.
+/// The parts of a partition's read result that affect the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answered {
     /// The high watermark for the response.
@@ -54,41 +54,42 @@ pub(super) struct Session<K, W> {
     pub(super) created_ms: i64,
     pub(super) last_used_ms: i64,
     pub(super) watch: Arc<W>,
-    /// How often access rights had changed when all partitions were last read.
-    pub(super) rights: u64,
-    /// Partitions by place in line; one that had records goes to the end (fairness of KIP-227).
-    line: BTreeMap<LinePlace, Cached<K>>,
-    places: BTreeMap<K, LinePlace>,
+    /// The ACL version when all partitions were last read.
+    pub(super) acl_version: u64,
+    /// Partitions in read order. A partition that returned records moves to the end, for fairness
+    /// (KIP-227).
+    order: BTreeMap<LinePlace, CachedPartition<K>>,
+    positions: BTreeMap<K, LinePlace>,
     /// The partitions that are read: all but the idle ones.
     active: BTreeSet<LinePlace>,
-    next_place: u64,
+    next_position: u64,
 }
 
 #[derive(Debug)]
-struct Cached<K> {
+struct CachedPartition<K> {
     key: K,
     request: FetchPartition,
     sent_high_watermark: i64,
     sent_log_start_offset: i64,
     sent_removal_bound: i64,
-    /// Answers in a row that did not include it.
-    quiet_answers: u8,
-    /// Whether it was idle, so that it may know the watch. A report of a change does not prove
-    /// the opposite: it may be from an earlier time of being idle.
+    /// Consecutive responses that omitted the partition.
+    quiet_responses: u8,
+    /// Whether the partition was ever idle and so may hold the watch. A change report does not
+    /// clear this, because it may be from an earlier idle period.
     was_idle: bool,
 }
 
-/// What an answer does with a partition.
+/// Whether a response includes a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Noted {
+pub(super) enum Inclusion {
     Included,
-    LeftOut,
-    /// Left out so often that it may become idle.
+    Omitted,
+    /// Omitted often enough to become idle.
     Quiet(LinePlace),
 }
 
 impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
-    pub(super) fn new(follower: bool, uses_topic_ids: bool, rights: u64, now_ms: i64) -> Self {
+    pub(super) fn new(follower: bool, uses_topic_ids: bool, acl_version: u64, now_ms: i64) -> Self {
         Self {
             epoch: 1,
             follower,
@@ -96,17 +97,17 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
             created_ms: now_ms,
             last_used_ms: now_ms,
             watch: Arc::default(),
-            rights,
-            line: BTreeMap::new(),
-            places: BTreeMap::new(),
+            acl_version,
+            order: BTreeMap::new(),
+            positions: BTreeMap::new(),
             active: BTreeSet::new(),
-            next_place: 0,
+            next_position: 0,
         }
     }
 
-    pub(super) fn add(&mut self, key: &K, request: FetchPartition, answered: &Answered) {
+    pub(super) fn add(&mut self, key: &K, request: FetchPartition, result: &Answered) {
         self.put(key.clone(), request);
-        self.note_answer(key, answered);
+        self.record_result(key, result);
     }
 
     pub(super) fn update(&mut self, request: &SessionRequest<K>) {
@@ -115,13 +116,13 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         }
         let mut forgets_idle = false;
         for key in &request.forgotten {
-            if let Some(place) = self.places.remove(key) {
-                self.active.remove(&place);
-                forgets_idle |= self.line.remove(&place).is_some_and(|cached| cached.was_idle);
+            if let Some(position) = self.positions.remove(key) {
+                self.active.remove(&position);
+                forgets_idle |= self.order.remove(&position).is_some_and(|cached| cached.was_idle);
             }
         }
         if forgets_idle && self.follower {
-            // Further fetches must not count for that partition, which still knows the watch.
+            // The removed partition still holds the watch and must not see further fetches.
             self.watch = Arc::default();
             self.activate_all();
         }
@@ -129,17 +130,17 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
 
     /// The partitions that are read, in order.
     pub(super) fn plan(&self) -> Vec<(K, FetchPartition)> {
-        let active = self.active.iter().filter_map(|place| self.line.get(place));
+        let active = self.active.iter().filter_map(|position| self.order.get(position));
         active.map(|cached| (cached.key.clone(), cached.request)).collect()
     }
 
-    /// Makes the idle partitions active that have changed, and returns them.
+    /// Activates and returns the idle partitions that have changed.
     pub(super) fn activate_changed(&mut self) -> Vec<(K, FetchPartition)> {
         let mut activated = Vec::new();
-        for place in self.watch.take_changed() {
-            // The partition may have left its place since, or be active for another reason.
-            let Some(cached) = self.line.get(&place) else { continue };
-            if self.active.insert(place) {
+        for position in self.watch.take_changed() {
+            // The partition may have moved or already be active.
+            let Some(cached) = self.order.get(&position) else { continue };
+            if self.active.insert(position) {
                 activated.push((cached.key.clone(), cached.request));
             }
         }
@@ -147,92 +148,92 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     }
 
     pub(super) fn activate_all(&mut self) {
-        self.active = self.line.keys().copied().collect();
+        self.active = self.order.keys().copied().collect();
     }
 
-    pub(super) fn set_idle(&mut self, place: LinePlace) {
-        if let Some(cached) = self.line.get_mut(&place) {
+    pub(super) fn set_idle(&mut self, position: LinePlace) {
+        if let Some(cached) = self.order.get_mut(&position) {
             cached.was_idle = true;
-            self.active.remove(&place);
+            self.active.remove(&position);
         }
     }
 
-    pub(super) fn note_answer(&mut self, key: &K, answered: &Answered) -> Noted {
-        let Some(place) = self.places.get(key).copied() else { return Noted::LeftOut };
-        let Some(cached) = self.line.get_mut(&place) else { return Noted::LeftOut };
-        let news = cached.sent_high_watermark != answered.high_watermark
-            || cached.sent_log_start_offset != answered.log_start_offset
-            || cached.sent_removal_bound != answered.removal_bound;
-        cached.sent_removal_bound = answered.removal_bound;
-        cached.sent_log_start_offset = answered.log_start_offset;
-        // After an error the next good answer has to be sent even if nothing else is new.
-        cached.sent_high_watermark = if answered.has_error { -1 } else { answered.high_watermark };
-        if !(news || answered.has_records || answered.has_error || answered.redirects) {
-            cached.quiet_answers = cached.quiet_answers.saturating_add(1);
-            let is_quiet = cached.quiet_answers >= QUIET_ANSWERS;
-            return if is_quiet { Noted::Quiet(place) } else { Noted::LeftOut };
+    pub(super) fn record_result(&mut self, key: &K, result: &Answered) -> Inclusion {
+        let Some(position) = self.positions.get(key).copied() else { return Inclusion::Omitted };
+        let Some(cached) = self.order.get_mut(&position) else { return Inclusion::Omitted };
+        let changed = cached.sent_high_watermark != result.high_watermark
+            || cached.sent_log_start_offset != result.log_start_offset
+            || cached.sent_removal_bound != result.removal_bound;
+        cached.sent_removal_bound = result.removal_bound;
+        cached.sent_log_start_offset = result.log_start_offset;
+        // After an error, send the next successful result even if it is unchanged.
+        cached.sent_high_watermark = if result.has_error { -1 } else { result.high_watermark };
+        if !(changed || result.has_records || result.has_error || result.redirects) {
+            cached.quiet_responses = cached.quiet_responses.saturating_add(1);
+            let is_quiet = cached.quiet_responses >= QUIET_RESPONSES;
+            return if is_quiet { Inclusion::Quiet(position) } else { Inclusion::Omitted };
         }
-        cached.quiet_answers = 0;
-        if answered.has_records {
-            self.move_to_end(place);
+        cached.quiet_responses = 0;
+        if result.has_records {
+            self.move_to_end(position);
         }
-        Noted::Included
+        Inclusion::Included
     }
 
     pub(super) fn len(&self) -> usize {
-        self.line.len()
+        self.order.len()
     }
 
     pub(super) fn idle_len(&self) -> usize {
-        self.line.len() - self.active.len()
+        self.order.len() - self.active.len()
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.line.is_empty()
+        self.order.is_empty()
     }
 
     fn put(&mut self, key: K, request: FetchPartition) {
-        if let Some(place) = self.places.get(&key)
-            && let Some(cached) = self.line.get_mut(place)
+        if let Some(position) = self.positions.get(&key)
+            && let Some(cached) = self.order.get_mut(position)
         {
             if cached.request.current_leader_epoch != request.current_leader_epoch {
-                // A follower forgets the bound with each leader epoch.
+                // A follower resets the bound in each leader epoch.
                 cached.sent_removal_bound = UNKNOWN_OFFSET;
             }
             cached.request = request;
-            self.active.insert(*place);
+            self.active.insert(*position);
             return;
         }
-        let place = self.last_place();
-        self.places.insert(key.clone(), place);
+        let position = self.push_position();
+        self.positions.insert(key.clone(), position);
         let (sent_high_watermark, sent_log_start_offset) = (-1, -1);
-        let cached = Cached {
+        let cached = CachedPartition {
             key,
             request,
             sent_high_watermark,
             sent_log_start_offset,
             sent_removal_bound: UNKNOWN_OFFSET,
-            quiet_answers: 0,
+            quiet_responses: 0,
             was_idle: false,
         };
-        self.line.insert(place, cached);
+        self.order.insert(position, cached);
     }
 
-    fn move_to_end(&mut self, place: LinePlace) {
-        let Some(cached) = self.line.remove(&place) else { return };
-        self.active.remove(&place);
-        let last = self.last_place();
-        if let Some(known) = self.places.get_mut(&cached.key) {
+    fn move_to_end(&mut self, position: LinePlace) {
+        let Some(cached) = self.order.remove(&position) else { return };
+        self.active.remove(&position);
+        let last = self.push_position();
+        if let Some(known) = self.positions.get_mut(&cached.key) {
             *known = last;
         }
-        self.line.insert(last, cached);
+        self.order.insert(last, cached);
     }
 
-    /// A new place at the end of the line, for an active partition.
-    fn last_place(&mut self) -> LinePlace {
-        let place = LinePlace(self.next_place);
-        self.next_place += 1;
-        self.active.insert(place);
-        place
+    /// Allocates an active position at the end of the read order.
+    fn push_position(&mut self) -> LinePlace {
+        let position = LinePlace(self.next_position);
+        self.next_position += 1;
+        self.active.insert(position);
+        position
     }
 }

@@ -49,27 +49,27 @@ fn quiet() -> Answered {
     }
 }
 
-/// Opens a session over `keys` and returns its id (0 when refused).
+/// Opens a session over `keys` and returns its id (0 if rejected).
 fn open(cache: &mut Cache, keys: &[u32], follower: bool, now_ms: i64) -> SessionId {
     let request = SessionRequest { follower, ..request(SessionId(0), 0, keys) };
     let plan = cache.plan(request, now_ms).unwrap();
-    let answers = vec![quiet(); keys.len()];
-    cache.answer(&plan, &answers, now_ms).unwrap().session_id
+    let results = vec![quiet(); keys.len()];
+    cache.answer(&plan, &results, now_ms).unwrap().session_id
 }
 
 fn next(
     cache: &mut Cache,
     id: SessionId,
     epoch: i32,
-    answers: &[Answered],
+    results: &[Answered],
 ) -> (Vec<u32>, Vec<bool>) {
     let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
     let keys = plan.partitions.iter().map(|(key, _)| *key).collect();
-    (keys, cache.answer(&plan, answers, 0).unwrap().included)
+    (keys, cache.answer(&plan, results, 0).unwrap().included)
 }
 
 #[test]
-fn an_incremental_answer_has_only_news() {
+fn incremental_response_has_only_changes() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2, 3], false, 0);
     assert_ne!(id, SessionId(0));
@@ -84,7 +84,7 @@ fn an_incremental_answer_has_only_news() {
 }
 
 #[test]
-fn after_an_error_the_next_good_answer_is_sent() {
+fn includes_partition_after_error_clears() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let error = Answered { has_error: true, ..quiet() };
@@ -94,7 +94,7 @@ fn after_an_error_the_next_good_answer_is_sent() {
 }
 
 #[test]
-fn a_partition_with_records_goes_to_the_end_of_the_line() {
+fn partition_with_records_is_read_last() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2, 3], false, 0);
     let records = Answered { has_records: true, ..quiet() };
@@ -126,7 +126,7 @@ fn a_session_without_partitions_is_closed() {
 }
 
 #[test]
-fn wrong_sessions_are_refused() {
+fn rejects_invalid_sessions() {
     let mut cache = Cache::new(1000, 0);
     assert_eq!(cache.plan(request(SessionId(9), 1, &[]), 0).unwrap_err(), SessionError::NotFound);
     let id = open(&mut cache, &[1], false, 0);
@@ -164,7 +164,7 @@ fn a_full_cache_keeps_young_sessions_and_drops_idle_ones() {
 }
 
 #[test]
-fn a_busy_old_session_gives_way_to_one_not_smaller() {
+fn busy_old_session_is_evicted_by_equal_or_larger() {
     let mut cache = Cache::new(1, 0);
     let id = open(&mut cache, &[1, 2], false, 0);
     cache.plan(request(id, 1, &[]), 3 * MINUTES).unwrap();
@@ -256,18 +256,18 @@ fn the_last_fetch_of_a_session_that_grew_too_large_reads_the_idle_partitions() {
 }
 
 #[test]
-fn a_partition_that_a_follower_has_forgotten_hears_of_no_further_fetch() {
+fn forgetting_idle_partition_replaces_follower_watch() {
     let mut cache = Cache::new(1000, 0);
     let (id, _) = idle_session(&mut cache, true);
-    // That a request names it does not end its watch.
+    // Listing a partition in a request does not end its watch.
     let known = cache.plan(request(id, 4, &[1]), 0).unwrap().watch.unwrap();
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 5, &[]) }, 0).unwrap();
-    assert_eq!(keys(&plan), [2, 3], "they know only the old watch");
+    assert_eq!(keys(&plan), [2, 3], "they hold only the old watch");
     assert!(!Arc::ptr_eq(&known, &plan.watch.unwrap()));
 }
 
 #[test]
-fn a_late_report_does_not_hide_that_a_forgotten_partition_knows_the_watch() {
+fn late_change_report_does_not_prevent_watch_replacement() {
     let mut cache = Cache::new(1000, 0);
     let (id, places) = idle_session(&mut cache, true);
     let named = cache.plan(request(id, 4, &[1]), 0).unwrap();
