@@ -1,4 +1,4 @@
-//! Whole batches: one that was read, a run of them, and one that is about to be appended.
+//! Parsed batches, batch iteration and batches ready to append.
 
 use bytes::{Bytes, BytesMut};
 
@@ -19,11 +19,11 @@ pub struct RecordBatch {
 }
 
 impl RecordBatch {
-    /// The batch at the start of `bytes`; what follows it is ignored. The checksum and the
-    /// records are not looked at.
+    /// Parses the batch at the start of `bytes`, without checking its CRC or records.
     ///
     /// # Errors
-    /// As [`BatchHeader::parse`]; `Truncated` if the batch is longer than `bytes`.
+    ///
+    /// Fails like [`BatchHeader::parse`], or with `Truncated` if the batch is incomplete.
     pub fn parse(bytes: &Bytes) -> Result<Self, BatchError> {
         let header = BatchHeader::parse(bytes)?;
         if bytes.len() < header.size() {
@@ -38,7 +38,7 @@ impl RecordBatch {
         &self.bytes
     }
 
-    /// The records as stored, compressed if the header says so.
+    /// The records as stored, possibly compressed.
     #[must_use]
     pub fn payload(&self) -> Bytes {
         self.bytes.slice(HEADER_LEN..)
@@ -47,7 +47,8 @@ impl RecordBatch {
     /// Checks the CRC.
     ///
     /// # Errors
-    /// `Crc`.
+    ///
+    /// Fails with `Crc`.
     pub fn verify(&self) -> Result<(), BatchError> {
         let computed = crc32c(&self.bytes[CRC_COVERED_FROM..]);
         if computed == self.header.crc {
@@ -61,7 +62,8 @@ impl RecordBatch {
     /// Iterate over them with [`RecordBatch::records`].
     ///
     /// # Errors
-    /// `UnknownCodec`, `Decompression` or `TooLarge`.
+    ///
+    /// Fails with `UnknownCodec`, `Decompression` or `TooLarge`.
     pub fn decompress(&self, limit: usize) -> Result<Bytes, BatchError> {
         decompress(self.header.codec()?, &self.payload(), limit)
     }
@@ -73,8 +75,8 @@ impl RecordBatch {
     }
 }
 
-/// Iterates over batches that lie back to back. A batch cut off at the end (fetch responses have
-/// them) ends the iteration without an error.
+/// Iterates over consecutive batches. A partial trailing batch, as in fetch responses, ends the
+/// iteration without an error.
 #[derive(Clone, Debug)]
 pub struct Batches {
     rest: Bytes,
@@ -87,7 +89,7 @@ impl Batches {
         Self { rest: bytes }
     }
 
-    /// Bytes not iterated over yet; after the end, those of the batch that is cut off.
+    /// The unconsumed bytes. After iteration, the partial trailing batch.
     #[must_use]
     pub fn rest(&self) -> &Bytes {
         &self.rest
@@ -112,9 +114,8 @@ impl Iterator for Batches {
     }
 }
 
-/// A batch ready to append. The header is separate from the records, so that what the leader sets
-/// can be patched while the records stay a slice of the frame they came in: write both parts with
-/// one vectored write.
+/// A batch ready to append. The header is stored separately so that the leader can patch it while
+/// the records remain a slice of the request frame. Write both with one vectored write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncodedBatch {
     header: [u8; HEADER_LEN],
@@ -143,7 +144,7 @@ impl EncodedBatch {
     #[must_use]
     pub fn header(&self) -> BatchHeader {
         #[expect(clippy::expect_used, reason = "every constructor encodes a BatchHeader")]
-        BatchHeader::parse(&self.header).expect("header was encoded by us")
+        BatchHeader::parse(&self.header).expect("the header was encoded from a BatchHeader")
     }
 
     /// Size in bytes, header included.
@@ -168,7 +169,7 @@ impl EncodedBatch {
         put(&mut self.header, AT_LEADER_EPOCH, epoch.to_be_bytes());
     }
 
-    /// The batch in one piece: copies it.
+    /// Copies the batch into one buffer.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let mut out = BytesMut::with_capacity(self.size());

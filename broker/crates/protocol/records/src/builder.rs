@@ -36,7 +36,7 @@ impl From<&BatchHeader> for ProducerFields {
     }
 }
 
-/// What a new batch's header says.
+/// Header fields of a new batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchOptions {
     /// Offset of the first record; appending to a log sets it again.
@@ -47,7 +47,7 @@ pub struct BatchOptions {
     pub codec: Codec,
     /// Compression levels.
     pub levels: Levels,
-    /// Whose clock the timestamps are.
+    /// The timestamp type.
     pub timestamp_type: TimestampType,
     /// The id, epoch and first sequence of the producer; all -1 if it is not idempotent.
     pub producer: ProducerFields,
@@ -102,8 +102,7 @@ impl BatchBuilder {
         self.append_with_headers(timestamp_ms, key, value, &[]);
     }
 
-    /// Leaves offsets out, so that the next record has this one, counted from the first. There is
-    /// no way back.
+    /// Skips ahead so that the next record has `offset_delta`. Never moves backwards.
     pub fn skip_to(&mut self, offset_delta: i32) {
         self.last_offset_delta = self.last_offset_delta.max(offset_delta.saturating_sub(1));
     }

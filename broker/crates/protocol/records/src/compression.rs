@@ -1,4 +1,4 @@
-//! The codecs of a record batch (`CompressionType`), bounded in what they expand to.
+//! Record batch codecs (`CompressionType`), with bounded decompression.
 
 mod xerial;
 
@@ -18,7 +18,7 @@ const LZ4_FAST: i32 = 9;
 /// How the records of a batch are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Codec {
-    /// Not at all.
+    /// No compression.
     #[default]
     None,
     /// RFC 1952.
@@ -36,8 +36,8 @@ pub enum Codec {
 pub struct Levels {
     /// `compression.gzip.level`: 1 to 9, -1 the library's default.
     pub gzip: i32,
-    /// `compression.lz4.level`: 1 to 17. The default asks for the fast compressor, any other level
-    /// for the one that compresses more (`Lz4BlockOutputStream`).
+    /// `compression.lz4.level`: 1 to 17. The default selects the fast compressor, any other level
+    /// the high compressor (`Lz4BlockOutputStream`).
     pub lz4: i32,
     /// `compression.zstd.level`: -131072 to 22.
     pub zstd: i32,
@@ -53,7 +53,8 @@ impl Codec {
     /// The codec in the low bits of a batch's attributes.
     ///
     /// # Errors
-    /// `UnknownCodec` for 5 to 7.
+    ///
+    /// Fails with `UnknownCodec` for 5 to 7.
     pub fn from_attributes(attributes: i16) -> Result<Self, BatchError> {
         match attributes & CODEC_MASK {
             0 => Ok(Self::None),
@@ -77,7 +78,7 @@ impl Codec {
         }
     }
 
-    /// The codec that a value of `compression.type` names; `producer` names none.
+    /// Parses a `compression.type` value; `None` for `producer` or an unknown name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
@@ -94,7 +95,8 @@ impl Codec {
 /// Decompresses `payload`; without compression it is returned as it is, uncopied.
 ///
 /// # Errors
-/// `Decompression`, or `TooLarge` if the result would exceed `limit` bytes.
+///
+/// Fails with `Decompression`, or `TooLarge` if the result would exceed `limit` bytes.
 pub fn decompress(codec: Codec, payload: &Bytes, limit: usize) -> Result<Bytes, BatchError> {
     if codec == Codec::None {
         return Ok(payload.clone());
@@ -110,7 +112,8 @@ pub fn decompress(codec: Codec, payload: &Bytes, limit: usize) -> Result<Bytes, 
 /// A reader of the decompressed bytes.
 ///
 /// # Errors
-/// `Decompression` if the payload's first bytes already cannot be right.
+///
+/// Fails with `Decompression` if the decoder cannot be initialized.
 pub fn decompressor(codec: Codec, payload: &[u8]) -> Result<Box<dyn Read + '_>, BatchError> {
     Ok(match codec {
         Codec::None => Box::new(payload),
@@ -124,10 +127,11 @@ pub fn decompressor(codec: Codec, payload: &[u8]) -> Result<Box<dyn Read + '_>, 
     })
 }
 
-/// Compresses whatever `fill` writes and appends it to `out`.
+/// Compresses the output of `fill` and appends it to `out`.
 ///
 /// # Errors
-/// Whatever `fill` returns; `Decompression` stands for a failure of the encoder.
+///
+/// Returns the error of `fill`, or `Decompression` if the encoder fails.
 pub fn compress_into<F>(
     codec: Codec,
     levels: Levels,
@@ -174,7 +178,7 @@ fn gzip_level(level: i32) -> GzipLevel {
     u32::try_from(level).map_or_else(|_| GzipLevel::default(), |level| GzipLevel::new(level.min(9)))
 }
 
-/// In the library's counting the high compressor begins at 3.
+/// The library's high compression levels start at 3.
 fn lz4_level(level: i32) -> u32 {
     if level == LZ4_FAST { 0 } else { level.unsigned_abs().max(3) }
 }

@@ -1,4 +1,4 @@
-//! Control records: what their keys and values hold (`ControlRecordType`, `EndTransactionMarker`).
+//! Keys and values of control records (`ControlRecordType`, `EndTransactionMarker`).
 
 /// Version that control record keys and end-transaction markers are written with.
 const VERSION: i16 = 0;
@@ -39,7 +39,7 @@ impl ControlType {
         [version[0], version[1], code[0], code[1]]
     }
 
-    /// Parses a key. Newer key versions begin alike; an unknown type is `None` and to be ignored.
+    /// Parses a key of any version. Returns `None` for unknown types, which callers should ignore.
     #[must_use]
     pub fn from_key(key: &[u8]) -> Option<Self> {
         let (_, rest) = key.split_first_chunk::<2>()?;

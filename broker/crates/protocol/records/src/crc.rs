@@ -8,10 +8,10 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
     crc_fast::checksum(Crc32Iscsi, bytes) as u32
 }
 
-/// A checksum in the making, over pieces that lie apart.
+/// An incremental checksum over non-contiguous buffers.
 ///
-/// To combine two checksums that are known already takes microseconds, more than a pass over a
-/// batch of 16 KiB: there is no such function.
+/// There is no combine function: combining two checksums takes microseconds, longer than hashing a
+/// 16 KiB batch.
 #[derive(Clone, Copy, Debug)]
 pub struct Crc32c {
     digest: crc_fast::Digest,
@@ -48,8 +48,8 @@ mod tests {
     #[test]
     fn pieces_equal_the_whole() {
         let bytes: Vec<u8> = (0..=255).cycle().take(1000).collect();
-        for cut in [0, 1, 40, 999, 1000] {
-            let (a, b) = bytes.split_at(cut);
+        for split in [0, 1, 40, 999, 1000] {
+            let (a, b) = bytes.split_at(split);
             let mut crc = Crc32c::default();
             crc.update(a);
             crc.update(b);

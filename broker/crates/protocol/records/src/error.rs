@@ -1,6 +1,6 @@
-//! What is wrong with a record batch.
+//! Record batch errors.
 
-/// Why bytes are not a valid record batch: whoever wrote them is at fault.
+/// The reason that a record batch is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BatchError {
@@ -14,7 +14,7 @@ pub enum BatchError {
     #[error("a varint is too long")]
     BadVarint,
     /// The checksum does not match.
-    #[error("checksum is {computed:#010x}, the header says {stored:#010x}")]
+    #[error("checksum is {computed:#010x}, expected {stored:#010x}")]
     Crc {
         /// Computed over the bytes.
         computed: u32,
@@ -24,7 +24,7 @@ pub enum BatchError {
     /// The compressed records cannot be decompressed.
     #[error("records cannot be decompressed")]
     Decompression,
-    /// A record contradicts itself or the header.
+    /// A record is inconsistent internally or with the header.
     #[error("malformed record: {0}")]
     MalformedRecord(&'static str),
     /// Decompressed records exceed the caller's limit.
@@ -33,7 +33,7 @@ pub enum BatchError {
     /// The bytes end before the batch does.
     #[error("batch is truncated")]
     Truncated,
-    /// The codec bits name no codec.
+    /// The codec id is unknown.
     #[error("compression codec {0} is unknown")]
     UnknownCodec(i16),
 }

@@ -1,5 +1,5 @@
-//! Takes records out of a stored batch, as compaction does (`MemoryRecords.filterTo`). Base offset,
-//! last offset and the producer's fields never change: whoever reads on goes on where it was.
+//! Removes records from a batch for compaction (`MemoryRecords.filterTo`). The base offset, last
+//! offset and producer fields are preserved, so reader positions stay valid.
 
 use bytes::Bytes;
 
@@ -10,14 +10,14 @@ use crate::header::{
 };
 use crate::record::{Record, Records};
 
-/// What is left of a batch.
+/// The result of filtering a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Filtered {
-    /// All of it, as it was.
+    /// The batch is retained unchanged.
     Unchanged,
-    /// Some of its records, or all of them with a delete horizon.
+    /// Records were removed or a delete horizon was added.
     Rewritten(EncodedBatch),
-    /// No record.
+    /// No records remain.
     Nothing,
 }
 
@@ -26,17 +26,18 @@ pub enum Filtered {
 pub struct Horizon {
     /// Milliseconds since the epoch.
     pub at_ms: i64,
-    /// Needed even if no record that stays is a tombstone: the batch is the marker of a transaction
-    /// of which no records are left.
+    /// Set the horizon even without a tombstone, for the marker of a transaction that has no
+    /// records left.
     pub always: bool,
 }
 
-/// Keeps those records of a batch for which `keep` holds, compressed as they were.
+/// Retains the records for which `keep` returns true, using the batch's codec.
 ///
-/// `plain` is what [`crate::RecordBatch::decompress`] returned.
+/// `plain` is the result of [`crate::RecordBatch::decompress`].
 ///
 /// # Errors
-/// What is wrong with the first malformed record, or `Decompression` if they cannot be compressed.
+///
+/// Fails on the first malformed record, or with `Decompression` if compression fails.
 pub fn filter<F>(
     header: &BatchHeader,
     plain: &[u8],
@@ -46,14 +47,14 @@ pub fn filter<F>(
 where
     F: FnMut(&Record<'_>) -> bool,
 {
-    let mut stay = Vec::new();
+    let mut retained = Vec::new();
     let mut stored = BatchHeader { records_count: 0, max_timestamp: -1, ..*header };
     let mut needs_horizon = horizon.always;
     for record in Records::new(*header, plain) {
         let record = record?;
-        let stays = keep(&record);
-        stay.push(stays);
-        if stays {
+        let is_retained = keep(&record);
+        retained.push(is_retained);
+        if is_retained {
             stored.records_count += 1;
             stored.max_timestamp = stored.max_timestamp.max(record.timestamp);
             needs_horizon |= record.value.is_none();
@@ -70,7 +71,9 @@ where
     }
     let moved = header.base_timestamp.wrapping_sub(stored.base_timestamp);
     let mut rest = Vec::with_capacity(plain.len());
-    for (record, _) in Records::new(*header, plain).zip(stay).filter(|(_, stays)| *stays) {
+    for (record, _) in
+        Records::new(*header, plain).zip(retained).filter(|(_, is_retained)| *is_retained)
+    {
         let record = record?;
         let offset_delta = record.offset.wrapping_sub(header.base_offset) as i32;
         record.put(&mut rest, record.timestamp_delta.wrapping_add(moved), offset_delta);

@@ -5,9 +5,9 @@ pub use crate::error::BatchError;
 
 /// Length of the header, in bytes.
 pub const HEADER_LEN: usize = 61;
-/// Bytes before the ones that `batchLength` counts.
+/// Leading bytes that `batchLength` excludes.
 pub const LOG_OVERHEAD: usize = 12;
-/// Where the part that the checksum covers begins.
+/// Position of the first byte covered by the checksum.
 pub const CRC_COVERED_FROM: usize = 21;
 /// The only record format that Kafka 4 writes.
 pub const MAGIC: i8 = 2;
@@ -30,17 +30,17 @@ pub(crate) const TRANSACTIONAL_BIT: i16 = 1 << 4;
 pub(crate) const CONTROL_BIT: i16 = 1 << 5;
 pub(crate) const DELETE_HORIZON_BIT: i16 = 1 << 6;
 
-/// Whose clock the timestamps are.
+/// The source of a batch's timestamps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum TimestampType {
-    /// The producer's, one per record.
+    /// Set by the producer for each record.
     #[default]
     CreateTime,
-    /// The leader's: every record has the batch's maximum timestamp.
+    /// Set by the leader. Every record has the batch's maximum timestamp.
     LogAppendTime,
 }
 
-/// A parsed batch header. Parsing checks what the layout needs, nothing about the records.
+/// A parsed batch header. Parsing validates only the layout, not the records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     /// Offset of the first record, also after compaction removed it.
@@ -61,7 +61,7 @@ pub struct BatchHeader {
     pub max_timestamp: i64,
     /// Idempotent producer; -1 none.
     pub producer_id: i64,
-    /// Its epoch; -1 none.
+    /// Producer epoch; -1 none.
     pub producer_epoch: i16,
     /// Sequence number of the first record; -1 none.
     pub base_sequence: i32,
@@ -73,7 +73,8 @@ impl BatchHeader {
     /// Parses the first 61 bytes of `bytes`; what follows need not be there.
     ///
     /// # Errors
-    /// `Truncated`, `BadLength` or `BadMagic`.
+    ///
+    /// Fails with `Truncated`, `BadLength` or `BadMagic`.
     pub fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let bytes: &[u8; HEADER_LEN] = bytes.first_chunk().ok_or(BatchError::Truncated)?;
         let magic = bytes[AT_MAGIC] as i8;
@@ -151,12 +152,13 @@ impl BatchHeader {
     /// How the records are compressed.
     ///
     /// # Errors
-    /// `UnknownCodec`.
+    ///
+    /// Fails with `UnknownCodec`.
     pub fn codec(&self) -> Result<Codec, BatchError> {
         Codec::from_attributes(self.attributes)
     }
 
-    /// Whose clock the timestamps are.
+    /// The timestamp type.
     #[must_use]
     pub fn timestamp_type(&self) -> TimestampType {
         if self.attributes & TIMESTAMP_TYPE_BIT == 0 {
@@ -178,8 +180,8 @@ impl BatchHeader {
         self.attributes & CONTROL_BIT != 0
     }
 
-    /// When its tombstones, or its marker, may go, ms: set by the first compaction that found them
-    /// (KIP-534).
+    /// The time, ms, from which the batch's tombstones or marker may be removed. Set by the first
+    /// compaction (KIP-534).
     #[must_use]
     pub fn delete_horizon_ms(&self) -> Option<i64> {
         (self.attributes & DELETE_HORIZON_BIT != 0).then_some(self.base_timestamp)

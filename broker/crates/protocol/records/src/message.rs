@@ -17,33 +17,34 @@ use crate::header::{
     AT_LEADER_EPOCH, AT_LENGTH, AT_MAGIC, BatchError, LOG_OVERHEAD, TimestampType,
 };
 
-/// Where the part that the checksum covers begins.
+/// Position of the first byte covered by the checksum.
 const CRC_COVERED_FROM: usize = LOG_OVERHEAD + 4;
-/// Size of a message without key and value, but for the timestamp.
+/// Size of a message without key, value and timestamp.
 const BYTES_MIN: usize = 14;
 const TIMESTAMP_TYPE_BIT: i8 = 1 << 3;
 
-/// What all formats have in common: where a batch or message ends, and its format.
+/// The prefix common to batches and legacy messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// Offset of a batch's first record, and of the last one that a message holds.
+    /// A batch's first offset, or a message's last offset.
     pub offset: i64,
-    /// All its bytes.
+    /// Total size in bytes.
     pub size: usize,
     /// 0 or 1 for a message, 2 for a batch.
     pub magic: i8,
-    /// Under which a batch was appended; -1 for a message.
+    /// A batch's partition leader epoch; -1 for a message.
     pub leader_epoch: i32,
 }
 
 impl Frame {
-    /// Bytes from the beginning that a frame can be read from.
+    /// Bytes needed to parse a frame.
     pub const BYTES: usize = AT_MAGIC + 1;
 
-    /// Reads it from the first bytes of a batch or message.
+    /// Parses the start of a batch or message.
     ///
     /// # Errors
-    /// `Truncated`, `BadLength` or `BadMagic`.
+    ///
+    /// Fails with `Truncated`, `BadLength` or `BadMagic`.
     pub fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let bytes: &[u8; Self::BYTES] = bytes.first_chunk().ok_or(BatchError::Truncated)?;
         let magic = bytes[AT_MAGIC] as i8;
@@ -62,7 +63,7 @@ impl Frame {
         })
     }
 
-    /// Whether it is a message.
+    /// Whether this is a legacy message (magic 0 or 1).
     #[must_use]
     pub fn is_message(&self) -> bool {
         self.magic < crate::header::MAGIC
@@ -72,9 +73,9 @@ impl Frame {
 /// A record of format 0 or 1, or several that were compressed together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Its offset; of a compressed one, that of the last record in it.
+    /// The offset, or the last inner offset of a compressed message.
     pub offset: i64,
-    /// -1 in format 0.
+    /// Timestamp in ms; -1 in format 0.
     pub timestamp: i64,
     magic: i8,
     attributes: i8,
@@ -83,10 +84,11 @@ pub struct Message {
 }
 
 impl Message {
-    /// The message at the start of `bytes`, whose checksum is right; what follows is ignored.
+    /// Parses the message at the start of `bytes` and verifies its checksum.
     ///
     /// # Errors
-    /// What is wrong with it.
+    ///
+    /// Fails if the message is truncated or corrupt.
     pub fn parse(bytes: &Bytes) -> Result<Self, BatchError> {
         let frame = Frame::parse(bytes)?;
         if !frame.is_message() {
@@ -103,10 +105,11 @@ impl Message {
         Self::read(bytes, &frame)
     }
 
-    /// How the messages in its value are compressed; `None` if it is a record itself.
+    /// The codec of the inner messages; `None` for a plain record.
     ///
     /// # Errors
-    /// `UnknownCodec`: there was no Zstandard yet.
+    ///
+    /// Fails with `UnknownCodec`, including for Zstandard, which these formats predate.
     pub fn codec(&self) -> Result<Codec, BatchError> {
         match Codec::from_attributes(self.attributes.into())? {
             Codec::Zstd => Err(BatchError::UnknownCodec(Codec::Zstd.bits())),
@@ -114,7 +117,7 @@ impl Message {
         }
     }
 
-    /// Whose clock the timestamps are.
+    /// The timestamp type.
     #[must_use]
     pub fn timestamp_type(&self) -> TimestampType {
         if self.magic == 0 || self.attributes & TIMESTAMP_TYPE_BIT == 0 {
@@ -124,7 +127,7 @@ impl Message {
         }
     }
 
-    /// The messages in a compressed one, as they are stored.
+    /// The inner messages of a compressed wrapper.
     fn inner(&self, limit: usize) -> Result<Inner, BatchError> {
         let value = self.value.clone().ok_or(EMPTY)?;
         let codec = self.codec()?;
@@ -150,7 +153,7 @@ impl Message {
 const SHORT: BatchError = BatchError::MalformedRecord("message is too short");
 const EMPTY: BatchError = BatchError::MalformedRecord("compressed message without messages");
 
-/// Messages that lie back to back in one that was compressed. The checksum of that covers them.
+/// Iterates over a wrapper's inner messages, which the wrapper's checksum covers.
 struct Inner {
     rest: Bytes,
 }
@@ -195,8 +198,8 @@ fn crc32(bytes: &[u8]) -> u32 {
     crc_fast::checksum(crc_fast::CrcAlgorithm::Crc32IsoHdlc, bytes) as u32
 }
 
-/// LZ4 frames with the right checksum of their header. Clients of format 0 computed it over the
-/// magic number, too (KAFKA-3160).
+/// Corrects an LZ4 frame's header checksum. Format 0 clients included the magic number in it
+/// (KAFKA-3160).
 fn repaired(frame: &Bytes) -> Bytes {
     const AT_FLAGS: usize = 4;
     const HAS_CONTENT_SIZE: u8 = 1 << 3;

@@ -10,18 +10,16 @@ use crate::compression::{Codec, decompressor};
 use crate::header::{BatchError, BatchHeader};
 use crate::varint::{read_varint, read_varlong};
 
-/// Most bytes that the records of one batch may expand to while they are scanned: bounds the CPU
-/// that one batch can cost. (Memory is bounded by [`WINDOW`].)
+/// Maximum decompressed size of a scanned batch, which bounds CPU time. [`WINDOW`] bounds memory.
 pub const MAX_SCANNED_BYTES: u64 = 512 << 20;
 
-/// Most bytes that the records of one batch may expand to in a compacted topic: its cleaner holds
-/// them in memory.
+/// Maximum decompressed size of a batch in a compacted topic. The cleaner holds it in memory.
 pub const MAX_COMPACTED_BYTES: usize = 100 << 20;
 
 /// Bytes of decompressed records held at a time.
 const WINDOW: usize = 16 << 10;
 
-/// What a scan returns for a record.
+/// The metadata of a scanned record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordMeta {
     /// Offset minus the batch's base offset.
@@ -32,14 +30,14 @@ pub struct RecordMeta {
     pub has_key: bool,
 }
 
-/// Visits every record of a batch in order until `visit` breaks; checks that each is well formed
-/// and, if `visit` never breaks, that exactly the stated number of records is there. Returns how
-/// many bytes of records it has seen, decompressed.
+/// Visits and validates a batch's records in order until `visit` breaks. A complete scan also
+/// checks the record count. Returns the decompressed bytes consumed.
 ///
-/// `payload` is what follows the batch's header, still compressed.
+/// `payload` is the possibly compressed data after the batch header.
 ///
 /// # Errors
-/// What is wrong with the first malformed record; `TooLarge` beyond [`MAX_SCANNED_BYTES`].
+///
+/// Fails on the first malformed record, or with `TooLarge` beyond [`MAX_SCANNED_BYTES`].
 pub fn scan<F>(header: &BatchHeader, payload: &[u8], visit: F) -> Result<u64, BatchError>
 where
     F: FnMut(RecordMeta) -> ControlFlow<()>,
@@ -164,7 +162,7 @@ struct StreamSource<R> {
     window: Box<[u8]>,
     position: usize,
     filled: usize,
-    /// Bytes that left the window before the current content.
+    /// Bytes consumed before the current window.
     passed: u64,
 }
 

@@ -1,7 +1,7 @@
-//! What a leader checks and sets in a produced batch (`LogValidator`, `ProduceRequest`).
+//! Validation of produced batches (`LogValidator`, `ProduceRequest`).
 //!
-//! A batch that the topic's configuration does not force to change is accepted as it is: its
-//! records stay the slice of the frame they came in, and only header fields are patched.
+//! Unless the topic's configuration requires a rewrite, the records remain a slice of the request
+//! frame and only header fields are patched.
 
 mod rewrite;
 
@@ -17,10 +17,10 @@ use crate::header::{
 };
 use crate::scan::{MAX_COMPACTED_BYTES, RecordMeta, scan};
 
-/// Most record errors reported for one batch; Kafka reports all, we bound the response.
+/// Maximum record errors per batch, to bound the response. Kafka reports all.
 pub const MAX_RECORD_ERRORS: usize = 1000;
 
-/// What the topic's configuration and the request's version ask of a batch.
+/// Validation rules from the topic's configuration and the request version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// `message.timestamp.type`.
@@ -29,7 +29,7 @@ pub struct Rules {
     pub before_max_ms: i64,
     /// `message.timestamp.after.max.ms`.
     pub after_max_ms: i64,
-    /// `max.message.bytes`: of the batch, as it came and as it is stored.
+    /// `max.message.bytes`, checked before and after recompression.
     pub max_message_bytes: usize,
     /// `cleanup.policy` has `compact`: every record needs a key.
     pub compacted: bool,
@@ -67,11 +67,11 @@ pub struct Validated {
     pub log_append_time: i64,
     /// Number of records.
     pub records_count: i32,
-    /// Whether the records were decompressed and written anew.
+    /// Whether the records were decompressed and re-encoded.
     pub rewritten: bool,
 }
 
-/// What is wrong with one record.
+/// The reason that a record is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordFault {
     /// A compacted topic needs keys.
@@ -80,19 +80,19 @@ pub enum RecordFault {
     /// The timestamp is further from now than the topic allows.
     #[error("Timestamp {timestamp} of the message is not between {oldest} and {newest}.")]
     TimestampOutOfRange {
-        /// That of the record, in ms.
+        /// The record's timestamp, ms.
         timestamp: i64,
-        /// Now less `message.timestamp.before.max.ms`.
+        /// The current time minus `message.timestamp.before.max.ms`.
         oldest: i64,
-        /// Now and `message.timestamp.after.max.ms`.
+        /// The current time plus `message.timestamp.after.max.ms`.
         newest: i64,
     },
-    /// The producer claims to be the log.
+    /// The producer set the timestamp type to LogAppendTime.
     #[error("Producer should not set timestamp type to LogAppendTime.")]
     TimestampType,
 }
 
-/// Why a batch is refused: the producer is at fault.
+/// The reason that a produced batch is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ValidationError {
@@ -116,18 +116,19 @@ pub enum ValidationError {
     /// `UNSUPPORTED_COMPRESSION_TYPE`.
     #[error("Produce requests below version 7 may not use zstd")]
     UnsupportedCompression,
-    /// Some records are refused: `INVALID_TIMESTAMP` if any is for its timestamp, else
-    /// `INVALID_RECORD`. At most [`MAX_RECORD_ERRORS`], by index in the batch.
+    /// Invalid records by batch index, at most [`MAX_RECORD_ERRORS`]. `INVALID_TIMESTAMP` if any
+    /// has a timestamp error, otherwise `INVALID_RECORD`.
     #[error("one or more records have been rejected")]
     Records(Vec<(i32, RecordFault)>),
 }
 
-/// Validates the records that a Produce request has for one partition.
+/// Validates one partition's records in a Produce request.
 ///
 /// `now_ms` becomes the timestamp with `LogAppendTime`.
 ///
 /// # Errors
-/// What the producer did wrong; nothing may be appended.
+///
+/// Fails if the batch is malformed or violates `rules`.
 pub fn validate(bytes: &Bytes, rules: &Rules, now_ms: i64) -> Result<Validated, ValidationError> {
     let header = single_batch(bytes)?;
     let codec = header.codec().map_err(ValidationError::Corrupt)?;

@@ -10,7 +10,8 @@ pub const MAX_VARLONG: usize = 10;
 /// Reads a `varint` byte by byte from `next`.
 ///
 /// # Errors
-/// Whatever `next` fails with; [`BatchError::BadVarint`] if it is longer than 5 bytes.
+///
+/// Returns the error of `next`, or [`BatchError::BadVarint`] beyond 5 bytes.
 #[inline]
 pub fn read_varint<F>(mut next: F) -> Result<i32, BatchError>
 where
@@ -30,7 +31,8 @@ where
 /// Reads a `varlong` byte by byte from `next`.
 ///
 /// # Errors
-/// Whatever `next` fails with; [`BatchError::BadVarint`] if it is longer than 10 bytes.
+///
+/// Returns the error of `next`, or [`BatchError::BadVarint`] beyond 10 bytes.
 #[inline]
 pub fn read_varlong<F>(mut next: F) -> Result<i64, BatchError>
 where

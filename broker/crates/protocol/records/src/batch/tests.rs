@@ -10,7 +10,7 @@ fn batch(base_offset: i64, values: &[&str]) -> EncodedBatch {
 }
 
 #[test]
-fn run_of_batches_ends_at_the_cut() {
+fn iteration_stops_at_partial_batch() {
     let mut bytes = BytesMut::new();
     bytes.extend_from_slice(&batch(0, &["a", "b"]).to_bytes());
     bytes.extend_from_slice(&batch(2, &["c"]).to_bytes());

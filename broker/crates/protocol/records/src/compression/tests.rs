@@ -34,7 +34,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_never_panics(at in 0..2000usize, with: u8) {
+    fn corruption_never_panics(at in 0..2000usize, with: u8) {
         let plain: Vec<u8> = (0..9000u32).flat_map(|n| (n / 7).to_be_bytes()).collect();
         for codec in CODECS {
             let mut bytes = compress(codec, &plain).to_vec();
@@ -46,7 +46,7 @@ proptest! {
 }
 
 #[test]
-fn every_codec_with_levels_has_them() {
+fn applies_compression_levels() {
     let order = |n: u32| format!("order {n} of customer {}: {} pieces\n", n * 7919 % 1009, n % 13);
     let plain: Vec<u8> = (0..8_000).flat_map(|n| order(n).into_bytes()).collect();
     let size = |codec, levels| {
@@ -78,11 +78,11 @@ fn concatenated_xerial_streams_are_read() {
 }
 
 #[test]
-fn snappy_that_lies_about_its_length_allocates_nothing() {
-    let mut lie = MAGIC_AND_VERSIONS.to_vec();
-    lie.extend_from_slice(&6i32.to_be_bytes());
-    lie.extend_from_slice(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0]);
-    let result = decompress(Codec::Snappy, &Bytes::from(lie), usize::MAX - 1);
+fn rejects_implausible_snappy_length_without_allocating() {
+    let mut forged = MAGIC_AND_VERSIONS.to_vec();
+    forged.extend_from_slice(&6i32.to_be_bytes());
+    forged.extend_from_slice(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0]);
+    let result = decompress(Codec::Snappy, &Bytes::from(forged), usize::MAX - 1);
     assert_eq!(result, Err(BatchError::Decompression));
 }
 

@@ -10,7 +10,7 @@ const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 const HEADER_LEN: usize = 16;
 /// Bytes per block, snappy-java's default.
 const BLOCK: usize = 32 << 10;
-/// Snappy cannot expand further than this: a longer claim is a lie, not a reason to allocate.
+/// Upper bound of Snappy's expansion ratio. Larger declared lengths are rejected before allocating.
 const MAX_EXPANSION: usize = 32;
 
 pub(super) struct Decoder<'a> {

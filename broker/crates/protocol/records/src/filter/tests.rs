@@ -42,7 +42,7 @@ fn records(batch: &RecordBatch) -> Vec<(i64, i64, String, bool)> {
 }
 
 #[test]
-fn what_stays_keeps_its_offset_and_the_batch_its_place() {
+fn preserves_offsets_and_sequences() {
     for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let before = batch(codec);
         let after = rewritten(kept(&before, HORIZON, &[101, 102]));
@@ -73,7 +73,7 @@ fn a_tombstone_gives_its_batch_a_horizon_once() {
 }
 
 #[test]
-fn a_batch_without_tombstones_is_not_touched_unless_asked() {
+fn sets_horizon_without_tombstones_only_if_forced() {
     let before = rewritten(kept(&batch(Codec::None), HORIZON, &[100, 104]));
     assert_eq!(kept(&before, HORIZON, &[100, 104]), Filtered::Unchanged);
     let always = Horizon { always: true, ..HORIZON };

@@ -1,4 +1,4 @@
-//! Messages become batches with the same offsets, timestamps, keys and values.
+//! Converts legacy messages to batches, preserving offsets, timestamps, keys and values.
 
 use super::{EMPTY, Message};
 use crate::batch::EncodedBatch;
@@ -6,44 +6,43 @@ use crate::builder::{BatchBuilder, BatchOptions};
 use crate::compression::Codec;
 use crate::header::{BatchError, TimestampType};
 
-/// Messages that are not compressed are put together up to so many bytes: a batch of each would be
-/// larger than the message was.
+/// Target batch size for uncompressed messages. One batch per message would enlarge the log.
 const BATCH_BYTES: usize = 16 << 10;
 
 const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
 
-/// Collects messages in the order of their log.
+/// Converts messages, added in log order, to batches.
 #[derive(Debug)]
 pub struct MessageConverter {
-    /// What a compressed message may become without compression, bytes.
+    /// Maximum decompressed size of a message, bytes.
     limit: usize,
-    pending: Option<Pending>,
+    pending: Option<PendingBatch>,
 }
 
-/// A batch that takes more.
+/// The batch being built.
 #[derive(Debug)]
-struct Pending {
+struct PendingBatch {
     builder: BatchBuilder,
     base_offset: i64,
     next_offset: i64,
     timestamp_type: TimestampType,
-    /// Of the last record.
+    /// Timestamp of the last record.
     timestamp: i64,
     leader_epoch: i32,
 }
 
 impl MessageConverter {
-    /// Refuses compressed messages that expand to more than `limit` bytes.
+    /// Creates a converter that rejects messages which decompress to more than `limit` bytes.
     #[must_use]
     pub fn new(limit: usize) -> Self {
         Self { limit, pending: None }
     }
 
-    /// Adds a message, with the epoch that its batch is to have. Returns the batches that are whole
-    /// now, in order.
+    /// Adds a message under `leader_epoch`. Returns the completed batches in order.
     ///
     /// # Errors
-    /// What is wrong with the message; nothing was added.
+    ///
+    /// Fails without adding the message if it is malformed.
     pub fn add(
         &mut self,
         message: &Message,
@@ -53,13 +52,13 @@ impl MessageConverter {
             let batch = self.expand(message, leader_epoch)?;
             return Ok(self.finish().into_iter().chain([batch]).collect());
         }
-        let fits = |pending: &Pending| pending.takes(message, leader_epoch);
-        let whole = if self.pending.as_ref().is_some_and(fits) { None } else { self.finish() };
+        let fits = |pending: &PendingBatch| pending.accepts(message, leader_epoch);
+        let completed = if self.pending.as_ref().is_some_and(fits) { None } else { self.finish() };
         let first = (message.offset, message.timestamp_type());
         let pending =
-            self.pending.get_or_insert_with(|| Pending::new(first, Codec::None, leader_epoch));
+            self.pending.get_or_insert_with(|| PendingBatch::new(first, Codec::None, leader_epoch));
         pending.add(message.offset, message.timestamp, message)?;
-        Ok(whole.into_iter().collect())
+        Ok(completed.into_iter().collect())
     }
 
     /// The batch of the last messages, if there is one.
@@ -67,7 +66,7 @@ impl MessageConverter {
         self.pending.take().map(|pending| pending.builder.build())
     }
 
-    /// The messages in a compressed one, as a batch with the same codec.
+    /// Converts a compressed wrapper to a batch with the same codec.
     fn expand(&self, wrapper: &Message, leader_epoch: i32) -> Result<EncodedBatch, BatchError> {
         let mut ends = (None, 0);
         for message in wrapper.inner(self.limit)? {
@@ -75,19 +74,19 @@ impl MessageConverter {
             ends = (ends.0.or(Some(offset)), offset);
         }
         let (Some(first), last) = ends else { return Err(EMPTY) };
-        // Format 1 counts them from the first that was produced. Some versions of librdkafka wrote
-        // an outer offset of 0.
+        // Inner offsets are relative in format 1. Some librdkafka versions wrote an outer offset of
+        // 0.
         let base = match wrapper.magic {
             1 if wrapper.offset != 0 => wrapper.offset.checked_sub(last).ok_or(OUT_OF_ORDER)?,
             _ => 0,
         };
         let timestamp_type = wrapper.timestamp_type();
         let start = (base.saturating_add(first), timestamp_type);
-        let mut batch = Pending::new(start, wrapper.codec()?, leader_epoch);
+        let mut batch = PendingBatch::new(start, wrapper.codec()?, leader_epoch);
         for message in wrapper.inner(self.limit)? {
             let message = message?;
             if message.codec()? != Codec::None {
-                return Err(BatchError::MalformedRecord("compressed message in another one"));
+                return Err(BatchError::MalformedRecord("nested compressed message"));
             }
             let timestamp = match timestamp_type {
                 TimestampType::LogAppendTime => wrapper.timestamp,
@@ -99,7 +98,7 @@ impl MessageConverter {
     }
 }
 
-impl Pending {
+impl PendingBatch {
     fn new(
         (base_offset, timestamp_type): (i64, TimestampType),
         codec: Codec,
@@ -117,16 +116,16 @@ impl Pending {
     }
 
     /// Whether a message can be in the same batch.
-    fn takes(&self, message: &Message, leader_epoch: i32) -> bool {
+    fn accepts(&self, message: &Message, leader_epoch: i32) -> bool {
         let bytes = |part: &Option<bytes::Bytes>| part.as_ref().map_or(0, bytes::Bytes::len);
         let size = self.builder.uncompressed_size() + bytes(&message.key) + bytes(&message.value);
-        // With the leader's clock, a batch has one timestamp for all.
-        let has_its_time =
+        // With LogAppendTime, all records of a batch share one timestamp.
+        let timestamp_fits =
             self.timestamp_type == TimestampType::CreateTime || self.timestamp == message.timestamp;
         size <= BATCH_BYTES
             && self.leader_epoch == leader_epoch
             && self.timestamp_type == message.timestamp_type()
-            && has_its_time
+            && timestamp_fits
             && i32::try_from(message.offset.saturating_sub(self.base_offset)).is_ok()
     }
 

@@ -97,23 +97,23 @@ fn messages_become_one_batch_with_their_codec() {
 }
 
 #[test]
-fn damaged_messages_are_refused() {
+fn rejects_corrupt_messages() {
     for (_, codec, vector) in VECTORS {
         let good = bytes(vector);
         for at in 0..good.len() {
             let mut bad = good.to_vec();
             bad[at] ^= 0x55;
-            let (changed, cut) = (convert(bad.into()), convert(good.slice(..at)));
-            // The checksum does not cover the offset, and without a codec there are three.
+            let (changed, truncated) = (convert(bad.into()), convert(good.slice(..at)));
+            // The checksum excludes the offset, and uncompressed vectors contain three offsets.
             if codec != Codec::None && at >= 8 {
-                assert!(changed.is_err() && cut.is_err(), "{codec:?}, byte {at}");
+                assert!(changed.is_err() && truncated.is_err(), "{codec:?}, byte {at}");
             }
         }
     }
 }
 
 #[test]
-fn batches_stay_small_and_the_leaders_clock_stays() {
+fn bounds_batch_size_and_preserves_log_append_time() {
     let message = |offset: i64, timestamp: i64| Message {
         offset,
         timestamp,

@@ -16,7 +16,7 @@ fn fields() -> impl Strategy<Value = Fields> {
 
 proptest! {
     #[test]
-    fn what_is_built_is_read(records in proptest::collection::vec(fields(), 1..20)) {
+    fn records_round_trip(records in proptest::collection::vec(fields(), 1..20)) {
         let mut builder = BatchBuilder::new(BatchOptions { base_offset: 70, ..Default::default() });
         for (timestamp, key, value, headers) in &records {
             let headers: Vec<_> =

@@ -1,4 +1,4 @@
-//! Batches that cannot be stored as they came: another codec, or offset deltas with holes.
+//! Rewrites batches that need another codec or have gaps in their offset deltas.
 
 use std::io::Read;
 
@@ -13,8 +13,8 @@ use crate::record::Records;
 /// Most bytes of decompressed records held when offset deltas must be renumbered.
 const MAX_RENUMBERED: usize = 64 << 20;
 
-/// Writes the records of a batch anew, with `target` compression. Timestamps, sequence and
-/// transaction fields survive as `stored` has them.
+/// Re-encodes a batch with the `target` codec. Timestamp, sequence and transaction fields are taken
+/// from `stored`.
 pub(super) fn rewrite(
     header: &BatchHeader,
     mut stored: BatchHeader,
@@ -27,9 +27,9 @@ pub(super) fn rewrite(
     let invalid = ValidationError::InvalidRecords;
     let mut out = Vec::new();
     if deltas_in_order {
-        // An honest batch fits; a bomb stops here, before the copy of it grows.
-        let most = if target == Codec::None { rules.max_message_bytes as u64 } else { u64::MAX };
-        let mut source = decompressor(codec, records).map_err(invalid)?.take(most);
+        // Limit the output to stop decompression bombs early.
+        let limit = if target == Codec::None { rules.max_message_bytes as u64 } else { u64::MAX };
+        let mut source = decompressor(codec, records).map_err(invalid)?.take(limit);
         compress_into(target, rules.levels, &mut out, |writer| {
             std::io::copy(&mut source, writer).map(drop).map_err(|_| BatchError::Decompression)
         })

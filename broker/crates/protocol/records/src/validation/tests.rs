@@ -17,7 +17,7 @@ fn bytes() -> Bytes {
     builder(BatchOptions::default()).build().to_bytes()
 }
 
-/// The batch with a changed header and a right checksum.
+/// The batch with a modified header and a valid checksum.
 fn changed(change: impl FnOnce(&mut BatchHeader)) -> Bytes {
     let batch = builder(BatchOptions::default()).build();
     let mut header = batch.header();
@@ -25,7 +25,7 @@ fn changed(change: impl FnOnce(&mut BatchHeader)) -> Bytes {
     EncodedBatch::seal(header, Bytes::copy_from_slice(batch.parts()[1])).to_bytes()
 }
 
-fn refused(bytes: &Bytes) -> ValidationError {
+fn rejected(bytes: &Bytes) -> ValidationError {
     validate(bytes, &Rules::default(), NOW).unwrap_err()
 }
 
@@ -71,26 +71,26 @@ fn exactly_one_batch_of_magic_two() {
     let one = bytes();
     let mut two = one.to_vec();
     two.extend_from_slice(&one);
-    assert!(matches!(refused(&Bytes::from(two)), ValidationError::InvalidBatch(_)));
-    assert!(matches!(refused(&Bytes::new()), ValidationError::InvalidBatch(_)));
+    assert!(matches!(rejected(&Bytes::from(two)), ValidationError::InvalidBatch(_)));
+    assert!(matches!(rejected(&Bytes::new()), ValidationError::InvalidBatch(_)));
     let mut old = one.to_vec();
     old[16] = 1;
-    assert!(matches!(refused(&Bytes::from(old)), ValidationError::InvalidBatch(_)));
+    assert!(matches!(rejected(&Bytes::from(old)), ValidationError::InvalidBatch(_)));
 }
 
 #[test]
 fn wrong_checksum_is_corrupt() {
     let mut broken = bytes().to_vec();
     *broken.last_mut().unwrap() ^= 1;
-    let error = refused(&Bytes::from(broken));
+    let error = rejected(&Bytes::from(broken));
     assert!(matches!(error, ValidationError::Corrupt(BatchError::Crc { .. })));
-    let cut = bytes();
-    let error = refused(&cut.slice(..cut.len() - 1));
+    let truncated = bytes();
+    let error = rejected(&truncated.slice(..truncated.len() - 1));
     assert_eq!(error, ValidationError::Corrupt(BatchError::Truncated));
 }
 
 #[test]
-fn shapes_that_clients_may_not_send() {
+fn rejects_invalid_headers() {
     let changes: [fn(&mut BatchHeader); 6] = [
         |header| header.base_offset = 1,
         |header| header.last_offset_delta = 8,
@@ -100,7 +100,7 @@ fn shapes_that_clients_may_not_send() {
         |header| header.producer_id = 3,
     ];
     for change in changes {
-        assert!(matches!(refused(&changed(change)), ValidationError::InvalidBatch(_)));
+        assert!(matches!(rejected(&changed(change)), ValidationError::InvalidBatch(_)));
     }
 }
 
@@ -243,7 +243,7 @@ proptest! {
 }
 
 #[test]
-fn what_a_cleaner_could_not_hold_is_refused_where_one_works() {
+fn compacted_topic_rejects_batch_too_large_to_clean() {
     let mut builder = BatchBuilder::new(BatchOptions { codec: Codec::Zstd, ..Default::default() });
     builder.append(NOW, Some(b"k"), Some(&vec![0; MAX_COMPACTED_BYTES]));
     let bytes = builder.build().to_bytes();

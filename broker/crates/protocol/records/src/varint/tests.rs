@@ -25,7 +25,7 @@ proptest! {
 }
 
 #[test]
-fn overlong_is_refused() {
+fn rejects_overlong_varint() {
     assert_eq!(read_varint(reader(&[0x80; 6])), Err(BatchError::BadVarint));
     assert_eq!(read_varlong(reader(&[0xff; 11])), Err(BatchError::BadVarint));
     assert_eq!(read_varint(reader(&[0x80])), Err(BatchError::Truncated));
