@@ -15,12 +15,12 @@ use bytes::Bytes;
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
 use crate::{Fault, Purpose, Replica, Waiters};
 
-/// Who appends and what that implies.
+/// The origin and preconditions of a leader append.
 #[derive(Clone, Copy, Debug)]
 pub struct Source {
-    /// What the log checks.
+    /// Determines the checks that the log applies.
     pub origin: Origin,
-    /// Refuse when fewer replicas than `min.insync.replicas` are in sync.
+    /// Reject the append if the ISR is below `min.insync.replicas`.
     pub acks_all: bool,
     /// The leader epoch that the caller relies on; any if `None`.
     pub leader_epoch: Option<i32>,
@@ -29,46 +29,46 @@ pub struct Source {
 /// Outcome of a produced batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Produced {
-    /// Where it is.
+    /// The assigned offsets.
     pub info: AppendInfo,
     /// The append time for the response; -1 with `CreateTime`.
     pub log_append_time_ms: i64,
-    /// The epoch in which it was appended.
+    /// The leader epoch of the append.
     pub leader_epoch: LeaderEpoch,
-    /// The high watermark that acknowledges it to acks=all (exclusive end of the batch).
+    /// The high watermark required for acks=all (exclusive end of the batch).
     pub required_offset: i64,
-    /// Whether the high watermark has reached that already.
+    /// Whether the high watermark has already reached `required_offset`.
     pub acknowledged: bool,
     /// Waiters on the partition have to be notified, see [`Replica::announce`].
-    advance: Option<Advance>,
+    advance: Option<AppendProgress>,
 }
 
-/// An append of which no waiter has been notified yet.
-struct SilentAppend {
+/// An append whose waiters have not been notified yet.
+struct UnnotifiedAppend {
     info: AppendInfo,
     leader_epoch: LeaderEpoch,
-    /// Whether the high watermark has passed it.
+    /// Whether the high watermark has passed the append.
     acknowledged: bool,
-    advance: Option<Advance>,
+    advance: Option<AppendProgress>,
 }
 
-/// What an append means to those who wait.
+/// The effect of an append on delayed requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Advance {
+struct AppendProgress {
     progress: Progress,
     high_watermark_moved: bool,
 }
 
 impl Replica {
-    /// Validates what a client produced, and appends it. Nobody is woken: the caller does that
-    /// with [`Replica::announce`] when it has appended all that a request brought, so that a
-    /// follower fetches all of it at once.
+    /// Validates and appends produced records without waking waiters. The caller calls
+    /// [`Replica::announce`] after all appends of a request, so that followers fetch them together.
     ///
-    /// The records are not copied: they go from the frame to the file. Blocks on the page cache
-    /// only, unless the topic asks for syncs.
+    /// Records are written from the request frame without copying. Blocks only on the page cache,
+    /// unless the topic requires syncs.
     ///
     /// # Errors
-    /// Why nothing was appended.
+    ///
+    /// Fails if the records are rejected or cannot be written. Nothing is appended.
     pub fn produce(
         &self,
         records: &Bytes,
@@ -79,10 +79,12 @@ impl Replica {
         self.produce_verified(records, None, acks_all, allow_zstd, clock)
     }
 
-    /// The same for records that may be the first of a transaction, see [`Replica::verify`].
+    /// Like [`Replica::produce`], with a guard from [`Replica::verify`] for records that may open a
+    /// transaction.
     ///
     /// # Errors
-    /// Why nothing was appended.
+    ///
+    /// See [`Replica::produce`].
     pub fn produce_verified(
         &self,
         records: &Bytes,
@@ -119,12 +121,12 @@ impl Replica {
         let rules = Rules { allow_zstd, ..self.settings.load().rules };
         let validated = validate(records, &rules, now_ms)?;
         let source = Source { origin: Origin::Client, acks_all, leader_epoch: None };
-        let SilentAppend { info, leader_epoch, acknowledged, advance } =
+        let UnnotifiedAppend { info, leader_epoch, acknowledged, advance } =
             self.append_in_sequence(validated.batch, source, guard, clock)?;
         Ok(Produced {
             info,
             leader_epoch,
-            // Of a batch that was repeated: the time when it was appended.
+            // For a duplicate batch, this is the original append time.
             log_append_time_ms: if validated.log_append_time < 0 { -1 } else { info.max_timestamp },
             required_offset: info.last_offset + 1,
             acknowledged,
@@ -140,9 +142,9 @@ impl Replica {
         source: Source,
         guard: Option<VerificationGuard>,
         clock: &dyn Clock,
-    ) -> Result<SilentAppend, Fault> {
+    ) -> Result<UnnotifiedAppend, Fault> {
         let header = batch.header();
-        let append = || self.append_quietly(&[batch], source, guard, &|| true, clock);
+        let append = || self.append_without_notify(&[batch], source, guard, &|| true, clock);
         if header.producer_id < 0 || header.is_transactional() {
             return append();
         }
@@ -164,18 +166,19 @@ impl Replica {
         })
     }
 
-    /// Wakes those who wait for what was produced.
+    /// Wakes the requests that wait for the produced records.
     pub fn announce(&self, produced: &Produced, waiters: &Waiters) {
         if let Some(advance) = produced.advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
         }
     }
 
-    /// Appends batches that need no validation. Returns where they are and whether the high
-    /// watermark has passed them.
+    /// Appends batches without validation. Returns their offsets and whether the high watermark has
+    /// passed them.
     ///
     /// # Errors
-    /// Why nothing was appended.
+    ///
+    /// Fails if the batches are rejected or cannot be written. Nothing is appended.
     pub fn append(
         &self,
         batches: &[EncodedBatch],
@@ -186,10 +189,12 @@ impl Replica {
         self.append_verified(batches, source, None, clock, waiters)
     }
 
-    /// The same for batches that may be the first of a transaction, see [`Replica::verify`].
+    /// Like [`Replica::append`], with a guard from [`Replica::verify`] for batches that may open a
+    /// transaction.
     ///
     /// # Errors
-    /// Why nothing was appended.
+    ///
+    /// See [`Replica::append`].
     pub fn append_verified(
         &self,
         batches: &[EncodedBatch],
@@ -198,18 +203,20 @@ impl Replica {
         clock: &dyn Clock,
         waiters: &Waiters,
     ) -> Result<(AppendInfo, bool), Fault> {
-        let SilentAppend { info, acknowledged, advance, .. } =
-            self.append_quietly(batches, source, guard, &|| true, clock)?;
+        let UnnotifiedAppend { info, acknowledged, advance, .. } =
+            self.append_without_notify(batches, source, guard, &|| true, clock)?;
         if let Some(advance) = advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
         }
         Ok((info, acknowledged))
     }
 
-    /// Appends batches if `condition` holds. No other append comes between the check and this one.
+    /// Appends batches if `condition` holds, atomically with respect to other appends.
     ///
     /// # Errors
-    /// [`Fault::Outdated`] if it does not hold, or why else nothing was appended.
+    ///
+    /// Fails with [`Fault::Outdated`] if the condition is false, otherwise like
+    /// [`Replica::append`].
     pub fn append_if(
         &self,
         batches: &[EncodedBatch],
@@ -218,24 +225,25 @@ impl Replica {
         clock: &dyn Clock,
         waiters: &Waiters,
     ) -> Result<AppendInfo, Fault> {
-        let appended = self.append_quietly(batches, source, None, condition, clock)?;
+        let appended = self.append_without_notify(batches, source, None, condition, clock)?;
         if let Some(advance) = appended.advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
         }
         Ok(appended.info)
     }
 
-    /// Whether the transaction of a batch has records here. Later ones need no verification.
+    /// Whether the batch's transaction is already open in this partition and needs no verification.
     #[must_use]
     pub fn has_transaction(&self, batch: ProducerFields) -> bool {
         is_open(self.known(batch.id), batch)
     }
 
-    /// Begins to verify the transaction of a batch, unless it has records here. The guard permits
-    /// to append the batch after the coordinator has confirmed the partition.
+    /// Starts verifying the batch's transaction, unless it is already open. The guard permits the
+    /// append once the coordinator has confirmed the partition.
     ///
     /// # Errors
-    /// If the producer has a later epoch, or another broker leads.
+    ///
+    /// Fails if the producer epoch is stale or this broker is not the leader.
     pub fn verify(
         &self,
         batch: ProducerFields,
@@ -273,17 +281,17 @@ impl Replica {
         Ok(())
     }
 
-    fn append_quietly(
+    fn append_without_notify(
         &self,
         batches: &[EncodedBatch],
         source: Source,
         guard: Option<VerificationGuard>,
         condition: &dyn Fn() -> bool,
         clock: &dyn Clock,
-    ) -> Result<SilentAppend, Fault> {
+    ) -> Result<UnnotifiedAppend, Fault> {
         let now_ms = clock.monotonic_ms();
         let bytes = batches.iter().map(|batch| batch.size() as u64).sum();
-        // First without the lock: a log that is cut to follow another leader holds it for long.
+        // Check before locking: a follower truncation can hold the lock for a long time.
         self.may_append(source)?;
         let appending = self.appending.lock().unpoisoned();
         let leader_epoch = self.may_append(source)?;
@@ -303,7 +311,7 @@ impl Replica {
         let mut core = self.core();
         if matches!(appended, Appended::Duplicate(_)) {
             let acknowledged = core.high_watermark() > info.last_offset;
-            return Ok(SilentAppend { info, leader_epoch, acknowledged, advance: None });
+            return Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, advance: None });
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(BatchHeader::is_transactional) {
@@ -318,8 +326,8 @@ impl Replica {
         drop(core);
         drop(appending);
         self.after_append(&info);
-        let advance = Some(Advance { progress, high_watermark_moved: advanced });
-        Ok(SilentAppend {
+        let advance = Some(AppendProgress { progress, high_watermark_moved: advanced });
+        Ok(UnnotifiedAppend {
             info,
             leader_epoch,
             acknowledged: high_watermark > info.last_offset,
@@ -330,8 +338,8 @@ impl Replica {
     fn may_append(&self, source: Source) -> Result<LeaderEpoch, Fault> {
         let core = self.core();
         let epoch = core.leader_epoch();
-        let leads_since = |wanted| core.leads_since(LeaderEpoch(wanted));
-        let other_epoch = source.leader_epoch.is_some_and(|wanted| !leads_since(wanted));
+        let leads_since = |expected| core.leads_since(LeaderEpoch(expected));
+        let other_epoch = source.leader_epoch.is_some_and(|expected| !leads_since(expected));
         let leads = core.is_leader() || is_seeded(Bug::StaleLeaderAppends);
         if !leads || other_epoch {
             return Err(Fault::NotLeader);
@@ -342,7 +350,7 @@ impl Replica {
         Ok(epoch)
     }
 
-    /// Hands to the disk threads what an append leaves to be done.
+    /// Schedules the flushes that an append requires.
     pub(super) fn after_append(&self, info: &AppendInfo) {
         let records = info.last_offset - info.first_offset + 1;
         let unflushed = self.unflushed.fetch_add(records, Ordering::Relaxed) + records;

@@ -1,4 +1,4 @@
-//! Which log directories hold which replicas, for the controller to know (KIP-858,
+//! Reports replica-to-directory assignments to the controller (KIP-858,
 //! `org.apache.kafka.server.AssignmentsManager`).
 
 use std::collections::BTreeMap;
@@ -10,17 +10,17 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::PartitionKey;
 
-/// Replicas that one request contains at most (Kafka: `MAX_ASSIGNMENTS_PER_REQUEST`).
+/// Maximum replicas per request (Kafka: `MAX_ASSIGNMENTS_PER_REQUEST`).
 const REQUEST_MAX: usize = 2250;
 
-/// What has to be reported to the controller: the latest assignment of each replica.
+/// The latest unreported assignment of each replica.
 #[derive(Debug, Default)]
 pub struct Assignments {
     waiting: Mutex<BTreeMap<PartitionKey, Assignment>>,
     wake: Notify,
 }
 
-/// One replica is in a log directory.
+/// The assignment of a replica to a log directory.
 #[derive(Debug)]
 pub struct Assignment {
     /// Id of the directory.
@@ -38,10 +38,10 @@ impl Assignments {
     /// Queues a report to the controller, and waits until it is accepted. `false` if a newer
     /// assignment replaces it first, or the replica is gone.
     pub async fn assign(&self, key: PartitionKey, directory: Uuid) -> bool {
-        let (waiter, known) = oneshot::channel();
+        let (waiter, accepted) = oneshot::channel();
         self.waiting().insert(key, Assignment { directory, waiter: Some(waiter) });
         self.wake.notify_one();
-        known.await.is_ok()
+        accepted.await.is_ok()
     }
 
     /// Whether the report of a lost replica is queued.
@@ -50,7 +50,7 @@ impl Assignments {
         self.waiting().values().any(|assignment| assignment.directory == Uuid::LOST_DIR)
     }
 
-    /// Waits until there is something to report, and takes as much as one request holds.
+    /// Waits for queued assignments and takes up to one request's worth.
     pub async fn take(&self) -> BTreeMap<PartitionKey, Assignment> {
         loop {
             {
@@ -81,10 +81,10 @@ impl Assignments {
 }
 
 impl Assignment {
-    /// The controller knows.
+    /// Signals that the controller accepted the assignment.
     pub fn known(self) {
         if let Some(waiter) = self.waiter {
-            // Whoever waited may have given up.
+            // The receiver may have been dropped.
             let _ = waiter.send(());
         }
     }
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_latest_counts_and_requests_are_bounded() {
+    async fn latest_assignment_wins_and_requests_are_bounded() {
         let assignments = Assignments::default();
         let count = i32::try_from(REQUEST_MAX).unwrap() + 1;
         (0..count).for_each(|number| assignments.note(key(number), Uuid([5; 16])));
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_waiter_is_notified_once_the_controller_knows() {
+    async fn notifies_waiter_when_controller_accepts() {
         let assignments = Assignments::default();
         let (first, ()) = tokio::join!(assignments.assign(key(0), Uuid([5; 16])), async {
             let batch = assignments.take().await;

@@ -1,4 +1,4 @@
-//! Registrations as the replication core asks for them.
+//! Exposes broker registrations to the replication core.
 
 use barnabas_metadata::Image;
 use barnabas_replication::{BrokerEpoch, Brokers, NodeId};

@@ -1,4 +1,4 @@
-//! The offset checkpoint files of a log directory, and what is in them.
+//! The offset checkpoint files of a log directory.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -15,67 +15,66 @@ const KINDS: [OffsetCheckpoint; 4] = [
     OffsetCheckpoint::Cleaner,
 ];
 
-/// The files are read once, at the start; from then on this knows their content and writes them
-/// only when it changes.
+/// A cache of the checkpoint files. Reads them once at startup and writes them only on change.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    held: Mutex<Held>,
+    state: Mutex<CheckpointState>,
     were_absent: bool,
 }
 
 #[derive(Debug)]
-struct Held {
-    recovery_points: Content,
-    log_starts: Content,
-    high_watermarks: Content,
-    cleaned: Content,
-    /// Counts the partitions that went, and the recovery points that were lowered.
+struct CheckpointState {
+    recovery_points: CheckpointFile,
+    log_starts: CheckpointFile,
+    high_watermarks: CheckpointFile,
+    cleaned: CheckpointFile,
+    /// Incremented when a partition is removed or an offset is lowered.
     revision: u64,
 }
 
 #[derive(Debug)]
-struct Content {
+struct CheckpointFile {
     offsets: Offsets,
     /// Partitions that are gone but still in the file.
     stale: BTreeSet<TopicPartition>,
     /// The last attempt to write the file failed.
     unwritten: bool,
-    /// The revision and the digest of what was last stored.
+    /// Revision and digest of the last stored offsets.
     digest: Option<(u64, u64)>,
 }
 
-/// What a partition's log is opened with.
+/// The checkpointed offsets of one partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Checkpointed {
     pub(super) recovery_point: i64,
     pub(super) log_start: i64,
     pub(super) high_watermark: i64,
-    /// Up to where it was compacted.
+    /// The log is compacted below this offset.
     pub(super) cleaned: i64,
 }
 
 impl Checkpointed {
-    /// Everything below was synced. What is compacted is, and Apache Kafka can have compacted more
-    /// than it had noted as synced when it was killed. Compaction leaves gaps between its segments,
-    /// which recovery would take for lost records.
+    /// The offset below which the log is synced. Compacted data is always synced, and after a crash
+    /// Apache Kafka's cleaner offset can exceed its recovery point. Recovery would mistake the gaps
+    /// between compacted segments for lost records.
     pub(super) fn durable(&self) -> i64 {
         self.recovery_point.max(self.cleaned)
     }
 }
 
-/// When offsets were collected, see [`Checkpoints::begin`].
+/// The checkpoint revision at which offsets were collected. See [`Checkpoints::begin`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Revision(u64);
 
 impl Checkpoints {
     pub(super) fn load(disk: Arc<dyn Disk>, dir: &Path) -> Result<Self, DiskError> {
-        let load = |kind: OffsetCheckpoint| -> Result<Content, DiskError> {
+        let load = |kind: OffsetCheckpoint| -> Result<CheckpointFile, DiskError> {
             let offsets = kind.load(disk.as_ref(), dir)?;
-            Ok(Content { offsets, stale: BTreeSet::new(), unwritten: false, digest: None })
+            Ok(CheckpointFile { offsets, stale: BTreeSet::new(), unwritten: false, digest: None })
         };
-        let held = Held {
+        let state = CheckpointState {
             recovery_points: load(OffsetCheckpoint::RecoveryPoint)?,
             log_starts: load(OffsetCheckpoint::LogStart)?,
             high_watermarks: load(OffsetCheckpoint::Replication)?,
@@ -84,7 +83,7 @@ impl Checkpoints {
         };
         let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
         let were_absent = disk.metadata(&file)?.is_none();
-        Ok(Self { disk, dir: dir.to_path_buf(), held: Mutex::new(held), were_absent })
+        Ok(Self { disk, dir: dir.to_path_buf(), state: Mutex::new(state), were_absent })
     }
 
     /// Whether the directory had no recovery point file at the start: it was new, or wiped.
@@ -98,72 +97,72 @@ impl Checkpoints {
         if !self.were_absent {
             return Ok(());
         }
-        self.write(OffsetCheckpoint::RecoveryPoint, &mut self.held().recovery_points)
+        self.write(OffsetCheckpoint::RecoveryPoint, &mut self.state().recovery_points)
     }
 
     pub(super) fn of(&self, partition: &TopicPartition) -> Checkpointed {
-        let held = self.held();
-        let of = |content: &Content| content.offsets.get(partition).copied().unwrap_or(0);
+        let state = self.state();
+        let of = |content: &CheckpointFile| content.offsets.get(partition).copied().unwrap_or(0);
         Checkpointed {
-            recovery_point: of(&held.recovery_points),
-            log_start: of(&held.log_starts),
-            high_watermark: of(&held.high_watermarks),
-            cleaned: of(&held.cleaned),
+            recovery_point: of(&state.recovery_points),
+            log_start: of(&state.log_starts),
+            high_watermark: of(&state.high_watermarks),
+            cleaned: of(&state.cleaned),
         }
     }
 
     /// Whether any checkpoint has an offset of the partition.
     pub(super) fn lists(&self, partition: &TopicPartition) -> bool {
-        let mut held = self.held();
-        KINDS.into_iter().any(|kind| held.of_mut(kind).offsets.contains_key(partition))
+        let mut state = self.state();
+        KINDS.into_iter().any(|kind| state.of_mut(kind).offsets.contains_key(partition))
     }
 
     /// The partitions that have an offset in any checkpoint.
     pub(super) fn partitions(&self) -> BTreeSet<TopicPartition> {
-        let mut held = self.held();
+        let mut state = self.state();
         let mut partitions = BTreeSet::new();
         for kind in KINDS {
-            partitions.extend(held.of_mut(kind).offsets.keys().cloned());
+            partitions.extend(state.of_mut(kind).offsets.keys().cloned());
         }
         partitions
     }
 
     /// To be called before offsets are collected for [`Checkpoints::store`].
     pub(super) fn begin(&self) -> Revision {
-        Revision(self.held().revision)
+        Revision(self.state().revision)
     }
 
     /// Whether nothing has changed since offsets with this digest were stored.
     pub(super) fn has(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) -> bool {
-        let mut held = self.held();
-        let content = held.of_mut(kind);
+        let mut state = self.state();
+        let content = state.of_mut(kind);
         content.digest == Some((revision.0, digest))
             && content.stale.is_empty()
             && !content.unwritten
     }
 
-    /// The offsets that [`Checkpoints::store`] was given have this digest.
+    /// Records the digest of the offsets passed to [`Checkpoints::store`].
     pub(super) fn stored(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) {
-        let mut held = self.held();
-        if held.revision == revision.0 {
-            held.of_mut(kind).digest = Some((revision.0, digest));
+        let mut state = self.state();
+        if state.revision == revision.0 {
+            state.of_mut(kind).digest = Some((revision.0, digest));
         }
     }
 
-    /// Takes over the offsets of the partitions that there are: `None` removes one. What is known
-    /// of others, that are not opened yet or cannot be, stays. If a partition went since
-    /// `revision`, nothing is done until the next time: the offsets may be its.
+    /// Stores the given offsets; `None` removes an entry. Entries of other partitions, such as
+    /// unopened ones, are kept. No-op if `revision` is outdated, because the offsets may belong to
+    /// a removed partition.
     pub(super) fn store(
         &self,
         revision: Revision,
         kind: OffsetCheckpoint,
         offsets: impl Iterator<Item = (TopicPartition, Option<i64>)>,
     ) -> Result<(), DiskError> {
-        let mut held = self.held();
-        if held.revision != revision.0 {
+        let mut state = self.state();
+        if state.revision != revision.0 {
             return Ok(());
         }
-        let content = held.of_mut(kind);
+        let content = state.of_mut(kind);
         let mut next = content.offsets.clone();
         for (partition, offset) in offsets {
             match offset {
@@ -178,13 +177,13 @@ impl Checkpoints {
         self.write(kind, content)
     }
 
-    /// Forgets a partition that is gone. The files follow when they are next written, or when a
-    /// new log takes the old one's place.
+    /// Removes a partition from the cache. The files are updated on their next write, or before a
+    /// new log reuses the name.
     pub(super) fn remove(&self, partition: &TopicPartition) {
-        let mut held = self.held();
-        held.revision += 1;
+        let mut state = self.state();
+        state.revision += 1;
         for kind in KINDS {
-            let content = held.of_mut(kind);
+            let content = state.of_mut(kind);
             if content.offsets.remove(partition).is_some() {
                 content.stale.insert(partition.clone());
             }
@@ -193,15 +192,15 @@ impl Checkpoints {
 
     /// Whether a file still lists a removed partition.
     pub(super) fn has_stale(&self) -> bool {
-        let mut held = self.held();
-        KINDS.into_iter().any(|kind| !held.of_mut(kind).stale.is_empty())
+        let mut state = self.state();
+        KINDS.into_iter().any(|kind| !state.of_mut(kind).stale.is_empty())
     }
 
     /// Writes the files that still list removed partitions; durable on return.
     pub(super) fn purge(&self) -> Result<(), DiskError> {
-        let mut held = self.held();
+        let mut state = self.state();
         for kind in KINDS {
-            let content = held.of_mut(kind);
+            let content = state.of_mut(kind);
             if !content.stale.is_empty() {
                 self.write(kind, content)?;
             }
@@ -209,13 +208,13 @@ impl Checkpoints {
         Ok(())
     }
 
-    /// Makes sure that no file has the partition, before a new log takes the place of one that is
-    /// gone: the old one's offsets would make recovery trust, or drop, records of the new one.
+    /// Removes a partition from all files before a new log reuses its name. Stale offsets would
+    /// make recovery trust or drop records of the new log.
     pub(super) fn forget(&self, partition: &TopicPartition) -> Result<(), DiskError> {
         self.remove(partition);
-        let mut held = self.held();
+        let mut state = self.state();
         for kind in KINDS {
-            let content = held.of_mut(kind);
+            let content = state.of_mut(kind);
             if content.stale.contains(partition) {
                 self.write(kind, content)?;
             }
@@ -223,8 +222,8 @@ impl Checkpoints {
         Ok(())
     }
 
-    /// Takes over a partition that comes from another log directory; durable on return, but for
-    /// the high watermark.
+    /// Adds a partition moved from another log directory. All offsets except the high watermark are
+    /// durable on return.
     pub(super) fn start(
         &self,
         partition: &TopicPartition,
@@ -233,29 +232,29 @@ impl Checkpoints {
         high_watermark: i64,
     ) -> Result<(), DiskError> {
         self.forget(partition)?;
-        let mut held = self.held();
-        held.high_watermarks.offsets.insert(partition.clone(), high_watermark);
-        held.recovery_points.offsets.insert(partition.clone(), recovery_point);
-        self.write(OffsetCheckpoint::RecoveryPoint, &mut held.recovery_points)?;
+        let mut state = self.state();
+        state.high_watermarks.offsets.insert(partition.clone(), high_watermark);
+        state.recovery_points.offsets.insert(partition.clone(), recovery_point);
+        self.write(OffsetCheckpoint::RecoveryPoint, &mut state.recovery_points)?;
         if let Some(log_start) = log_start {
-            held.log_starts.offsets.insert(partition.clone(), log_start);
-            self.write(OffsetCheckpoint::LogStart, &mut held.log_starts)?;
+            state.log_starts.offsets.insert(partition.clone(), log_start);
+            self.write(OffsetCheckpoint::LogStart, &mut state.log_starts)?;
         }
         Ok(())
     }
 
-    /// Makes sure, durably, that the offset on the disk is not above this one: a log was cut, and
-    /// what is appended from here on is other than what the offset is about.
+    /// Durably lowers a checkpoint to at most `offset` after a truncation, so that it does not
+    /// cover newly appended records.
     pub(super) fn lower(
         &self,
         kind: OffsetCheckpoint,
         partition: &TopicPartition,
         offset: i64,
     ) -> Result<(), DiskError> {
-        let mut held = self.held();
-        // What was collected before would bring the old one back.
-        held.revision += 1;
-        let content = held.of_mut(kind);
+        let mut state = self.state();
+        // Invalidate offsets collected earlier, which would restore the old value.
+        state.revision += 1;
+        let content = state.of_mut(kind);
         match content.offsets.get_mut(partition) {
             Some(stored) if *stored > offset => *stored = offset,
             _ if content.unwritten => {}
@@ -264,30 +263,30 @@ impl Checkpoints {
         self.write(kind, content)
     }
 
-    /// A partition is synced below `offset`; durable on return.
+    /// Durably sets a partition's recovery point.
     pub(super) fn synced(&self, partition: &TopicPartition, offset: i64) -> Result<(), DiskError> {
-        let mut held = self.held();
-        held.recovery_points.offsets.insert(partition.clone(), offset);
-        self.write(OffsetCheckpoint::RecoveryPoint, &mut held.recovery_points)
+        let mut state = self.state();
+        state.recovery_points.offsets.insert(partition.clone(), offset);
+        self.write(OffsetCheckpoint::RecoveryPoint, &mut state.recovery_points)
     }
 
-    /// A partition was compacted below `offset`, unless it is gone or another one meanwhile.
+    /// Sets a partition's cleaner offset, unless its log was deleted or replaced meanwhile.
     pub(super) fn cleaned(
         &self,
         partition: &TopicPartition,
         offset: i64,
         is_gone: impl FnOnce() -> bool,
     ) -> Result<(), DiskError> {
-        let mut held = self.held();
-        // Asked with the lock held: whoever makes a new log in its place forgets this one after.
+        let mut state = self.state();
+        // Checked under the lock, so a replacement log always clears the entry after this write.
         if is_gone() {
             return Ok(());
         }
-        held.cleaned.offsets.insert(partition.clone(), offset);
-        self.write(OffsetCheckpoint::Cleaner, &mut held.cleaned)
+        state.cleaned.offsets.insert(partition.clone(), offset);
+        self.write(OffsetCheckpoint::Cleaner, &mut state.cleaned)
     }
 
-    fn write(&self, kind: OffsetCheckpoint, content: &mut Content) -> Result<(), DiskError> {
+    fn write(&self, kind: OffsetCheckpoint, content: &mut CheckpointFile) -> Result<(), DiskError> {
         content.unwritten = true;
         kind.store(self.disk.as_ref(), &self.dir, &content.offsets)?;
         content.unwritten = false;
@@ -295,13 +294,13 @@ impl Checkpoints {
         Ok(())
     }
 
-    fn held(&self) -> MutexGuard<'_, Held> {
-        self.held.lock().unpoisoned()
+    fn state(&self) -> MutexGuard<'_, CheckpointState> {
+        self.state.lock().unpoisoned()
     }
 }
 
-impl Held {
-    fn of_mut(&mut self, kind: OffsetCheckpoint) -> &mut Content {
+impl CheckpointState {
+    fn of_mut(&mut self, kind: OffsetCheckpoint) -> &mut CheckpointFile {
         match kind {
             OffsetCheckpoint::RecoveryPoint => &mut self.recovery_points,
             OffsetCheckpoint::LogStart => &mut self.log_starts,
@@ -339,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_stored_is_there_at_the_next_start() {
+    fn offsets_survive_restart() {
         let disk = SimDisk::new(0);
         let files = checkpoints(&disk);
         store(&files, OffsetCheckpoint::RecoveryPoint, &[("a", Some(7)), ("b", Some(5))]);
@@ -356,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forgotten_partition_is_in_no_file() {
+    fn durable_removal_clears_all_files() {
         for removed_before in [true, false] {
             let disk = SimDisk::new(0);
             let files = checkpoints(&disk);
@@ -407,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_compacted_is_known_until_the_log_is_another_one() {
+    fn cleaner_offset_persists_until_log_is_replaced() {
         let disk = SimDisk::new(0);
         let files = checkpoints(&disk);
         let (a, b) = (TopicPartition::new("a", 0), TopicPartition::new("b", 0));

@@ -1,4 +1,4 @@
-//! What the cleaners of a broker share, and what they may use.
+//! State and limits shared by a broker's cleaner threads.
 
 mod settings;
 
@@ -15,35 +15,34 @@ use tokio::sync::watch;
 pub use self::settings::CleanerSettings;
 use crate::PartitionKey;
 
-/// How long a pause for `log.cleaner.io.max.bytes.per.second` goes on before it is looked whether
-/// the cleaning is to end.
+/// Maximum throttling pause (`log.cleaner.io.max.bytes.per.second`) between cancellation checks.
 const PACE_MAX: Duration = Duration::from_millis(50);
 
-/// What the cleaners of a broker share.
+/// State shared by a broker's cleaner threads.
 #[derive(Debug)]
 pub struct Cleaner {
     pub(super) settings: watch::Sender<CleanerSettings>,
     throttle: Mutex<Throttle>,
     /// Held while the next log is chosen.
     pub(super) choosing: Mutex<()>,
-    logs: Mutex<Logs>,
+    logs: Mutex<CleanerState>,
     is_stopping: AtomicBool,
 }
 
-/// What the cleaners remember of logs.
+/// Per-partition cleaner state.
 #[derive(Debug, Default)]
-pub(super) struct Logs {
+pub(super) struct CleanerState {
     pub(super) busy: BTreeSet<PartitionKey>,
-    /// Their cleaning did not end, for a reason that may pass: others come first.
-    pub(super) put_off: BTreeSet<PartitionKey>,
-    /// They cannot be cleaned (Kafka: uncleanable partitions); until the next start.
+    /// Partitions skipped for this round after a transient failure.
+    pub(super) deferred: BTreeSet<PartitionKey>,
+    /// Partitions excluded from cleaning until restart.
     pub(super) set_aside: BTreeSet<PartitionKey>,
     /// The first expired tombstone or marker that the last cleaning had to keep, by offset.
     pub(super) held: BTreeMap<PartitionKey, i64>,
-    /// Their cleaned offset changed, and no fetcher has taken note.
+    /// Partitions whose new cleaned offset no fetcher has picked up.
     pub(super) unreported: BTreeSet<PartitionKey>,
-    /// The last cleaning ended for want of space, and that was logged.
-    pub(super) is_starved: bool,
+    /// The last cleaning ran out of space, which was already logged.
+    pub(super) is_out_of_space: bool,
     pub(super) last_run_ms: i64,
 }
 
@@ -60,13 +59,13 @@ impl Cleaner {
         cleaner
     }
 
-    /// Takes over changed configs; a cleaning under way keeps its memory.
+    /// Applies new settings. Running cleanings keep their buffers.
     pub fn set(&self, settings: CleanerSettings, now_ms: i64) {
         self.throttle().set_rate(settings.max_bytes_per_second, now_ms);
         self.settings.send_if_modified(|held| std::mem::replace(held, settings) != settings);
     }
 
-    /// Ends every cleaning; none begins any more.
+    /// Aborts running cleanings and prevents new ones.
     pub(super) fn stop(&self) {
         self.is_stopping.store(true, Ordering::SeqCst);
     }
@@ -85,7 +84,7 @@ impl Cleaner {
         self.logs().unreported.extract_if(.., is_followed).collect()
     }
 
-    /// When logs were last looked at, on the monotonic clock, ms.
+    /// Time of the last scan for cleanable logs, monotonic ms.
     #[must_use]
     pub fn last_run_ms(&self) -> i64 {
         self.logs().last_run_ms
@@ -103,11 +102,11 @@ impl Cleaner {
         self.throttle.lock().unpoisoned()
     }
 
-    pub(super) fn logs(&self) -> MutexGuard<'_, Logs> {
+    pub(super) fn logs(&self) -> MutexGuard<'_, CleanerState> {
         self.logs.lock().unpoisoned()
     }
 
-    /// Waits a little if too many bytes went.
+    /// Records I/O and blocks briefly if the rate limit is exceeded.
     pub(super) fn pace(&self, bytes: u64, now_ms: i64) -> Pace {
         let wait_ms = {
             let mut throttle = self.throttle();

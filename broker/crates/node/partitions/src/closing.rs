@@ -1,4 +1,4 @@
-//! The end of a broker: every log is closed, so that the next start need not recover any.
+//! Clean shutdown: closes every log so that the next start needs no recovery.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -8,22 +8,22 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_storage::directory::CleanShutdown;
 use barnabas_storage::{Log, LogError};
 
-use crate::maintenance::{Tasks, checkpoint, replicas_of, sync_as_one};
+use crate::maintenance::{Tasks, checkpoint, replicas_of, sync_volume};
 use crate::{LogDir, Partitions};
 
-/// How long a broker that stops waits for logs that are being opened. Those that need more, because
-/// they have to be recovered, are recovered at the next start.
+/// How long shutdown waits for logs being opened. Unfinished recoveries are repeated at the next
+/// start.
 const OPENING_MAX: Duration = Duration::from_secs(5);
 
 impl Partitions {
-    /// Closes every log and marks the directories as closed cleanly. Nothing may be appended any
-    /// more.
+    /// Closes every log and writes the clean shutdown markers. No appends may follow.
     ///
-    /// A broker can stop while it still starts. Then `broker_epoch` is -1 if it did not register,
-    /// and logs that were not opened stay as the last clean shutdown left them.
+    /// During startup, `broker_epoch` is -1 if the broker has not registered, and unopened logs
+    /// remain untouched.
     ///
     /// # Errors
-    /// The first failure; logs of that directory are recovered at the next start.
+    ///
+    /// Returns the first failure. That directory's logs are recovered at the next start.
     pub async fn close(self: &Arc<Self>, broker_epoch: i64) -> Result<(), LogError> {
         let mut result = Ok(());
         self.closing.store(true, Ordering::SeqCst);
@@ -31,7 +31,7 @@ impl Partitions {
         self.moves.stop();
         self.cleaner.stop();
         for replica in self.all() {
-            // A move that is about to end does.
+            // Wait for a move that is completing.
             drop(replica.appending.lock().unpoisoned());
         }
         for dir in self.dirs() {
@@ -49,28 +49,25 @@ impl Partitions {
     }
 }
 
-/// Closes the logs of a directory and marks it as closed cleanly. Nothing may be appended any
-/// more.
-///
-/// # Errors
-/// If the disk fails: the next start will recover the logs.
+/// Closes a directory's logs and writes its clean shutdown marker. After a disk error, the next
+/// start recovers the logs.
 fn close(partitions: &Partitions, dir: &Arc<LogDir>, broker_epoch: i64) -> Result<(), LogError> {
-    dir.leave_deletions();
+    dir.abandon_deletions();
     if dir.is_offline() {
-        // Its logs are recovered at the next start, if it can be read then.
+        // The next start recovers the logs if the directory is readable again.
         return Ok(());
     }
-    if dir.is_marked() {
-        // No log was touched. The controller takes an older epoch for an unclean shutdown.
+    if dir.has_shutdown_marker() {
+        // No log was modified, but the controller treats an older epoch as an unclean shutdown.
         if broker_epoch >= 0 {
             CleanShutdown::store(dir.disk.as_ref(), &dir.path, broker_epoch)?;
         }
         return Ok(());
     }
-    // Asked before the logs are listed: one that is opened meanwhile was not recovered before.
+    // Check before listing the logs, so that a log opened concurrently is treated as unrecovered.
     let are_others_clean = dir.are_unopened_clean();
     let replicas = replicas_of(partitions, dir);
-    sync_as_one(dir, &replicas, Log::seal)?;
+    sync_volume(dir, &replicas, Log::seal)?;
     for replica in &replicas {
         replica.log.close()?;
     }
@@ -78,7 +75,7 @@ fn close(partitions: &Partitions, dir: &Arc<LogDir>, broker_epoch: i64) -> Resul
         Tasks { high_watermark: true, recovery_point: true, log_start: true, ..Tasks::default() };
     checkpoint(all, partitions, dir)?;
     if are_others_clean {
-        // Without a registration no records came since the last epoch.
+        // An unregistered broker has appended nothing since its last epoch.
         let last = || dir.clean_shutdown().and_then(|marker| marker.broker_epoch);
         let epoch = if broker_epoch < 0 { last().unwrap_or(-1) } else { broker_epoch };
         CleanShutdown::store(dir.disk.as_ref(), &dir.path, epoch)?;
@@ -142,8 +139,8 @@ mod tests {
         marker.and_then(|marker| marker.broker_epoch)
     }
 
-    /// A disk that a broker left cleanly in epoch 5.
-    async fn left_cleanly() -> SimDisk {
+    /// A disk after a clean shutdown in broker epoch 5.
+    async fn after_clean_shutdown() -> SimDisk {
         let disk = SimDisk::new(0);
         let partitions = start(&disk);
         let (image, changes) = metadata();
@@ -158,7 +155,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_broker_that_ends_before_it_opens_a_log_leaves_them_clean() {
-        let disk = left_cleanly().await;
+        let disk = after_clean_shutdown().await;
         drop(start(&disk));
         assert_eq!(marker(&disk), Some(5), "it was killed");
         start(&disk).close(-1).await.unwrap();
@@ -169,7 +166,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_broker_that_stops_while_it_opens_logs_leaves_them_clean() {
-        let disk = left_cleanly().await;
+        let disk = after_clean_shutdown().await;
         let (image, changes) = metadata();
         let partitions = start(&disk);
         let ((), closed) = tokio::join!(partitions.apply(&image, &changes), partitions.close(-1));
@@ -180,8 +177,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn logs_that_were_not_recovered_are_not_called_clean() {
-        let disk = left_cleanly().await;
+    async fn unrecovered_logs_are_not_marked_clean() {
+        let disk = after_clean_shutdown().await;
         let (image, changes) = metadata();
         start(&disk).apply(&image, &changes).await;
         let disk = disk.restart(CrashKind::Kill, 0);

@@ -1,5 +1,5 @@
-//! Compaction of this broker's logs, led or followed (`LogCleaner`, `LogCleanerManager`): the one
-//! of which the largest share is dirty first. How a log is cleaned is the log's business.
+//! Schedules compaction of leader and follower logs, highest dirty ratio first (`LogCleaner`,
+//! `LogCleanerManager`). The storage crate does the cleaning.
 
 mod choice;
 mod removal;
@@ -12,7 +12,7 @@ use barnabas_storage::{CleanError, CleanOptions, Cleaned, LogError, Pace, Severi
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
-use self::choice::Chosen;
+use self::choice::LogToClean;
 use crate::{LogDir, Partitions, Replica};
 
 /// Cleans logs for as long as the broker runs, with `log.cleaner.threads` at a time.
@@ -33,9 +33,9 @@ pub async fn clean_logs(partitions: Arc<Partitions>) {
     }
 }
 
-/// Cleans one log after the other until none needs it, and rests.
+/// Cleans logs until none is due, then backs off.
 async fn clean_all_due(partitions: &Arc<Partitions>) {
-    partitions.note_run();
+    partitions.record_run();
     let is_compacted = |replica: &Arc<Replica>| replica.settings().log.compact;
     if partitions.all().iter().any(is_compacted) {
         match DiskThreads::start("cleaner", 1) {
@@ -46,25 +46,25 @@ async fn clean_all_due(partitions: &Arc<Partitions>) {
                     break;
                 }
             },
-            Err(error) => tracing::warn!(%error, "no thread to compact logs with"),
+            Err(error) => tracing::warn!(%error, "failed to start a log cleaner thread"),
         }
-        partitions.cleaner.logs().put_off.clear();
+        partitions.cleaner.logs().deferred.clear();
     }
     tokio::time::sleep(partitions.cleaner.settings().backoff).await;
 }
 
 impl Partitions {
-    /// Cleans the log that needs it most; `false` if none does. Blocks on the disk.
+    /// Cleans the dirtiest log; returns `false` if none is due. Blocks on the disk.
     fn clean_dirtiest(&self) -> bool {
         let Some(chosen) = self.choose_log() else { return false };
         let (replica, dir) = (&chosen.replica, chosen.replica.dir());
         let before_ms = self.clock().monotonic_ms();
-        let is_starved = Cell::new(false);
-        let done = self.clean(&chosen, &dir, &is_starved);
+        let is_out_of_space = Cell::new(false);
+        let done = self.clean(&chosen, &dir, &is_out_of_space);
         let seconds = (self.clock().monotonic_ms() - before_ms) / 1000;
         match done {
-            Ok(done) => self.note_cleaned(replica, &dir, &done, seconds),
-            Err(error) => self.note_uncleaned(replica, &error, is_starved.get()),
+            Ok(done) => self.record_cleaned(replica, &dir, &done, seconds),
+            Err(error) => self.record_incomplete(replica, &error, is_out_of_space.get()),
         }
         self.cleaner.logs().busy.remove(&replica.key);
         true
@@ -72,21 +72,21 @@ impl Partitions {
 
     fn clean(
         &self,
-        chosen: &Chosen,
+        chosen: &LogToClean,
         dir: &LogDir,
-        is_starved: &Cell<bool>,
+        is_out_of_space: &Cell<bool>,
     ) -> Result<Cleaned, CleanError> {
-        let Chosen { replica, cuts, cleaned, revisits } = chosen;
+        let LogToClean { replica, cuts, cleaned, revisits } = chosen;
         let settings = self.cleaner.settings();
         let buffer_bytes = settings.buffer_bytes();
         let pace = |bytes| {
-            let is_over = self.cleaner.is_stopping() || dir.is_offline();
-            if is_over || !replica.settings().log.compact {
+            let must_stop = self.cleaner.is_stopping() || dir.is_offline();
+            if must_stop || !replica.settings().log.compact {
                 return Pace::Stop;
             }
-            // What a cleaning writes, it gives back with more. Until then it may use the reserve.
-            if !dir.has_room(2 * buffer_bytes as u64) {
-                is_starved.set(true);
+            // Cleaning frees more than it writes, so it may use the reserve.
+            if !dir.has_reserve_for(2 * buffer_bytes as u64) {
+                is_out_of_space.set(true);
                 return Pace::Stop;
             }
             self.cleaner.pace(bytes, self.clock().monotonic_ms())
@@ -104,55 +104,55 @@ impl Partitions {
         replica.log.clean(Some(*cleaned), &options)
     }
 
-    fn note_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
+    fn record_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
         let Cleaned { upto, cuts, bytes_before, bytes_after, held } = *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
         self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
-        self.cleaner.logs().is_starved = false;
+        self.cleaner.logs().is_out_of_space = false;
         let is_gone = || replica.log.is_deleted() || replica.log.cuts() != cuts;
         if let Err(error) = dir.checkpoints.cleaned(replica.log.partition(), upto, is_gone) {
-            tracing::error!(dir = %dir.path.display(), %error, "cannot write checkpoints");
+            tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
             dir.judge(&error);
         }
-        self.note_held(replica, held);
+        self.record_retained(replica, held);
         self.publish_cleaned_offset(replica);
     }
 
-    fn note_uncleaned(&self, replica: &Replica, error: &CleanError, is_starved: bool) {
+    fn record_incomplete(&self, replica: &Replica, error: &CleanError, is_out_of_space: bool) {
         if let CleanError::Log(error) = error {
-            return self.note_failed(replica, error);
+            return self.record_failed(replica, error);
         }
         let (topic, partition) = (replica.topic(), replica.key.partition);
         let mut logs = self.cleaner.logs();
-        logs.put_off.insert(replica.key);
-        if is_starved && !std::mem::replace(&mut logs.is_starved, true) {
+        logs.deferred.insert(replica.key);
+        if is_out_of_space && !std::mem::replace(&mut logs.is_out_of_space, true) {
             tracing::warn!(topic, partition, "no space to compact a log");
         }
     }
 
-    /// A log cannot be cleaned: others are, and its disk is judged as for any other failure.
-    fn note_failed(&self, replica: &Replica, error: &LogError) {
+    /// Defers the log or marks it uncleanable, and reports disk errors to its directory.
+    fn record_failed(&self, replica: &Replica, error: &LogError) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
         if let Some(error) = error.disk() {
-            replica.judge_disk(error);
+            replica.handle_disk_error(error);
         }
-        let passes = match error {
+        let is_transient = match error {
             LogError::Offline => true,
             LogError::Disk(error) => {
                 matches!(error.severity(), Severity::Full | Severity::Passing)
             }
             _ => false,
         };
-        if passes || replica.is_offline() {
-            self.cleaner.logs().put_off.insert(replica.key);
-            tracing::warn!(topic, partition, %error, "a log was not compacted");
+        if is_transient || replica.is_offline() {
+            self.cleaner.logs().deferred.insert(replica.key);
+            tracing::warn!(topic, partition, %error, "failed to compact a log; will retry");
         } else if self.cleaner.logs().set_aside.insert(replica.key) {
             tracing::error!(
                 topic,
                 partition,
                 %error,
-                "a log is not compacted until the next start: it cannot be read"
+                "failed to read a log; it is uncleanable until restart"
             );
         }
     }

@@ -1,5 +1,5 @@
-//! Logs that were set aside to be deleted. One thread works them off, so that the deletion of
-//! thousands holds up nobody else who needs the disk.
+//! Queue of logs to delete. A single thread drains it, so that mass deletion does not starve other
+//! disk work.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_runtime::Unpoisoned;
 
-/// A log that was set aside.
+/// A log pending deletion.
 pub(super) trait Delete: Debug + Send + Sync {
     fn delete(&self);
 }
@@ -16,12 +16,12 @@ pub(super) trait Delete: Debug + Send + Sync {
 #[derive(Debug, Default)]
 pub(super) struct Deletions {
     logs: Mutex<VecDeque<Arc<dyn Delete>>>,
-    /// Whether a thread works them off, or will.
+    /// Whether a drain is running or scheduled.
     pub(super) is_busy: AtomicBool,
 }
 
 impl Deletions {
-    pub(super) fn work_off(&self) {
+    pub(super) fn drain(&self) {
         loop {
             let next = self.logs().pop_front();
             if let Some(log) = next {
@@ -29,7 +29,7 @@ impl Deletions {
                 continue;
             }
             self.is_busy.store(false, Ordering::SeqCst);
-            // One that came meanwhile found this at work.
+            // A log queued while `is_busy` was set has not scheduled a drain.
             if self.logs().is_empty() || self.is_busy.swap(true, Ordering::SeqCst) {
                 return;
             }

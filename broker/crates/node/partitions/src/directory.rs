@@ -21,27 +21,27 @@ use tokio::time::Instant;
 use crate::checkpoints::Checkpoints;
 use crate::deletion::{Delete, Deletions};
 use crate::flushes::{Flush, Flushes};
-use crate::space::{Change, Purpose, Space, fits_in_reserve, is_spacious};
+use crate::space::{Purpose, Space, SpaceChange, fits_in_reserve, has_headroom};
 use crate::{Fault, PartitionKey};
 
 /// A log directory. It is locked against other brokers while this exists.
 #[derive(Debug)]
 pub struct LogDir {
-    /// Where it is.
+    /// The directory's path.
     pub path: PathBuf,
-    /// Its id in `meta.properties`.
+    /// The directory id in `meta.properties`.
     pub id: Uuid,
-    /// The disk that it lies on.
+    /// The underlying disk.
     pub disk: Arc<dyn Disk>,
-    /// The threads that block on it for what somebody waits for: logs are opened, cut and searched.
+    /// Threads for latency-sensitive I/O: opening, truncating and searching logs.
     pub threads: DiskThreads,
-    /// Those for what takes long: syncs and maintenance.
-    pub(super) chores: DiskThreads,
-    /// What the broker that stopped left, if it stopped cleanly.
+    /// Threads for slow I/O: syncs and maintenance.
+    pub(super) background: DiskThreads,
+    /// The clean shutdown marker found at startup.
     clean_shutdown: Option<CleanShutdown>,
-    /// Whether that is still there: no log was touched.
-    is_marked: Mutex<bool>,
-    /// Found when the directory was opened; taken out as partitions claim them.
+    /// Whether the marker still exists, meaning that no log was modified.
+    has_shutdown_marker: Mutex<bool>,
+    /// Partition directories found at startup and not yet opened.
     found: Mutex<FoundPartitions>,
     pub(super) checkpoints: Checkpoints,
     pub(super) deletions: Arc<Deletions>,
@@ -54,12 +54,11 @@ pub struct LogDir {
     _lock: Lock,
 }
 
-/// What became of a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum DirHealth {
     Online,
     Offline,
-    /// Offline, and the controller knows.
+    /// Offline and reported to the controller.
     Reported,
 }
 
@@ -67,27 +66,26 @@ enum DirHealth {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenDirError {
-    /// The disk fails.
+    /// A disk operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// Somebody else uses it.
+    /// Another process holds the lock.
     #[error(transparent)]
     Lock(#[from] LockError),
-    /// It belongs to another node or cluster.
+    /// The directory belongs to another node or cluster.
     #[error(transparent)]
     MetaProperties(#[from] MetaPropertiesError),
     /// No thread could be started.
-    #[error("cannot start disk threads: {0}")]
+    #[error("failed to start disk threads: {0}")]
     Threads(std::io::Error),
 }
 
 impl LogDir {
-    /// Locks the directory and looks at what is in it.
-    ///
-    /// `id` is the one in `meta.properties`, which the caller has checked.
+    /// Locks and scans the directory. `id` is the validated id from `meta.properties`.
     ///
     /// # Errors
-    /// [`OpenDirError`].
+    ///
+    /// See [`OpenDirError`].
     pub fn open(
         disk: Arc<dyn Disk>,
         path: &Path,
@@ -101,12 +99,12 @@ impl LogDir {
         let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
         Ok(Self {
             threads: DiskThreads::start(&name, threads).map_err(OpenDirError::Threads)?,
-            // One for the maintenance, which may take minutes.
-            chores: DiskThreads::start(&name, threads.max(2)).map_err(OpenDirError::Threads)?,
+            // Maintenance can occupy one thread for minutes.
+            background: DiskThreads::start(&name, threads.max(2)).map_err(OpenDirError::Threads)?,
             path: path.to_path_buf(),
             id,
             disk,
-            is_marked: Mutex::new(clean_shutdown.is_some()),
+            has_shutdown_marker: Mutex::new(clean_shutdown.is_some()),
             clean_shutdown,
             found: Mutex::new(found),
             checkpoints,
@@ -127,27 +125,23 @@ impl LogDir {
         self.clean_shutdown.as_ref()
     }
 
-    /// Removes the marker of the last clean shutdown, durably: from now on logs may be other than
-    /// it says. To be called before any of them is opened, made or renamed. Blocks on the disk.
-    ///
-    /// # Errors
-    /// If the disk fails: no log may be touched.
-    pub(super) fn unmark(&self) -> Result<(), DiskError> {
-        let mut is_marked = self.is_marked.lock().unpoisoned();
-        if *is_marked {
+    /// Durably removes the clean shutdown marker. Must succeed before any log is opened, created or
+    /// renamed. Blocks on the disk.
+    pub(super) fn remove_shutdown_marker(&self) -> Result<(), DiskError> {
+        let mut has_shutdown_marker = self.has_shutdown_marker.lock().unpoisoned();
+        if *has_shutdown_marker {
             CleanShutdown::remove(self.disk.as_ref(), &self.path)?;
-            *is_marked = false;
+            *has_shutdown_marker = false;
         }
         Ok(())
     }
 
     /// Whether the marker of the last clean shutdown is still there.
-    pub(super) fn is_marked(&self) -> bool {
-        *self.is_marked.lock().unpoisoned()
+    pub(super) fn has_shutdown_marker(&self) -> bool {
+        *self.has_shutdown_marker.lock().unpoisoned()
     }
 
-    /// Whether each log that is not open is as a clean shutdown left it. Those that were claimed
-    /// and could not be opened have to be recovered.
+    /// Whether all unopened logs were shut down cleanly. Logs that failed to open need recovery.
     pub(super) fn are_unopened_clean(&self) -> bool {
         let found = self.found();
         let are_untouched_clean = self.clean_shutdown.is_some() || found.partitions.is_empty();
@@ -160,8 +154,8 @@ impl LogDir {
         found.partitions.contains_key(partition) || found.claimed.contains_key(partition)
     }
 
-    /// What there is of a partition that is to be opened. It stays claimed until it is, so that
-    /// one that cannot be opened is neither made anew nor set aside, but tried again.
+    /// Claims a partition's directory for opening. The claim lasts until the log is open, so that
+    /// after a failure the log is retried rather than recreated or treated as a stray.
     pub(super) fn claim(&self, partition: &TopicPartition) -> Option<Claim> {
         let mut found = self.found();
         if let Some(path) = found.partitions.remove(partition) {
@@ -170,7 +164,7 @@ impl LogDir {
         found.claimed.get(partition).cloned()
     }
 
-    /// Takes a copy for the partition itself, to be opened.
+    /// Claims a future replica to be opened as the partition's log.
     pub(super) fn claim_copy(&self, partition: &TopicPartition) -> Option<Claim> {
         let path = self.claim_future(partition)?;
         let claim = Claim { path, is_copy: true };
@@ -178,19 +172,19 @@ impl LogDir {
         Some(claim)
     }
 
-    /// What was claimed has another name.
+    /// Updates the path of a claimed directory.
     pub(super) fn renamed(&self, partition: &TopicPartition, path: &Path) {
         if let Some(claim) = self.found().claimed.get_mut(partition) {
             claim.path = path.to_path_buf();
         }
     }
 
-    /// What was claimed is open, or not there any more.
+    /// Releases a claim after the log was opened or removed.
     pub(super) fn release(&self, partition: &TopicPartition) {
         self.found().claimed.remove(partition);
     }
 
-    /// Removes what could not be opened of a partition that is gone.
+    /// Removes the directory of a removed partition that failed to open.
     pub(super) fn remove_claimed(&self, partition: &TopicPartition) {
         let claimed = self.found().claimed.remove(partition);
         if let Some(claim) = claimed {
@@ -205,20 +199,20 @@ impl LogDir {
 
     /// Removes the directory of a partition that is not open.
     pub(super) fn discard(&self, partition: &TopicPartition, path: &Path) {
-        // Renamed at once: the partition may be made anew before the threads come to it.
+        // Rename now, because the partition may be recreated before the deletion runs.
         let target = self.path.join(partition.deleted_directory(machine::random()));
         if let Err(error) = self.disk.rename(path, &target) {
-            tracing::error!(%error, "cannot remove a directory that is not needed any more");
+            tracing::error!(%error, "failed to remove an obsolete directory");
             return self.judge(&error);
         }
         let disk = Arc::clone(&self.disk);
         let removed = self.threads.submit(move || {
             if let Err(error) = disk.remove_dir(&target) {
-                tracing::error!(%error, "cannot remove a directory that is not needed any more");
+                tracing::error!(%error, "failed to remove an obsolete directory");
             }
         });
         if removed.is_err() {
-            tracing::warn!(dir = %path.display(), "the next start removes what is left of it");
+            tracing::warn!(dir = %path.display(), "directory removal deferred until restart");
         }
     }
 
@@ -227,12 +221,12 @@ impl LogDir {
         self.found().futures.remove(partition)
     }
 
-    /// Partition directories that were found at the start and that nobody claimed.
+    /// Takes the unclaimed partition directories found at startup.
     pub(super) fn unclaimed(&self) -> BTreeMap<TopicPartition, PathBuf> {
         std::mem::take(&mut self.found().partitions)
     }
 
-    /// Unfinished copies that were found at the start and that nobody claimed.
+    /// Takes the unclaimed future replicas found at startup.
     pub(super) fn unclaimed_futures(&self) -> BTreeMap<TopicPartition, PathBuf> {
         std::mem::take(&mut self.found().futures)
     }
@@ -243,23 +237,23 @@ impl LogDir {
         self.is_cordoned.load(Ordering::Relaxed)
     }
 
-    /// Says whether the directory gets new partitions.
+    /// Cordons or uncordons the directory.
     pub fn set_cordoned(&self, is_cordoned: bool) {
         self.is_cordoned.store(is_cordoned, Ordering::Relaxed);
     }
 
-    /// Where a new partition goes.
+    /// The path of a partition's directory.
     pub(super) fn path_of(&self, partition: &TopicPartition) -> PathBuf {
         self.path.join(partition.directory())
     }
 
-    /// Asks for a sync of a partition's log below `upto`.
+    /// Requests a sync of a partition's log below `upto`.
     pub fn flush_soon(&self, key: PartitionKey, upto: i64) {
         self.flushes().soon(key, upto);
         self.wake.notify_one();
     }
 
-    /// Asks for a sync of a partition's log within the time, `flush.ms`.
+    /// Requests a sync of a partition's log within `delay` (`flush.ms`).
     pub(super) fn flush_within(&self, key: PartitionKey, delay: Duration) {
         // A deadline that overflows `Instant` means never.
         let at = Instant::now().checked_add(delay);
@@ -290,13 +284,13 @@ impl LogDir {
         self.flushes().next()
     }
 
-    /// Whether the directory has failed: its partitions are refused until the next start.
+    /// Whether the directory has failed. Its partitions are unavailable until restart.
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.is_offline.load(Ordering::Acquire)
     }
 
-    /// Whether records are refused for want of space.
+    /// Whether records are rejected for lack of space.
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.space.is_full()
@@ -304,22 +298,21 @@ impl LogDir {
 
     /// Waits until the directory fails.
     pub async fn offline(&self) {
-        // The sender lives as long as this.
+        // `self` owns the sender, so this cannot fail.
         let _ = self.health.subscribe().wait_for(|health| *health != DirHealth::Online).await;
     }
 
-    /// The controller has heard that the directory failed.
+    /// Records that the controller acknowledged the directory's failure.
     pub fn set_reported(&self) {
         self.health.send_replace(DirHealth::Reported);
     }
 
-    /// Waits until the controller has heard that the directory failed.
+    /// Waits until the controller has acknowledged the directory's failure.
     pub async fn reported(&self) {
         let _ = self.health.subscribe().wait_for(|health| *health == DirHealth::Reported).await;
     }
 
-    /// Takes note of a failed operation in the directory: what it says about the disk decides
-    /// whether the directory goes offline, or is full for a while.
+    /// Marks the directory offline or full, depending on the error's severity.
     pub fn judge(&self, error: &DiskError) {
         let is_broken = match error.severity() {
             Severity::Passing => false,
@@ -338,7 +331,7 @@ impl LogDir {
         }
     }
 
-    /// Gives the directory up until the next start.
+    /// Takes the directory offline until restart.
     pub fn take_offline(&self, reason: &dyn std::error::Error) {
         if self.is_offline.swap(true, Ordering::AcqRel) {
             return;
@@ -349,34 +342,35 @@ impl LogDir {
         self.wake.notify_one();
     }
 
-    /// Deletes a log, sooner or later.
+    /// Queues a log for deletion.
     pub(super) fn delete_later(&self, log: Arc<dyn Delete>) {
         self.deletions.logs().push_back(log);
         self.resume_deletions();
     }
 
-    /// Leaves the logs that wait for it to the next start, which knows them by their names: they
-    /// keep the directory, and it them.
-    pub(super) fn leave_deletions(&self) {
+    /// Drops the queued deletions to break their reference cycle with the directory. The next start
+    /// recognizes the directories by name and deletes them.
+    pub(super) fn abandon_deletions(&self) {
         self.deletions.logs().clear();
     }
 
-    /// Has the logs deleted that wait for it, unless that goes on already. Called from time to
-    /// time, in case the threads took no more work.
+    /// Starts draining the deletion queue if needed. Also called periodically, in case the thread
+    /// pool rejected the job.
     pub(super) fn resume_deletions(&self) {
         if self.deletions.logs().is_empty() || self.deletions.is_busy.swap(true, Ordering::SeqCst) {
             return;
         }
         let deletions = Arc::clone(&self.deletions);
-        if self.chores.submit(move || deletions.work_off()).is_err() {
+        if self.background.submit(move || deletions.drain()).is_err() {
             self.deletions.is_busy.store(false, Ordering::SeqCst);
         }
     }
 
-    /// Whether there is space for so many bytes more.
+    /// Checks that `bytes` may be written for `purpose`.
     ///
     /// # Errors
-    /// `Offline` or `NoSpace`.
+    ///
+    /// Fails with `Offline` or `NoSpace`.
     pub fn admit(&self, bytes: u64, purpose: Purpose) -> Result<(), Fault> {
         if self.is_offline() {
             return Err(Fault::Offline);
@@ -386,33 +380,33 @@ impl LogDir {
         }
         // If the disk has a fault, the write itself will fail.
         let Ok(volume) = self.disk.capacity(&self.path) else { return Ok(()) };
-        if self.look(volume, bytes, purpose) { Ok(()) } else { Err(Fault::NoSpace) }
+        if self.refresh(volume, bytes, purpose) { Ok(()) } else { Err(Fault::NoSpace) }
     }
 
-    /// Checks the free space, which other programs and retention change without an append. Returns
-    /// whether the directory can take over from a full one. Blocks on the disk.
+    /// Refreshes the free space, which other processes and retention also change. Returns whether
+    /// the directory can take over from a full one. Blocks on the disk.
     pub(super) fn check_space(&self) -> bool {
         let Ok(volume) = self.disk.capacity(&self.path) else { return false };
-        let fits = self.look(volume, 1, Purpose::Records);
-        self.space.forget_allowance();
-        fits && is_spacious(volume)
+        let fits = self.refresh(volume, 1, Purpose::Records);
+        self.space.reset_allowance();
+        fits && has_headroom(volume)
     }
 
-    fn look(&self, volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
-        let (fits, change) = self.space.look(volume, bytes, purpose);
+    fn refresh(&self, volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
+        let (fits, change) = self.space.refresh(volume, bytes, purpose);
         match change {
-            Change::Filled => self.log_full(),
-            Change::Freed => {
+            SpaceChange::Filled => self.log_full(),
+            SpaceChange::Freed => {
                 tracing::info!(dir = %self.path.display(), "the log directory has space again");
             }
-            Change::None => {}
+            SpaceChange::None => {}
         }
         fits
     }
 
-    /// Whether the broker itself may write so many bytes more. Unlike [`LogDir::admit`], this says
-    /// nothing about records.
-    pub(super) fn has_room(&self, bytes: u64) -> bool {
+    /// Whether an internal write of `bytes` fits. Unlike [`LogDir::admit`], does not update the
+    /// full state.
+    pub(super) fn has_reserve_for(&self, bytes: u64) -> bool {
         // If the disk has a fault, the write itself will fail.
         let volume = self.disk.capacity(&self.path);
         volume.map_or(true, |volume| fits_in_reserve(volume, bytes, Purpose::Own))
@@ -420,7 +414,7 @@ impl LogDir {
 
     fn log_full(&self) {
         let dir = self.path.display();
-        tracing::error!(%dir, "the volume is full: records are refused until there is space");
+        tracing::error!(%dir, "the volume is full: records are rejected until there is space");
     }
 
     fn found(&self) -> std::sync::MutexGuard<'_, FoundPartitions> {
@@ -436,21 +430,21 @@ impl LogDir {
 #[derive(Clone, Debug)]
 pub(super) struct Claim {
     pub(super) path: PathBuf,
-    /// It was a copy, which is not closed when the log directory is.
+    /// Whether this is a future replica, which a clean shutdown does not close.
     pub(super) is_copy: bool,
 }
 
-/// Directories of partitions, by what their names say.
+/// Partition directories, classified by name.
 #[derive(Debug, Default)]
 struct FoundPartitions {
     partitions: BTreeMap<TopicPartition, PathBuf>,
     /// Partitions that are being opened, or could not be.
     claimed: BTreeMap<TopicPartition, Claim>,
-    /// Copies that were to take the place of a partition in another log directory.
+    /// Future replicas left by interrupted moves.
     futures: BTreeMap<TopicPartition, PathBuf>,
 }
 
-/// Looks for directories of partitions; what an interrupted deletion left is removed.
+/// Lists partition directories and completes interrupted deletions.
 fn list_partitions(disk: &dyn Disk, path: &Path) -> Result<FoundPartitions, DiskError> {
     let mut found = FoundPartitions::default();
     for entry in disk.list(path)? {
@@ -464,7 +458,7 @@ fn list_partitions(disk: &dyn Disk, path: &Path) -> Result<FoundPartitions, Disk
                 found.partitions.insert(partition, inside);
             }
             Some(DirectoryName::Future(partition)) => {
-                // A second one was left by an earlier move.
+                // A duplicate is left over from an earlier move.
                 if let Some(earlier) = found.futures.insert(partition, inside) {
                     disk.remove_dir(&earlier)?;
                 }

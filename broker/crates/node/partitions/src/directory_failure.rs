@@ -1,5 +1,4 @@
-//! When the failure of log directories ends the broker (`LogManager.handleLogDirFailure`,
-//! KIP-858).
+//! Log directory failures that stop the broker (`LogManager.handleLogDirFailure`, KIP-858).
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,27 +9,26 @@ use futures::stream::FuturesUnordered;
 
 use crate::{LogDir, Partitions};
 
-/// Why the broker cannot go on.
+/// A fatal log directory failure.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DirectoryFailure {
     /// No log directory is left.
     #[error("all log directories have failed")]
     All,
-    /// The metadata log is in it.
+    /// The failed directory holds the metadata log.
     #[error("the log directory {} has failed, which holds the metadata log", .0.display())]
     Metadata(PathBuf),
-    /// Nobody else knows, so its partitions stay without a leader.
+    /// The failure could not be reported, so the directory's partitions get no new leader.
     #[error(
-        "the controller did not learn in time that {} has failed (log.dir.failure.timeout.ms)",
+        "timed out reporting the failure of {} to the controller (log.dir.failure.timeout.ms)",
         .0.display()
     )]
     Unreported(PathBuf),
 }
 
 impl Partitions {
-    /// Waits until failed log directories make it impossible to go on. `timeout` is
-    /// `log.dir.failure.timeout.ms`.
+    /// Waits for a fatal log directory failure. `timeout` is `log.dir.failure.timeout.ms`.
     pub async fn lost(&self, metadata_dir: &Path, timeout: Duration) -> DirectoryFailure {
         let watch = |dir: &Arc<LogDir>| {
             let dir = Arc::clone(dir);
@@ -78,7 +76,7 @@ impl Partitions {
         }
     }
 
-    /// Log directories that failed, those included that could not be opened at the start.
+    /// Number of failed log directories, including those that could not be opened at startup.
     #[must_use]
     pub fn offline_dir_count(&self) -> usize {
         self.absent.len() + self.offline_dirs().count()

@@ -1,4 +1,4 @@
-//! Why a partition refuses something, and the error code that a client gets for it.
+//! Partition errors and their Kafka error codes.
 
 use barnabas_records::ValidationError;
 use barnabas_records::validation::RecordFault;
@@ -6,17 +6,17 @@ use barnabas_replication::{EpochError, NotEnoughReplicas};
 use barnabas_storage::{AppendError, DiskError, LogError, ProducerError, ReadError};
 use barnabas_wire::ErrorCode;
 
-/// A partition's refusal.
+/// An error from an operation on a partition.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Fault {
     /// The log cannot be appended to.
     #[error(transparent)]
     Append(#[from] AppendError),
-    /// The client knows another leader epoch.
+    /// The client's leader epoch does not match.
     #[error(transparent)]
     Epoch(#[from] EpochError),
-    /// The topic id is not the one of this log.
+    /// The topic id does not match the log's.
     #[error("the partition belongs to a topic with another id")]
     InconsistentTopicId,
     /// The log cannot be changed.
@@ -43,7 +43,7 @@ pub enum Fault {
     /// The log cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The produced records are refused.
+    /// The produced records are invalid.
     #[error(transparent)]
     Validation(#[from] ValidationError),
 }
@@ -68,7 +68,7 @@ impl Fault {
         }
     }
 
-    /// The failure of the disk, if that is the reason.
+    /// The underlying disk error, if any.
     #[must_use]
     pub fn disk(&self) -> Option<&DiskError> {
         match self {
@@ -79,24 +79,24 @@ impl Fault {
         }
     }
 
-    /// Whether it may succeed once there is space on the volume.
+    /// Whether the cause is a full volume.
     #[must_use]
     pub fn is_for_space(&self) -> bool {
         matches!(self, Self::NoSpace) || self.disk().is_some_and(DiskError::is_full)
     }
 
-    /// Whether the broker is at fault and its operator should know. A directory says itself, once,
-    /// that it is full or has failed.
+    /// Whether this is a broker-side error that the caller should log. Full and offline directories
+    /// are excluded because they log their state once.
     #[must_use]
     pub fn is_internal(&self) -> bool {
-        let known = matches!(
+        let already_logged = matches!(
             self,
             Self::Offline | Self::Append(AppendError::Offline) | Self::Log(LogError::Offline)
         );
         let code = self.code();
         let fails =
             matches!(code, ErrorCode::KAFKA_STORAGE_ERROR | ErrorCode::UNKNOWN_SERVER_ERROR);
-        fails && !known && !self.is_for_space()
+        fails && !already_logged && !self.is_for_space()
     }
 }
 
@@ -149,10 +149,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_retry_what_a_disk_refuses_and_operators_hear_of_it_once() {
-        for known in [Fault::NoSpace, Fault::Offline, Fault::Log(LogError::Offline)] {
-            assert_eq!(known.code(), ErrorCode::KAFKA_STORAGE_ERROR);
-            assert!(!known.is_internal(), "the log directory logs it");
+    fn storage_errors_are_retriable_and_logged_once() {
+        for already_logged in [Fault::NoSpace, Fault::Offline, Fault::Log(LogError::Offline)] {
+            assert_eq!(already_logged.code(), ErrorCode::KAFKA_STORAGE_ERROR);
+            assert!(!already_logged.is_internal(), "the log directory logs it");
         }
         assert!(Fault::NoSpace.is_for_space() && !Fault::Offline.is_for_space());
     }

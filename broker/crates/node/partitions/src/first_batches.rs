@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use barnabas_records::ProducerFields;
 
-/// Producers that a partition tracks. Past it, the one with the lowest id is forgotten.
+/// Maximum tracked producers per partition. The lowest id is evicted first.
 const PRODUCERS_MAX: usize = 1_000;
 /// How long a rejection holds back later batches, ms: the default request timeout of producers.
 const HOLD_MS: i64 = 30_000;

@@ -1,4 +1,4 @@
-//! Syncs that were asked for, each once for all who asked.
+//! Coalesces flush requests per partition.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use tokio::time::Instant;
 
 use crate::PartitionKey;
 
-/// At most one sync per partition waits, and one more has a time.
+/// Holds at most one immediate and one timed flush per partition.
 #[derive(Debug, Default)]
 pub(super) struct Flushes {
     waiting: BTreeMap<PartitionKey, Flush>,
-    /// Logs with records that may not stay unsynced for longer.
+    /// Flush deadlines from `flush.ms`.
     timed: BTreeMap<PartitionKey, Instant>,
 }
 
@@ -19,7 +19,7 @@ pub(super) struct Flushes {
 #[derive(Debug, Default)]
 pub(super) struct Flush {
     pub(super) upto: i64,
-    /// Each is notified whether the flush succeeded.
+    /// Waiters to notify of the flush's result.
     pub(super) waiting: Vec<oneshot::Sender<bool>>,
 }
 
@@ -34,7 +34,7 @@ impl Flushes {
         self.waiting.entry(key).or_default().waiting.push(waiter);
     }
 
-    /// Sets a time, unless an earlier one is set; returns whether it is the next of all.
+    /// Sets the partition's deadline unless it has one. Returns whether it is now the earliest.
     pub(super) fn within(&mut self, key: PartitionKey, at: Instant) -> bool {
         if self.timed.contains_key(&key) {
             return false;
@@ -48,7 +48,7 @@ impl Flushes {
         self.timed.values().min().copied()
     }
 
-    /// What is due now.
+    /// Takes the flushes that are due.
     pub(super) fn take(&mut self, now: Instant) -> BTreeMap<PartitionKey, Flush> {
         let due: Vec<_> = self.timed.extract_if(.., |_, at| *at <= now).collect();
         for (key, _) in due {
@@ -71,27 +71,27 @@ mod tests {
     }
 
     #[test]
-    fn requests_for_one_partition_are_one_sync() {
+    fn coalesces_requests_per_partition() {
         let mut flushes = Flushes::default();
-        let (waiter, mut answer) = oneshot::channel();
+        let (waiter, mut result) = oneshot::channel();
         flushes.soon(key(0), 7);
         flushes.wait(key(0), 5, waiter);
         let mut taken = flushes.take(Instant::now());
         let flush = taken.remove(&key(0)).unwrap();
         assert_eq!((flush.upto, flush.waiting.len(), taken.len()), (7, 1, 0));
         flush.waiting.into_iter().for_each(|waiter| waiter.send(true).unwrap());
-        assert_eq!(answer.try_recv(), Ok(true));
+        assert_eq!(result.try_recv(), Ok(true));
         assert!(flushes.take(Instant::now()).is_empty());
     }
 
     #[test]
-    fn a_log_is_synced_once_its_time_has_come() {
+    fn flushes_at_deadline() {
         let mut flushes = Flushes::default();
         let now = Instant::now();
         let (early, late) = (now + Duration::from_millis(10), now + Duration::from_millis(50));
         assert!(flushes.within(key(0), late));
         assert!(flushes.within(key(1), early));
-        assert!(!flushes.within(key(1), now), "the first record's time counts");
+        assert!(!flushes.within(key(1), now), "the first deadline is kept");
         assert_eq!(flushes.next(), Some(early));
         assert!(flushes.take(now).is_empty());
         assert_eq!(flushes.take(early).keys().copied().collect::<Vec<_>>(), [key(1)]);

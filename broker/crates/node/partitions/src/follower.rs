@@ -1,6 +1,4 @@
-//! What this broker fetches from others, in which steps and how fast.
-//!
-//! [`crate::replica`] does it.
+//! Replica fetchers: partition assignment, settings and throttles.
 
 mod fetchers;
 mod settings;

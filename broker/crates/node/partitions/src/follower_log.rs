@@ -1,5 +1,5 @@
-//! The log's side of following: to store, to cut, to start anew. The caller holds `appending`, has
-//! checked that the replica follows, and updates the replication state.
+//! Follower log operations: append and truncate. The caller holds `appending`, checks the role and
+//! updates the replication state.
 
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendInfo;
@@ -9,12 +9,13 @@ use bytes::Bytes;
 use crate::{Fault, Purpose, Replica};
 
 impl Replica {
-    /// Stores batches as the leader sent them, up to the first of a later epoch than
-    /// `leader_epoch`; `None` if there is no whole one.
+    /// Appends the leader's batches unchanged, stopping before any with an epoch above
+    /// `leader_epoch`. Returns `None` if there is no complete batch.
     ///
     /// # Errors
-    /// Why nothing was stored: `Append` with a batch that is damaged or out of order, `NoSpace`,
-    /// `Offline`, or a failure of the disk.
+    ///
+    /// Fails without appending on a corrupt or out-of-order batch, a full or offline directory, or
+    /// a disk error.
     pub fn store(
         &self,
         records: &Bytes,
@@ -22,7 +23,7 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<Option<AppendInfo>, Fault> {
         let (dir, bytes) = (self.dir(), records.len() as u64);
-        // The batches are looked at only when the volume is full.
+        // Inspect the batches only when the volume is full.
         dir.admit(bytes, self.purpose()).or_else(|_| {
             let has_open_transaction = self.log.first_unstable_offset().is_some();
             dir.admit(bytes, Purpose::of_replicated(records, has_open_transaction))
@@ -38,22 +39,23 @@ impl Replica {
         Ok(stored)
     }
 
-    /// Removes everything at and above an offset; returns the end of the log, which may be lower.
+    /// Truncates the log to `offset`. Returns the new end offset, which may be lower.
     ///
     /// # Errors
-    /// `Offline` or a failure of the disk: nothing may be stored before it was tried again.
-    pub fn cut(&self, offset: i64, clock: &dyn Clock) -> Result<i64, Fault> {
+    ///
+    /// Fails if the directory is offline or on a disk error. Retry before appending.
+    pub fn truncate(&self, offset: i64, clock: &dyn Clock) -> Result<i64, Fault> {
         self.check_online()?;
-        let cut = self
-            .before_cut(offset)
+        let result = self
+            .before_truncation(offset)
             .and_then(|()| self.log.truncate_to(offset, clock.wall_ms()).map_err(Fault::from));
-        self.after_cut(cut.map(|_| ()))?;
+        self.after_truncation(result.map(|_| ()))?;
         Ok(self.log.end_offset())
     }
 
     /// Lowers the stored recovery point first: after a crash, a log that ends below it counts as
     /// having lost records.
-    fn before_cut(&self, offset: i64) -> Result<(), Fault> {
+    fn before_truncation(&self, offset: i64) -> Result<(), Fault> {
         if offset >= self.log.recovery_point() {
             return Ok(());
         }
@@ -65,20 +67,21 @@ impl Replica {
         }
     }
 
-    /// Removes everything; the log goes on at an offset, the leader's start.
+    /// Truncates the whole log and restarts it at `offset`, the leader's log start.
     ///
     /// # Errors
-    /// As [`Replica::cut`].
+    ///
+    /// See [`Replica::truncate`].
     pub fn start_anew(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
         self.check_online()?;
-        let cut = self.log.truncate_fully_and_start_at(offset, clock.wall_ms());
-        self.after_cut(cut.map_err(Fault::from))
+        let result = self.log.truncate_fully_and_start_at(offset, clock.wall_ms());
+        self.after_truncation(result.map_err(Fault::from))
     }
 
-    /// No offset on the disk may be above the log's end: after new records were appended and a
-    /// crash, recovery would trust them although they were never synced, or drop them.
-    fn after_cut(&self, cut: Result<(), Fault>) -> Result<(), Fault> {
-        let lowered = cut.and_then(|()| {
+    /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced
+    /// records appended later, or drop them.
+    fn after_truncation(&self, result: Result<(), Fault>) -> Result<(), Fault> {
+        let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [
                 (OffsetCheckpoint::RecoveryPoint, log.recovery_point()),

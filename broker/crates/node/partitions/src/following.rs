@@ -1,4 +1,4 @@
-//! Following a leader: checks the role, has the log changed as the leader's is, and updates the
+//! Follower operations: check the role, apply the leader's changes to the log and update the
 //! replication state.
 
 use std::sync::MutexGuard;
@@ -12,14 +12,14 @@ use bytes::Bytes;
 
 use crate::{Fault, Replica, Waiters};
 
-/// What a leader sent of a partition.
+/// One partition of a leader's Fetch response.
 #[derive(Clone, Debug)]
 pub struct Replicated {
-    /// The leader epoch under which it was fetched.
+    /// The leader epoch of the fetch.
     pub leader_epoch: LeaderEpoch,
-    /// The offset from which on it was fetched.
+    /// The fetch offset.
     pub offset: i64,
-    /// Record batches, perhaps none; the last may be cut off.
+    /// Zero or more record batches; the last may be partial.
     pub records: Bytes,
     /// The leader's high watermark.
     pub high_watermark: i64,
@@ -30,7 +30,8 @@ pub struct Replicated {
 }
 
 impl Replica {
-    /// Whom to follow and from where; `None` when this broker leads or nobody does.
+    /// The leader and fetch position; `None` unless this replica is an online follower with a
+    /// leader.
     #[must_use]
     pub fn following(&self) -> Option<(NodeId, FetchPosition)> {
         if self.is_offline() {
@@ -43,18 +44,19 @@ impl Replica {
         Some((leader, self.position(leader_epoch)))
     }
 
-    /// Appends what the leader sent, as it is. Returns where the log stands then, and how many
-    /// bytes were appended.
+    /// Appends fetched records unchanged. Returns the new fetch position and the bytes appended.
     ///
     /// # Errors
-    /// `NotLeader` if this broker no longer follows in that epoch, or why nothing was appended.
+    ///
+    /// Fails with `NotLeader` if this broker no longer follows in that epoch, or if the append
+    /// fails.
     pub fn append_replicated(
         &self,
         sent: &Replicated,
         clock: &dyn Clock,
         waiters: &Waiters,
     ) -> Result<(FetchPosition, u64), Fault> {
-        let appending = self.follow(sent.leader_epoch)?;
+        let appending = self.lock_as_follower(sent.leader_epoch)?;
         let appended = self.append_verbatim(sent, clock)?;
         if let Some(info) = &appended {
             self.appended(&mut self.core(), info, clock.monotonic_ms())?;
@@ -85,56 +87,57 @@ impl Replica {
         Ok((self.position(sent.leader_epoch), bytes))
     }
 
-    /// Cuts the log so that it agrees with its leader, whose log knows `leader_end`. Blocks on the
-    /// disk. Returns where the log stands then. A log that has grown since the fetch from `asked`
-    /// stays as it is.
+    /// Truncates the log to where it diverges from the leader's and returns the new fetch position.
+    /// No-op if the log has grown since the fetch at `requested`. Blocks on the disk.
     ///
     /// # Errors
-    /// `NotLeader` if this broker no longer follows in that epoch, or those of the disk.
+    ///
+    /// Fails with `NotLeader` if this broker no longer follows in that epoch, or on a disk error.
     pub fn agree_with(
         &self,
-        asked: FetchPosition,
+        requested: FetchPosition,
         leader_end: EpochEnd,
         clock: &dyn Clock,
     ) -> Result<FetchPosition, Fault> {
-        let _appending = self.follow(asked.leader_epoch)?;
-        if !self.has_grown_since(asked) {
-            let answer = (LeaderEpoch(leader_end.epoch), leader_end.end_offset);
-            self.cut_at(truncation(answer, &Epochs(&self.log)), clock)?;
+        let _appending = self.lock_as_follower(requested.leader_epoch)?;
+        if !self.has_grown_since(requested) {
+            let diverging = (LeaderEpoch(leader_end.epoch), leader_end.end_offset);
+            self.truncate_to(truncation(diverging, &Epochs(&self.log)), clock)?;
         }
-        Ok(self.position(asked.leader_epoch))
+        Ok(self.position(requested.leader_epoch))
     }
 
-    /// Makes the log fit one of the leader's that it has left, as [`Fit`] says. Blocks on the disk.
-    /// Returns where the log stands then.
+    /// Recovers from an out-of-range fetch offset and returns the new fetch position. Blocks on the
+    /// disk.
     ///
     /// # Errors
-    /// As [`Replica::agree_with`].
+    ///
+    /// See [`Replica::agree_with`].
     pub fn fit(
         &self,
-        asked: FetchPosition,
-        fit: Fit,
+        requested: FetchPosition,
+        action: Fit,
         clock: &dyn Clock,
     ) -> Result<FetchPosition, Fault> {
-        let _appending = self.follow(asked.leader_epoch)?;
-        match fit {
-            _ if self.has_grown_since(asked) => {}
-            Fit::Cut(end) => self.cut_at(end, clock)?,
+        let _appending = self.lock_as_follower(requested.leader_epoch)?;
+        match action {
+            _ if self.has_grown_since(requested) => {}
+            Fit::Cut(end) => self.truncate_to(end, clock)?,
             Fit::StartAt(start) => self.restart_at(start, clock)?,
             Fit::Stay => {}
         }
-        Ok(self.position(asked.leader_epoch))
+        Ok(self.position(requested.leader_epoch))
     }
 
     /// Whether another fetcher has appended since, as after a change of `num.replica.fetchers`. The
-    /// leader counts on those records, so a late response must not remove them.
-    fn has_grown_since(&self, asked: FetchPosition) -> bool {
-        let now = self.position(asked.leader_epoch);
-        now.offset > asked.offset || now.last_epoch > asked.last_epoch
+    /// leader relies on those records, so a late response must not remove them.
+    fn has_grown_since(&self, requested: FetchPosition) -> bool {
+        let now = self.position(requested.leader_epoch);
+        now.offset > requested.offset || now.last_epoch > requested.last_epoch
     }
 
-    /// Keeps leaders and other followers out, as long as this broker follows in that epoch.
-    fn follow(&self, leader_epoch: LeaderEpoch) -> Result<MutexGuard<'_, ()>, Fault> {
+    /// Takes the append lock if this broker follows in `leader_epoch`.
+    fn lock_as_follower(&self, leader_epoch: LeaderEpoch) -> Result<MutexGuard<'_, ()>, Fault> {
         let appending = self.appending.lock().unpoisoned();
         let core = self.core();
         let follows = !core.is_leader() && core.leader_epoch() == leader_epoch;
@@ -165,11 +168,11 @@ impl Replica {
         }
     }
 
-    /// Where to truncate so that the log agrees with a leader from which it diverges at `offset`.
+    /// The truncation offset for a log that diverges from the leader's at `offset`.
     ///
-    /// After an unclean election that can be below the cleaner checkpoint. Compaction has then
-    /// removed values that are the newest again, so the whole log is fetched anew. A member of the
-    /// ISR keeps its records: it could be elected before it has them back.
+    /// After an unclean election, `offset` can be below the cleaner checkpoint. Compaction may then
+    /// have removed values that are now the latest, so the whole log is refetched. An ISR member
+    /// keeps its records, because it could be elected before catching up.
     fn truncation_point(&self, offset: i64) -> i64 {
         let cleaned = self.dir().checkpoints.of(self.log.partition()).cleaned;
         if offset < cleaned.min(self.log.end_offset()) && !self.core().is_in_isr() {
@@ -179,17 +182,17 @@ impl Replica {
         }
     }
 
-    fn cut_at(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
+    fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
         let before = self.log.end_offset();
         let high_watermark = self.high_watermark();
-        let cut = self.cut(self.truncation_point(offset), clock);
-        // Also after a failure: it may have been cut, and only its checkpoint not written.
+        let result = self.truncate(self.truncation_point(offset), clock);
+        // Update even on failure: the truncation may have succeeded and only the checkpoint failed.
         let end = self.log.end_offset();
         let mut core = self.core_to_change();
         core.truncated(end);
         self.log.set_high_watermark(core.high_watermark());
         drop(core);
-        if cut? == before {
+        if result? == before {
             return Ok(());
         }
         tracing::warn!(
@@ -198,7 +201,7 @@ impl Replica {
             before,
             end,
             high_watermark,
-            "cut the log to agree with its leader"
+            "truncated the log to match the leader"
         );
         Ok(())
     }
@@ -206,7 +209,7 @@ impl Replica {
     fn restart_at(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
         let before = self.log.end_offset();
         let started = self.start_anew(offset, clock);
-        // Also after a failure, as above.
+        // Update even on failure, as in `truncate_to`.
         let end = self.log.end_offset();
         let mut core = self.core_to_change();
         core.truncated(end);
@@ -218,7 +221,7 @@ impl Replica {
             partition = self.key.partition,
             before,
             offset,
-            "started the log anew where its leader's begins"
+            "truncated the log fully and restarted at the leader's log start offset"
         );
         Ok(())
     }
@@ -240,8 +243,8 @@ impl Replica {
     }
 }
 
-/// The batches from `end` on, if the fetch began below it: the others were appended when they came
-/// from this leader before, and only their sync failed.
+/// Skips the batches below `end` if the fetch started below it. They were already appended by an
+/// attempt whose sync failed.
 fn missing(records: &Bytes, from: i64, end: i64) -> Bytes {
     let mut rest = records.clone();
     while from < end
@@ -283,12 +286,16 @@ mod tests {
     }
 
     #[test]
-    fn what_was_appended_and_not_synced_is_not_appended_again() {
+    fn skips_batches_appended_before_failed_sync() {
         let sent = Bytes::from([batch(5), batch(6), batch(7)].concat());
         assert_eq!(missing(&sent, 5, 5), sent, "nothing was appended");
         assert_eq!(missing(&sent, 5, 7), batch(7), "two were, and the sync failed");
         assert_eq!(missing(&sent, 5, 8), Bytes::new());
-        assert_eq!(missing(&sent, 8, 8), sent, "asked for what is missing: to be refused");
+        assert_eq!(
+            missing(&sent, 8, 8),
+            sent,
+            "unrequested batches are left for the log to reject"
+        );
     }
 
     /// The log end after a follower with 5 records, compacted below `cleaned`, is truncated to 3.
@@ -301,9 +308,9 @@ mod tests {
         let records = Bytes::from((0..5).flat_map(batch).collect::<Vec<u8>>());
         replica.store(&records, 0, clock).unwrap();
         replica.dir().checkpoints.cleaned(replica.log.partition(), cleaned, || false).unwrap();
-        let (_, asked) = replica.following().unwrap();
-        assert_eq!(asked.offset, 5);
-        replica.fit(asked, Fit::Cut(3), clock).unwrap().offset
+        let (_, requested) = replica.following().unwrap();
+        assert_eq!(requested.offset, 5);
+        replica.fit(requested, Fit::Cut(3), clock).unwrap().offset
     }
 
     #[tokio::test]

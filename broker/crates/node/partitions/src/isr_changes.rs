@@ -1,4 +1,4 @@
-//! Changes of the ISR that leaders of this broker want (`kafka.server.AlterPartitionManager`).
+//! ISR changes proposed by this broker's leaders (`kafka.server.AlterPartitionManager`).
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 
 use crate::PartitionKey;
 
-/// Changes on their way to the controller: the latest of each partition.
+/// The latest unsent ISR change of each partition.
 #[derive(Debug, Default)]
 pub struct IsrChanges {
     waiting: Mutex<BTreeMap<PartitionKey, AlterPartition>>,

@@ -1,10 +1,10 @@
-//! Names of partitions inside the broker.
+//! The broker's internal partition key.
 
 use std::fmt;
 
 use barnabas_wire::Uuid;
 
-/// A partition, by the id of its topic: a topic created anew under an old name is another one.
+/// Identifies a partition by topic id, so a recreated topic has different keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionKey {
     /// Topic id.

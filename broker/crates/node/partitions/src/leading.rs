@@ -1,4 +1,4 @@
-//! What a leader does for its followers.
+//! Leader-side handling of follower fetches and ISR changes.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,10 +11,11 @@ use barnabas_replication::{
 use crate::{Fault, Partitions, Replica};
 
 impl Partitions {
-    /// A follower fetched. Returns the high watermark for the response.
+    /// Records a follower's fetch and returns the high watermark for the response.
     ///
     /// # Errors
-    /// When the fetch is not from a current replica of a partition led here.
+    ///
+    /// Fails if this broker is not the leader or the sender is not a current replica.
     pub fn follower_fetched(
         &self,
         replica: &Arc<Replica>,
@@ -31,15 +32,16 @@ impl Partitions {
         }
         let high_watermark = core.high_watermark();
         drop(core);
-        self.carry_out(replica, effects);
+        self.apply_effects(replica, effects);
         Ok(high_watermark)
     }
 
-    /// Waits until this leader and all its live followers have deleted everything below `before`.
+    /// Waits until the leader and all live followers have deleted everything below `before`.
     /// Returns the low watermark.
     ///
     /// # Errors
-    /// `NotLeader` if this broker stops to lead.
+    ///
+    /// Fails with `NotLeader` if this broker loses leadership.
     pub async fn deleted_everywhere(
         &self,
         replica: &Replica,
@@ -48,7 +50,7 @@ impl Partitions {
     ) -> Result<i64, Fault> {
         loop {
             let mut moved = std::pin::pin!(self.starts_moved.notified());
-            // From here on no move is missed.
+            // Register before checking, so that no notification is missed.
             moved.as_mut().enable();
             let start = replica.log.start_offset();
             let (leads, low) =
@@ -61,24 +63,24 @@ impl Partitions {
         }
     }
 
-    /// Looks for followers that fell behind, where any may lack records: most partitions are idle
-    /// most of the time, and cost nothing.
+    /// Checks the followers of partitions marked as lagging. Idle partitions cost nothing.
     pub fn look_at_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
         for replica in self.waiters.take_lagging().iter().filter_map(|key| self.get(key)) {
-            // What is appended from here on is noted anew.
+            // A later append marks the partition again.
             replica.is_lagging.store(false, Ordering::Release);
-            self.look_at_followers_of(&replica, brokers, awake_since_ms);
+            self.check_followers_of(&replica, brokers, awake_since_ms);
         }
     }
 
-    /// The same for all partitions: an append is not noted when its request is given up.
+    /// Checks the followers of all partitions, since a cancelled request may append without marking
+    /// its partition.
     pub fn look_at_all_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
         for replica in self.all() {
-            self.look_at_followers_of(&replica, brokers, awake_since_ms);
+            self.check_followers_of(&replica, brokers, awake_since_ms);
         }
     }
 
-    fn look_at_followers_of(
+    fn check_followers_of(
         &self,
         replica: &Arc<Replica>,
         brokers: &dyn Brokers,
@@ -90,27 +92,27 @@ impl Partitions {
         let is_lagging = core.is_leader() && core.high_watermark() < core.end_offset();
         drop(core);
         if is_lagging {
-            self.waiters.lags(replica);
+            self.waiters.mark_lagging(replica);
         }
-        self.carry_out(replica, effects);
+        self.apply_effects(replica, effects);
     }
 
-    /// The controller answered a change of the ISR.
+    /// Handles the controller's response to an ISR change.
     pub fn alter_answered(
         &self,
         replica: &Arc<Replica>,
         sent: &AlterPartition,
-        answer: AlterPartitionAnswer,
+        response: AlterPartitionAnswer,
         brokers: &dyn Brokers,
     ) {
         let now_ms = self.clock().monotonic_ms();
-        let effects = replica.core().alter_answered(sent, answer, brokers, now_ms);
+        let effects = replica.core().alter_answered(sent, response, brokers, now_ms);
         match effects.isr_change {
             Some(IsrChange::Expanded) => self.metrics.replicas.isr_expands.inc(),
             Some(IsrChange::Shrunk) => self.metrics.replicas.isr_shrinks.inc(),
             None => {}
         }
-        self.carry_out(replica, effects);
+        self.apply_effects(replica, effects);
     }
 
     /// Registrations of brokers changed.
@@ -133,7 +135,7 @@ impl Partitions {
         self.waiters.progressed(replica, progress, true);
     }
 
-    fn carry_out(&self, replica: &Arc<Replica>, effects: Effects) {
+    fn apply_effects(&self, replica: &Arc<Replica>, effects: Effects) {
         if effects.high_watermark_advanced {
             self.high_watermark_moved(replica);
         } else if effects.isr_change.is_some() {

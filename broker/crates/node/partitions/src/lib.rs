@@ -1,6 +1,6 @@
-//! The partitions that this broker holds: logs, replication state, and the requests that wait.
+//! The partitions on this broker: logs, replication state and delayed requests.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "unit tests are not simulated"))]
 
 mod append;
 mod assignments;

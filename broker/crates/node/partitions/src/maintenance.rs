@@ -1,8 +1,8 @@
-//! What a log directory needs from time to time: syncs, retention, checkpoints.
+//! Periodic log directory maintenance: syncs, retention and checkpoints.
 
 mod idle;
 
-pub(super) use idle::sync_as_one;
+pub(super) use idle::sync_volume;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +15,15 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::{LogDir, Partitions, Replica};
 
-/// Idle producers are looked for this often (`producer.id.expiration.check.interval.ms`).
+/// Interval of producer expiration (`producer.id.expiration.check.interval.ms`).
 const PRODUCER_CHECK: Duration = Duration::from_secs(600);
 /// Retention first runs this long after the start (`LogManager`'s initial task delay).
 const FIRST_RETENTION: Duration = Duration::from_secs(30);
 
 /// Files of deleted segments are removed, and files of idle logs closed, this often.
-const TIDY: Duration = Duration::from_secs(30);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How often what is done.
+/// Intervals of the maintenance tasks.
 #[derive(Clone, Copy, Debug)]
 pub struct Intervals {
     /// `log.retention.check.interval.ms`.
@@ -47,21 +47,21 @@ impl Default for Intervals {
     }
 }
 
-/// Pause after which a log is synced again that could not be.
-const SYNC_AGAIN: Duration = Duration::from_secs(1);
+/// Delay before retrying a failed sync.
+const SYNC_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Looks after one log directory for as long as the broker runs. Sleeps until something is due.
+/// Runs the maintenance loop of one log directory.
 pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: Intervals) {
     let start = Instant::now();
-    let mut due = Due {
+    let mut due = TaskDeadlines {
         retention: start + FIRST_RETENTION.min(intervals.retention),
         high_watermark: start + intervals.high_watermark,
         recovery_point: start + intervals.recovery_point,
         log_start: start + intervals.log_start,
         producers: start + PRODUCER_CHECK,
-        tidy: start + TIDY,
+        cleanup: start + CLEANUP_INTERVAL,
     };
-    // Under way, if any: syncs do not wait for them, but there is never more than one.
+    // At most one maintenance run at a time. Syncs do not wait for it.
     let mut running = None;
     loop {
         let tasks = running.is_none().then(|| due.next());
@@ -69,11 +69,11 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
         tokio::select! {
             biased;
             () = dir.wake.notified() => {}
-            () = end_of(&mut running) => {}
+            () = join_running(&mut running) => {}
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
         }
         if dir.is_offline() {
-            return partitions.give_up(&dir);
+            return partitions.on_dir_offline(&dir);
         }
         flush_waiting(&partitions, &dir).await;
         if running.is_some() {
@@ -83,23 +83,23 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
         if tasks != Tasks::default() {
             let (all, at) = (Arc::clone(&partitions), Arc::clone(&dir));
             running = Some(machine::spawn(async move {
-                let done = at.chores.run({
+                let done = at.background.run({
                     let at = Arc::clone(&at);
                     move || run(tasks, &all, &at)
                 });
                 if let Err(error) = done.await {
-                    tracing::warn!(%error, "maintenance of a log directory is late");
+                    tracing::warn!(%error, "log directory maintenance is delayed");
                 }
             }));
         }
     }
 }
 
-/// Waits for the tasks that are under way; for ever, if there are none.
-async fn end_of(running: &mut Option<JoinHandle<()>>) {
+/// Waits for the running maintenance task; never completes if there is none.
+async fn join_running(running: &mut Option<JoinHandle<()>>) {
     match running {
         Some(tasks) => {
-            // A task that was aborted has ended, too.
+            // Treat an aborted task as finished.
             let _ = tasks.await;
             *running = None;
         }
@@ -107,13 +107,13 @@ async fn end_of(running: &mut Option<JoinHandle<()>>) {
     }
 }
 
-struct Due {
+struct TaskDeadlines {
     retention: Instant,
     high_watermark: Instant,
     recovery_point: Instant,
     log_start: Instant,
     producers: Instant,
-    tidy: Instant,
+    cleanup: Instant,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -123,17 +123,17 @@ pub(super) struct Tasks {
     pub(super) recovery_point: bool,
     pub(super) log_start: bool,
     pub(super) producers: bool,
-    pub(super) tidy: bool,
+    pub(super) cleanup: bool,
 }
 
-impl Due {
+impl TaskDeadlines {
     fn next(&self) -> Instant {
         self.retention
             .min(self.high_watermark)
             .min(self.recovery_point)
             .min(self.log_start)
             .min(self.producers)
-            .min(self.tidy)
+            .min(self.cleanup)
     }
 
     fn take(&mut self, now: Instant, intervals: &Intervals) -> Tasks {
@@ -150,7 +150,7 @@ impl Due {
             recovery_point: check(&mut self.recovery_point, intervals.recovery_point),
             log_start: check(&mut self.log_start, intervals.log_start),
             producers: check(&mut self.producers, PRODUCER_CHECK),
-            tidy: check(&mut self.tidy, TIDY),
+            cleanup: check(&mut self.cleanup, CLEANUP_INTERVAL),
         }
     }
 }
@@ -161,26 +161,27 @@ pub(super) fn replicas_of(partitions: &Partitions, dir: &Arc<LogDir>) -> Vec<Arc
     replicas
 }
 
-/// Syncs the logs for which that was asked, each once for all who asked.
+/// Submits the requested syncs, one per log.
 async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
     for (key, flush) in dir.take_flushes() {
         let Some(replica) = partitions.get(&key) else { continue };
         let (waiters, clock) = (Arc::clone(&partitions.waiters), Arc::clone(partitions.clock()));
-        let submitted = dir.chores.submit(move || {
+        let submitted = dir.background.submit(move || {
             let result = replica.log.flush(flush.upto);
             let is_synced = result.is_ok();
             if let Err(error) = result
                 && !replica.log.is_deleted()
             {
-                tracing::error!(partition = %key, %error, "cannot sync a log");
+                tracing::error!(partition = %key, %error, "failed to sync a log");
                 replica.judge(&error.into());
             }
             if is_synced && let Some(progress) = replica.synced(clock.monotonic_ms()) {
                 waiters.progressed(&replica, progress, true);
             }
             if !is_synced && !replica.is_offline() {
-                // For want of space. Records that wait for it may be the last, so that nobody asks.
-                replica.dir().flush_within(key, SYNC_AGAIN);
+                // The volume is full. Retry, since there may be no further append to trigger a
+                // sync.
+                replica.dir().flush_within(key, SYNC_RETRY_DELAY);
             }
             replica.unflushed.store(0, std::sync::atomic::Ordering::Relaxed);
             for waiting in flush.waiting {
@@ -188,7 +189,7 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
             }
         });
         if let Err(error) = submitted {
-            tracing::warn!(partition = %key, %error, "a sync was put off");
+            tracing::warn!(partition = %key, %error, "deferred a log sync");
             dir.flush_soon(key, flush.upto);
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -197,7 +198,7 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
 
 fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
     let now_ms = partitions.clock().wall_ms();
-    if tasks.producers || tasks.retention || tasks.tidy {
+    if tasks.producers || tasks.retention || tasks.cleanup {
         let mut unsynced = Vec::new();
         for replica in replicas_of(partitions, dir).iter().filter(|it| !it.log.is_deleted()) {
             if tasks.producers {
@@ -207,20 +208,20 @@ fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
                 retain(replica, now_ms);
                 replica.log.looked_at();
             }
-            if tasks.tidy && replica.log.has_failed() && !replica.is_offline() {
+            if tasks.cleanup && replica.log.has_failed() && !replica.is_offline() {
                 partitions.report_failed(replica);
             }
-            if tasks.tidy && tidy(replica, now_ms) {
+            if tasks.cleanup && cleanup(replica, now_ms) {
                 unsynced.push(Arc::clone(replica));
             }
         }
         idle::sync(partitions, dir, &unsynced);
     }
-    if tasks.tidy {
+    if tasks.cleanup {
         dir.resume_deletions();
     }
     if let Err(error) = checkpoint(tasks, partitions, dir) {
-        tracing::error!(dir = %dir.path.display(), %error, "cannot write checkpoints");
+        tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
         dir.judge(&error);
     }
 }
@@ -231,21 +232,21 @@ fn retain(replica: &Replica, now_ms: i64) {
         Ok(0) => {}
         Ok(deleted) => tracing::info!(topic, partition, deleted, "deleted old segments"),
         Err(error) => {
-            tracing::error!(topic, partition, %error, "cannot delete old segments");
+            tracing::error!(topic, partition, %error, "failed to delete old segments");
             replica.judge(&error.into());
         }
     }
 }
 
 /// Returns whether the log is idle and has records that are not durable.
-fn tidy(replica: &Replica, now_ms: i64) -> bool {
+fn cleanup(replica: &Replica, now_ms: i64) -> bool {
     let (topic, partition) = (replica.topic(), replica.key.partition);
     if let Err(error) = replica.log.remove_deleted(now_ms) {
-        tracing::error!(topic, partition, %error, "cannot remove files of deleted segments");
+        tracing::error!(topic, partition, %error, "failed to remove files of deleted segments");
         replica.judge(&error.into());
     }
     replica.log.release_if_idle().unwrap_or_else(|error| {
-        tracing::error!(topic, partition, %error, "cannot close the files of an idle log");
+        tracing::error!(topic, partition, %error, "failed to close the files of an idle log");
         replica.judge(&error.into());
         false
     })

@@ -1,4 +1,4 @@
-//! All partitions of this broker, and what metadata makes of them.
+//! Manages this broker's partitions and applies metadata changes to them.
 
 mod loss;
 mod open;
@@ -47,34 +47,34 @@ pub struct Partitions {
     replicas: RwLock<HashMap<PartitionKey, Arc<Replica>>>,
     /// One set of settings for all topics without configs of their own.
     shared_settings: Mutex<Option<Arc<Settings>>>,
-    /// Where the broker counts.
+    /// The broker's metrics.
     pub metrics: Arc<Metrics>,
-    /// Changes of the ISR on their way to the controller.
+    /// ISR changes to send to the controller.
     pub isr_changes: IsrChanges,
-    /// Where replicas are, for the controller to know.
+    /// Directory assignments to send to the controller.
     pub assignments: Assignments,
     /// Compaction.
     pub cleaner: Cleaner,
-    /// Replicas on their way from one log directory to another.
+    /// Replica moves between log directories.
     pub(super) moves: Moves,
     /// Partitions without a log.
     unopened: Unopened,
-    /// All that was in the log directories at the start is open or known to be of no use.
+    /// Every log found at startup is open or known to be unusable.
     has_started: AtomicBool,
     /// Held while logs are opened or removed.
     pub(super) opening: tokio::sync::Mutex<()>,
-    /// The broker stops: no more logs are opened.
+    /// Set during shutdown, when no more logs are opened.
     pub(super) closing: AtomicBool,
     /// The metadata names the directory of each replica (KIP-858).
     assigns_directories: AtomicBool,
-    /// The log of a follower starts elsewhere, or somebody stopped to lead.
+    /// Notified when a follower's log start offset or a partition's leadership changes.
     pub(super) starts_moved: Notify,
     /// Requests that wait for partitions.
     pub waiters: Arc<Waiters>,
 }
 
 impl Partitions {
-    /// No partitions yet: they come with the metadata, see [`Partitions::apply`].
+    /// Creates an empty set. [`Partitions::apply`] adds partitions.
     #[must_use]
     pub fn new(
         replication: Config,
@@ -131,17 +131,21 @@ impl Partitions {
         all
     }
 
-    /// A hash that shows whether the partitions of a log directory have changed, without a list of
-    /// them.
-    pub(super) fn digest(&self, dir: &Arc<LogDir>, look: impl Fn(&Replica) -> Option<i64>) -> u64 {
+    /// Hashes one offset per partition of a log directory, to detect changes without building a
+    /// list.
+    pub(super) fn digest(
+        &self,
+        dir: &Arc<LogDir>,
+        offset_of: impl Fn(&Replica) -> Option<i64>,
+    ) -> u64 {
         let replicas = self.replicas.read().unpoisoned();
         let here = replicas.values().filter(|replica| replica.is_in(dir));
         let digests = here.map(|replica| {
             let mut hasher = DefaultHasher::new();
-            (replica.key, look(replica)).hash(&mut hasher);
+            (replica.key, offset_of(replica)).hash(&mut hasher);
             hasher.finish()
         });
-        // In any order.
+        // Order-independent.
         digests.fold(0, u64::wrapping_add)
     }
 
@@ -163,7 +167,7 @@ impl Partitions {
         self.replication.replica_lag_time_max_ms
     }
 
-    /// Says which log directories get no new partitions: paths, or `*` for all (KIP-1066).
+    /// Cordons the listed log directories; `*` matches all (KIP-1066).
     pub fn set_cordoned(&self, cordoned: &[String]) {
         for dir in &self.dirs {
             let named = |entry: &String| entry == "*" || dir.path == Path::new(entry);
@@ -189,10 +193,10 @@ impl Partitions {
         &self.clock
     }
 
-    /// Makes the partitions what a new image says: opens and removes logs, changes roles and
-    /// settings. Blocks nobody: the disk work is done by the threads of the log directories.
+    /// Applies a metadata image: opens and removes logs, and updates roles and settings. Disk I/O
+    /// runs on the log directories' threads.
     ///
-    /// To be called with every published image in turn.
+    /// Call with every published image in order.
     pub async fn apply(self: &Arc<Self>, image: &Image, changes: &Changes) {
         let version = image.features.metadata_version_or_oldest();
         let assigns = version.supports_directory_assignment();
@@ -226,18 +230,18 @@ impl Partitions {
         }
     }
 
-    /// Leads nothing any more; to be called when nothing more is applied.
+    /// Resigns all leaderships. Call after the last image has been applied.
     pub fn step_down(&self) {
-        self.all().iter().for_each(|replica| self.give_up_leading(replica));
+        self.all().iter().for_each(|replica| self.resign_leadership(replica));
     }
 
-    /// Whether there are partitions that could not be opened, and may be some time.
+    /// Whether any partition failed to open and should be retried.
     #[must_use]
     pub fn have_failed(&self) -> bool {
         self.unopened.have_failed()
     }
 
-    /// Those partitions, as changes that make [`Partitions::apply`] try again.
+    /// The partitions that failed to open, as changes that make [`Partitions::apply`] retry them.
     #[must_use]
     pub fn failed_changes(&self) -> Changes {
         let mut topics: BTreeMap<[u8; 16], BTreeSet<i32>> = BTreeMap::new();
@@ -253,20 +257,21 @@ impl Partitions {
         self.has_started.store(true, Ordering::Relaxed);
     }
 
-    /// Sets directories aside that the metadata does not place here. To be called once, after
+    /// Renames the directories of unassigned partitions as strays. Call once, after
     /// [`Partitions::set_started`].
     pub async fn remove_strays(&self) {
         self.prune_checkpoints().await;
-        // In a directory that is absent there may be logs that were being moved.
-        let are_all_here = self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
+        // The source of an interrupted move may be in an offline directory.
+        let are_all_online =
+            self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
         for dir in &self.dirs {
-            self.take_into_use(dir).await;
-            let futures = if are_all_here { dir.unclaimed_futures() } else { BTreeMap::new() };
+            self.mark_in_use(dir).await;
+            let futures = if are_all_online { dir.unclaimed_futures() } else { BTreeMap::new() };
             for path in futures.into_values() {
                 let disk = Arc::clone(&dir.disk);
                 let removed = dir.threads.run(move || disk.remove_dir(&path)).await;
                 if let Ok(Err(error)) = removed {
-                    tracing::error!(%error, "cannot remove the unfinished copy of a partition");
+                    tracing::error!(%error, "failed to remove a future replica");
                 }
             }
             let strays = dir.unclaimed();
@@ -282,31 +287,31 @@ impl Partitions {
                     Ok(Ok(())) => tracing::warn!(
                         topic = %partition.topic,
                         partition = partition.partition,
-                        "set aside a partition that is not assigned to this broker"
+                        "marked a partition as stray: it is not assigned to this broker"
                     ),
-                    Ok(Err(error)) => tracing::error!(%error, "cannot set a partition aside"),
-                    Err(error) => tracing::error!(%error, "cannot set a partition aside"),
+                    Ok(Err(error)) => tracing::error!(%error, "failed to rename a stray partition"),
+                    Err(error) => tracing::error!(%error, "failed to rename a stray partition"),
                 }
             }
         }
     }
 
-    /// Also a directory without logs is in use from now on.
-    async fn take_into_use(&self, dir: &Arc<LogDir>) {
-        if !dir.is_marked() && !dir.checkpoints.were_absent() {
+    /// Marks a directory as in use even if it has no logs.
+    async fn mark_in_use(&self, dir: &Arc<LogDir>) {
+        if !dir.has_shutdown_marker() && !dir.checkpoints.were_absent() {
             return;
         }
         let at = Arc::clone(dir);
-        let prepare = move || at.unmark().and_then(|()| at.checkpoints.create());
+        let prepare = move || at.remove_shutdown_marker().and_then(|()| at.checkpoints.create());
         if let Ok(Err(error)) = dir.threads.run(prepare).await {
-            tracing::error!(%error, "cannot mark a log directory as in use");
+            tracing::error!(%error, "failed to mark a log directory as in use");
             dir.judge(&error);
         }
     }
 
-    /// A log directory has failed: nobody waits for its partitions any longer. The controller
-    /// moves their leaders.
-    pub(super) fn give_up(&self, dir: &Arc<LogDir>) {
+    /// Interrupts the requests waiting on a failed directory's partitions. The controller moves
+    /// their leadership.
+    pub(super) fn on_dir_offline(&self, dir: &Arc<LogDir>) {
         for replica in self.all() {
             if replica.is_in(dir) {
                 replica.end_watches(&mut replica.core());
@@ -315,7 +320,8 @@ impl Partitions {
         }
     }
 
-    /// Has the controller take a replica offline whose log failed in a healthy directory.
+    /// Reports a log that failed in a healthy directory, so that the controller takes the replica
+    /// offline.
     pub(super) fn report_failed(&self, replica: &Replica) {
         tracing::error!(partition = %replica.key, "the log has failed: restart the broker");
         if self.assigns_directories() {
@@ -356,12 +362,12 @@ impl Partitions {
     fn apply_role(&self, replica: &Arc<Replica>, partition: &PartitionImage) {
         let metadata = role_of(partition);
         let change = replica.apply_metadata(&metadata, self.clock.monotonic_ms());
-        self.waiters.lags(replica);
+        self.waiters.mark_lagging(replica);
         if matches!(change, RoleChange::Leader | RoleChange::Follower) {
             self.waiters.interrupted(&replica.key);
             self.starts_moved.notify_waiters();
         } else if change == RoleChange::LeadsOn {
-            self.waiters.leads_on(replica);
+            self.waiters.on_epoch_bump(replica);
         } else if change == RoleChange::Unchanged && metadata.leader == Some(NodeId(self.node_id)) {
             // A replica that left the ISR no longer holds the high watermark.
             self.high_watermark_moved(replica);
@@ -413,8 +419,9 @@ impl Partitions {
         topic.partitions.keys().filter_map(|partition| self.retire(&key(partition))).collect()
     }
 
-    /// In this order: an append that has begun would wait for followers that fetch elsewhere.
-    fn give_up_leading(&self, replica: &Replica) {
+    /// Steps down first, or an append in progress would wait for followers that now fetch
+    /// elsewhere.
+    fn resign_leadership(&self, replica: &Replica) {
         replica.step_down();
         self.waiters.interrupted(&replica.key);
     }
@@ -430,9 +437,9 @@ impl Partitions {
         let key = replica.key;
         // The cleaner may have added an entry since the replica was retired.
         dir.checkpoints.remove(replica.log.partition());
-        // Renamed at once: the topic may be created anew before the threads come to it.
+        // Rename now, because the topic may be recreated before the deletion runs.
         if let Err(error) = replica.log.set_aside(&target) {
-            tracing::error!(partition = %key, %error, "cannot remove a partition");
+            tracing::error!(partition = %key, %error, "failed to remove a partition");
             dir.judge(&error);
             return;
         }
@@ -449,7 +456,7 @@ impl Partitions {
     }
 }
 
-/// A partition's registration as the replication core reads it.
+/// Converts a partition image for the replication core.
 fn role_of(partition: &PartitionImage) -> Metadata {
     Metadata {
         leader: partition.has_leader().then_some(NodeId(partition.leader)),

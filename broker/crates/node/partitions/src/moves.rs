@@ -1,4 +1,4 @@
-//! The moves of replicas that are under way.
+//! Registry of replica moves between log directories.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,21 +12,20 @@ use barnabas_storage::directory::TopicPartition;
 
 use crate::{LogDir, PartitionKey, Replica};
 
-/// Directories remembered for replicas that are not here yet.
+/// Maximum number of preferred directories stored for replicas that do not exist yet.
 const PREFERRED_MAX: usize = 10_000;
-/// About how long a pause for `replica.alter.log.dirs.io.max.bytes.per.second` lasts before a new
-/// rate or the end of the move takes effect.
+/// Approximate maximum throttling pause before a new rate or a cancellation takes effect.
 const PACE_MAX: Duration = Duration::from_secs(5);
 
-/// The moves under way.
+/// The moves in progress.
 #[derive(Debug)]
 pub(crate) struct Moves {
     moves: Mutex<BTreeMap<PartitionKey, Arc<Move>>>,
-    /// Where replicas go that are not here yet.
+    /// Preferred directories of replicas that do not exist yet.
     preferred: Mutex<BTreeMap<TopicPartition, PathBuf>>,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`.
     rate: AtomicI64,
-    /// The broker stops: copies stay as they are.
+    /// Set during shutdown. Future replicas are kept.
     stopping: AtomicBool,
 }
 
@@ -41,7 +40,7 @@ impl Default for Moves {
     }
 }
 
-/// One replica on its way.
+/// One replica's move.
 #[derive(Debug)]
 pub(super) struct Move {
     pub(super) replica: Arc<Replica>,
@@ -51,14 +50,14 @@ pub(super) struct Move {
 }
 
 impl Moves {
-    /// Ends the move of a replica; the copy is removed.
+    /// Cancels a replica's move, which removes the copy.
     pub(super) fn cancel(&self, key: &PartitionKey) {
         if let Some(moving) = self.held().remove(key) {
             moving.cancel();
         }
     }
 
-    /// Ends all moves; the next process goes on with them.
+    /// Suspends all moves until restart.
     pub(super) fn stop(&self) {
         self.stopping.store(true, Ordering::SeqCst);
     }
@@ -78,7 +77,7 @@ impl Moves {
         }
     }
 
-    /// The next pause after so many bytes at the current rate, and the bytes that it leaves unpaid.
+    /// The next throttling pause for `bytes`, and the bytes that it does not cover.
     pub(super) fn pace(&self, bytes: u64) -> (Duration, u64) {
         let rate = self.rate.load(Ordering::Relaxed);
         if rate == i64::MAX {

@@ -1,8 +1,7 @@
-//! Replicas on their way from one log directory of this broker to another (KIP-113,
-//! `kafka.server.ReplicaAlterLogDirsThread`).
+//! Moves replicas between log directories (KIP-113, `kafka.server.ReplicaAlterLogDirsThread`).
 //!
-//! A copy grows in a directory named `-future` beside the log in use, follows its appends and
-//! truncations, and takes its place once it has everything and the controller knows (KIP-858).
+//! A copy in a `-future` directory follows the log's appends and truncations. The copy replaces the
+//! log once it has caught up and the controller has committed the new directory (KIP-858).
 
 mod copying;
 mod replacing;
@@ -17,48 +16,48 @@ use barnabas_storage::directory::TopicPartition;
 use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, OpenOptions};
 use barnabas_wire::ErrorCode;
 
-use self::copying::{Action, Conditions, Copying, End, Event, MoveResult};
+use self::copying::{Action, Completion, Conditions, Copying, Event, MoveResult};
 use self::replacing::Replacing;
 use crate::moves::Move;
 use crate::{LogDir, Partitions, Purpose, Replica};
 
 /// Bytes that are copied at a time.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Pause before something is tried again that had no space or no thread.
+/// Retry delay when the volume or the thread pool is full.
 const RETRY: Duration = Duration::from_millis(500);
 /// Longest name of a directory.
 const NAME_MAX: usize = 255;
 
-/// What DescribeLogDirs returns for a move.
+/// The status of a move, for DescribeLogDirs.
 #[derive(Clone, Debug)]
 pub struct Moving {
     /// The replica that is being copied to another log directory.
     pub replica: Arc<Replica>,
-    /// Where it goes.
+    /// The destination directory.
     pub target: Arc<LogDir>,
-    /// Bytes of the copy.
+    /// Size of the copy, bytes.
     pub size: u64,
-    /// Offsets that the copy is behind.
+    /// The copy's lag in offsets.
     pub offset_lag: i64,
 }
 
-/// A replica is not moved.
+/// The reason that a move was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum MoveError {
-    /// The target gets no replicas (KIP-1066).
+    /// The target is cordoned (KIP-1066).
     #[error("the log directory is cordoned")]
     Cordoned,
     /// The broker has no such log directory.
     #[error("there is no such log directory")]
     NoSuchDir,
-    /// The replica is not here; it goes there when it comes.
+    /// The replica is not on this broker. If assigned later, it is created in the target.
     #[error("the replica is not on this broker")]
     NotHere,
     /// One of the log directories failed.
     #[error("a log directory is offline")]
     Offline,
-    /// The topic's name leaves no room for `-future`.
+    /// The directory name would be too long with the `-future` suffix.
     #[error("the topic name is too long to be moved")]
     TopicName,
 }
@@ -78,11 +77,12 @@ impl MoveError {
 }
 
 impl Partitions {
-    /// Has a replica moved to the log directory at `path`. A replica that is not here yet will be
-    /// made there; for one that is there already, a move elsewhere ends.
+    /// Starts moving a replica to the log directory at `path`. A replica that does not exist yet
+    /// will be created there. If the replica is already there, any running move is cancelled.
     ///
     /// # Errors
-    /// [`MoveError`]; the replica stays where it is.
+    ///
+    /// See [`MoveError`]. The replica is not moved.
     pub fn move_replica(
         self: &Arc<Self>,
         partition: &TopicPartition,
@@ -117,7 +117,7 @@ impl Partitions {
         Ok(())
     }
 
-    /// The moves under way, by partition.
+    /// The moves in progress, by partition.
     #[must_use]
     pub fn moving(&self) -> Vec<Moving> {
         let moves: Vec<_> = self.moves.held().values().cloned().collect();
@@ -141,12 +141,12 @@ impl Partitions {
         self.moves.set_rate(bytes_per_second);
     }
 
-    /// Where a replica goes that is not here yet, if somebody said so.
+    /// Takes the directory requested for a replica before it existed.
     pub(super) fn preferred(&self, partition: &TopicPartition) -> Option<PathBuf> {
         self.moves.preferred().remove(partition)
     }
 
-    /// Goes on with a move that the last process began.
+    /// Resumes a move interrupted by a restart.
     pub(super) fn resume_move(self: &Arc<Self>, replica: &Arc<Replica>) {
         for dir in self.dirs() {
             let Some(path) = dir.claim_future(replica.log.partition()) else { continue };
@@ -188,40 +188,40 @@ impl Move {
         let (topic, partition) = (self.replica.topic().to_owned(), self.replica.key.partition);
         let to = self.target.path.display().to_string();
         tracing::info!(topic, partition, to, "moving a replica to another log directory");
-        let end = self.carry_out(&partitions, found).await;
-        if end.is_assigned_in_vain && self.is_of(&partitions) {
+        let end = self.execute(&partitions, found).await;
+        if end.must_revert_assignment && self.is_current(&partitions) {
             partitions.assignments.note(self.replica.key, self.replica.dir().id);
         }
         match end.result {
             MoveResult::Moved => {
                 tracing::info!(topic, partition, to, "moved a replica to another log directory");
             }
-            MoveResult::GivenUp => {
-                tracing::warn!(topic, partition, to, "gave up moving a replica");
-                self.work(Self::remove_copy).await;
+            MoveResult::Aborted => {
+                tracing::warn!(topic, partition, to, "aborted a replica move");
+                self.run_on_target(Self::remove_copy).await;
             }
             MoveResult::Suspended => {}
         }
         let mut moves = partitions.moves.held();
-        if moves.get(&self.replica.key).is_some_and(|held| Arc::ptr_eq(held, &self)) {
+        if moves.get(&self.replica.key).is_some_and(|current| Arc::ptr_eq(current, &self)) {
             moves.remove(&self.replica.key);
         }
     }
 
-    async fn carry_out(
+    async fn execute(
         self: &Arc<Self>,
         partitions: &Arc<Partitions>,
         found: Option<PathBuf>,
-    ) -> End {
+    ) -> Completion {
         let now_ms = partitions.clock().wall_ms();
-        let opened = self.work(move |moving| moving.open(found.clone(), now_ms)).await;
+        let opened = self.run_on_target(move |moving| moving.open(found.clone(), now_ms)).await;
         let mut event = opened.map_or_else(|error| self.failed(&error), |()| Event::Opened);
         let mut copying = Copying::default();
         loop {
             event = match copying.step(event, self.conditions(partitions)) {
                 Action::Copy => self.copy_some(partitions).await,
-                Action::Rest { bytes } => {
-                    self.rest(partitions, bytes).await;
+                Action::Throttle { bytes } => {
+                    self.throttle(partitions, bytes).await;
                     Event::Waited
                 }
                 Action::Pause => {
@@ -235,10 +235,11 @@ impl Move {
                 }
                 Action::Replace => {
                     let (all, now_ms) = (Arc::clone(partitions), partitions.clock().wall_ms());
-                    let replaced = self.work(move |moving| moving.replace(&all, now_ms)).await;
+                    let replaced =
+                        self.run_on_target(move |moving| moving.replace(&all, now_ms)).await;
                     self.event_of(replaced)
                 }
-                Action::End(end) => return end,
+                Action::Finish(end) => return end,
             }
         }
     }
@@ -248,11 +249,11 @@ impl Move {
             return Event::Full;
         }
         let now_ms = partitions.clock().wall_ms();
-        let copied = self.work(move |moving| moving.copy(now_ms)).await;
+        let copied = self.run_on_target(move |moving| moving.copy(now_ms)).await;
         self.event_of(copied.map(|Copied { bytes, caught_up }| Event::Copied { bytes, caught_up }))
     }
 
-    /// The event that the result of a step means for the copying.
+    /// Maps the result of a step to an event.
     fn event_of(&self, result: Result<Event, CopyError>) -> Event {
         match result {
             Ok(event) => event,
@@ -276,12 +277,12 @@ impl Move {
 
     fn remove_copy(&self) {
         if let Some(Err(error)) = self.copy.get().map(Log::delete) {
-            tracing::error!(%error, "cannot remove the copy of a partition");
+            tracing::error!(%error, "failed to remove a future replica");
         }
     }
 
-    /// Waits as long as the throttle asks for, unless the move ends meanwhile.
-    async fn rest(&self, partitions: &Partitions, bytes: u64) {
+    /// Waits for the throttle, unless the move is interrupted.
+    async fn throttle(&self, partitions: &Partitions, bytes: u64) {
         let mut left = bytes;
         while left > 0 && !self.is_interrupted(partitions) {
             let (pause, unpaid) = partitions.moves.pace(left);
@@ -293,12 +294,14 @@ impl Move {
     }
 
     /// Whether the partition still has this replica.
-    fn is_of(&self, partitions: &Partitions) -> bool {
-        partitions.get(&self.replica.key).is_some_and(|held| Arc::ptr_eq(&held, &self.replica))
+    fn is_current(&self, partitions: &Partitions) -> bool {
+        partitions
+            .get(&self.replica.key)
+            .is_some_and(|current| Arc::ptr_eq(&current, &self.replica))
     }
 
     fn open(&self, found: Option<PathBuf>, now_ms: i64) -> Result<(), CopyError> {
-        self.target.unmark().map_err(LogError::from)?;
+        self.target.remove_shutdown_marker().map_err(LogError::from)?;
         let partition = self.replica.log.partition();
         let fresh = || self.target.path.join(future_directory(partition, machine::random()));
         let start = self.replica.log.start_offset();
@@ -311,11 +314,11 @@ impl Move {
         };
         let mut copy = Log::open(&self.target.disk, options(found.unwrap_or_else(fresh)))?;
         if copy.topic_id() != Some(self.replica.key.topic) {
-            // Of an earlier topic of this name.
+            // The copy belongs to an earlier topic with this name.
             copy.delete().map_err(LogError::from)?;
             copy = Log::open(&self.target.disk, options(fresh()))?;
         }
-        // There is none: this runs once.
+        // Cannot fail, because this runs once.
         let _ = self.copy.set(copy);
         Ok(())
     }
@@ -325,13 +328,13 @@ impl Move {
         copy.copy_from(&self.replica.log, CHUNK_BYTES, now_ms)
     }
 
-    /// Puts the copy in the place of the log, unless it falls behind meanwhile.
+    /// Replaces the log with the copy, unless the copy falls behind.
     fn replace(&self, partitions: &Partitions, now_ms: i64) -> Result<Event, CopyError> {
         let Some(copy) = self.copy.get() else { return Err(LogError::Offline.into()) };
         let log = &self.replica.log;
         let mut replacing = Replacing::default();
         let mut action = Replacing::FIRST;
-        let mut held = None;
+        let mut guard = None;
         loop {
             let event = match action {
                 replacing::Action::Sync => {
@@ -344,11 +347,11 @@ impl Move {
                 }
                 replacing::Action::HoldAppends => {
                     let cleaning = log.keep_from_cleaning();
-                    held = Some((self.replica.appending.lock().unpoisoned(), cleaning));
+                    guard = Some((self.replica.appending.lock().unpoisoned(), cleaning));
                     replacing::Event::AppendsHeld
                 }
                 replacing::Action::Replace => break,
-                replacing::Action::GiveUp => return Ok(Event::FellBehind),
+                replacing::Action::Abort => return Ok(Event::FellBehind),
             };
             let now = replacing::Conditions {
                 is_interrupted: self.is_interrupted(partitions),
@@ -363,8 +366,8 @@ impl Move {
         log.exchange(copy);
         self.replica.set_dir(Arc::clone(&self.target));
         log.set_high_watermark(self.replica.core().high_watermark());
-        drop(held);
-        // Whoever waits for a sync of the old log has it.
+        drop(guard);
+        // Complete the requests that were waiting for a sync of the old log.
         if let Some(progress) = self.replica.synced(partitions.clock().monotonic_ms()) {
             partitions.waiters.progressed(&self.replica, progress, true);
         }
@@ -372,19 +375,19 @@ impl Move {
         Ok(Event::Replaced)
     }
 
-    /// Removes the old log: now it is that which is called the copy.
+    /// Removes the old log, which `copy` refers to after the exchange.
     fn remove_old(&self, copy: &Log, source: &LogDir) {
         let partition = self.replica.log.partition();
         source.checkpoints.remove(partition);
         let deleted = source.path.join(partition.deleted_directory(machine::random()));
         if let Err(error) = copy.rename_dir(&deleted).and_then(|()| copy.delete()) {
-            tracing::error!(%error, "cannot remove the old log of a partition that was moved");
+            tracing::error!(%error, "failed to remove the old log of a moved partition");
             source.judge(&error);
         }
     }
 
-    /// Gives the copy the name of a partition in use, durably. Should the process end here, the
-    /// next one finds two, and the one counts that the metadata names.
+    /// Durably renames the copy to the partition's directory name. A crash here leaves two logs,
+    /// and the metadata decides which is used.
     fn install(&self, copy: &Log) -> Result<(), DiskError> {
         let partition = self.replica.log.partition();
         self.target.checkpoints.start(
@@ -398,7 +401,7 @@ impl Move {
     }
 
     /// Runs on a thread of the target's disk.
-    async fn work<T, F>(self: &Arc<Self>, job: F) -> T
+    async fn run_on_target<T, F>(self: &Arc<Self>, job: F) -> T
     where
         T: Send + 'static,
         F: Fn(&Self) -> T + Clone + Send + 'static,
@@ -412,24 +415,24 @@ impl Move {
         }
     }
 
-    /// Takes note of what a failure says about the log directories.
+    /// Logs a failure and reports it to the affected log directory.
     fn failed(&self, error: &CopyError) -> Event {
         let partition = self.replica.log.partition();
-        tracing::error!(%partition, %error, "cannot move a replica");
+        tracing::error!(%partition, %error, "failed to move a replica");
         match error {
             CopyError::Source(error) => {
                 if let Some(error) = error.disk() {
                     self.replica.dir().judge(error);
                 }
             }
-            CopyError::Target(error) => self.judge(error.disk()),
-            CopyError::Cut(error) => self.judge(error.disk()),
+            CopyError::Target(error) => self.handle_target_error(error.disk()),
+            CopyError::Cut(error) => self.handle_target_error(error.disk()),
             _ => {}
         }
         Event::Failed
     }
 
-    fn judge(&self, error: Option<&DiskError>) {
+    fn handle_target_error(&self, error: Option<&DiskError>) {
         if let Some(error) = error {
             self.target.judge(error);
         }
@@ -445,7 +448,7 @@ fn is_full(error: &CopyError) -> bool {
     disk.is_some_and(DiskError::is_full)
 }
 
-/// `<topic>-<partition>.<32 hex>-future`, never cut.
+/// `<topic>-<partition>.<32 hex>-future`, never shortened.
 fn future_directory(partition: &TopicPartition, unique: u128) -> String {
     format!("{}.{unique:032x}-future", partition.directory())
 }

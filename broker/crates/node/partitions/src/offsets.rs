@@ -5,12 +5,12 @@ use barnabas_storage::{EpochEnd, TimestampOffset};
 
 use crate::{Fault, ReadKind, Replica};
 
-/// An offset found, with what is known about it; all -1 if there is none.
+/// The result of an offset lookup; all -1 if nothing matched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FoundOffset {
-    /// Of the record, ms; -1 for the ends of the log.
+    /// The record's timestamp, ms; -1 for the earliest and latest offsets.
     pub timestamp: i64,
-    /// The offset of the record or of the end of the log that was asked for; -1 if there is none.
+    /// The matching offset; -1 if there is none.
     pub offset: i64,
     /// Epoch of the leader that appended it.
     pub leader_epoch: i32,
@@ -22,10 +22,11 @@ impl FoundOffset {
 }
 
 impl Replica {
-    /// Checks that this broker leads and that the client knows the right epoch.
+    /// Checks leadership and the client's leader epoch.
     ///
     /// # Errors
-    /// `Epoch` or `NotLeader`.
+    ///
+    /// Fails with `Offline`, `Epoch` or `NotLeader`.
     pub fn check_leader(&self, current_leader_epoch: i32) -> Result<(), Fault> {
         self.check_online()?;
         let core = self.core();
@@ -62,7 +63,8 @@ impl Replica {
     /// not known yet, as with [`Replica::latest`]. May read the log.
     ///
     /// # Errors
-    /// If the log cannot be read.
+    ///
+    /// Fails if the log cannot be read.
     pub fn at_timestamp(
         &self,
         timestamp: i64,
@@ -76,16 +78,18 @@ impl Replica {
     /// read the log.
     ///
     /// # Errors
-    /// If the log cannot be read.
+    ///
+    /// Fails if the log cannot be read.
     pub fn at_max_timestamp(&self, kind: ReadKind) -> Result<Option<FoundOffset>, Fault> {
         let found = self.log.max_timestamp()?;
         Ok(self.below_latest(found, kind))
     }
 
-    /// Where an epoch ends, with the epoch that the answer is about.
+    /// The largest epoch up to `epoch` and its end offset.
     ///
     /// # Errors
-    /// `Epoch` or `NotLeader`.
+    ///
+    /// See [`Replica::check_leader`].
     pub fn epoch_end(&self, current_leader_epoch: i32, epoch: i32) -> Result<EpochEnd, Fault> {
         self.check_leader(current_leader_epoch)?;
         Ok(self.log.end_offset_for_epoch(epoch))
@@ -105,7 +109,7 @@ impl Replica {
             Some(TimestampOffset { timestamp, offset, leader_epoch }) if offset < limit => {
                 Some(FoundOffset { timestamp, offset, leader_epoch })
             }
-            // Whether a consumer may see it will turn out soon.
+            // Visibility is unknown until the high watermark reaches this epoch.
             Some(_) if !is_known => None,
             _ => Some(FoundOffset::NONE),
         }

@@ -9,7 +9,7 @@ use barnabas_storage::{AbortedTxn, EpochEnd, FileRange, ReadRequest};
 use crate::replica::Bounds;
 use crate::{Fault, Replica};
 
-/// How far a reader may look.
+/// The isolation level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadKind {
     /// A consumer, up to the last stable offset; aborted transactions are listed.
@@ -20,26 +20,26 @@ pub enum ReadKind {
     Replica,
 }
 
-/// What a reader wants of a partition.
+/// The parameters of a partition read.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     /// First offset.
     pub offset: i64,
-    /// Bytes at most.
+    /// Maximum bytes to return.
     pub max_bytes: usize,
     /// Return the first batch whole even if it is larger.
     pub min_one: bool,
-    /// How far it may look.
+    /// The isolation level.
     pub kind: ReadKind,
-    /// Whether only the leader may answer (consumers before KIP-392, and followers).
+    /// Whether only the leader may serve the read (consumers before KIP-392, and followers).
     pub leader_only: bool,
-    /// The leader epoch that the reader knows; -1 if it does not say.
+    /// The reader's current leader epoch; -1 if not given.
     pub current_leader_epoch: i32,
-    /// The epoch of the last record that the reader has; -1 if it does not say.
+    /// The epoch of the reader's last record; -1 if not given.
     pub last_fetched_epoch: i32,
 }
 
-/// What was found.
+/// The result of a partition read.
 #[derive(Debug)]
 pub struct Read {
     /// The high watermark.
@@ -52,7 +52,7 @@ pub struct Read {
     pub removal_bound: i64,
     /// Records, if there are any.
     pub range: Option<FileRange>,
-    /// They are sent without a wait for more, as when their segment does not grow.
+    /// Respond without waiting for more records, for example because the segment is closed.
     pub is_final: bool,
     /// Aborted transactions in the range, with [`ReadKind::Committed`].
     pub aborted: Option<Vec<AbortedTxn>>,
@@ -60,22 +60,23 @@ pub struct Read {
     pub diverging: Option<EpochEnd>,
     /// The log's end.
     pub end_offset: i64,
-    /// The leader epoch that this broker knows.
+    /// This broker's current leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// How much can be read, for a wait that begins now.
+    /// The baseline for a delayed fetch.
     pub progress: Progress,
-    /// The replica that the reader should ask instead (KIP-392). There are no records then.
+    /// The preferred read replica (KIP-392). If set, there are no records.
     pub preferred: Option<NodeId>,
 }
 
 impl Replica {
-    /// Finds records for a fetch. Looks at indexes and batch headers, not at the records.
+    /// Locates records for a fetch, reading only indexes and batch headers.
     ///
     /// # Errors
-    /// `NotLeader`, `Epoch`, `OutOfRange` or those of the log.
-    pub fn read(&self, wanted: &Wanted) -> Result<Read, Fault> {
+    ///
+    /// Fails with `NotLeader`, `Epoch`, `OutOfRange` or a log error.
+    pub fn read(&self, params: &Wanted) -> Result<Read, Fault> {
         self.check_online()?;
-        self.find(wanted).inspect_err(|fault| self.judge(fault))
+        self.find(params).inspect_err(|fault| self.judge(fault))
     }
 
     /// Whether nothing has changed since `read`. `core` is the replica's own, which the caller
@@ -89,30 +90,30 @@ impl Replica {
             && core.removal_bound() == read.removal_bound
     }
 
-    fn find(&self, wanted: &Wanted) -> Result<Read, Fault> {
-        let bounds = self.check_readable(wanted)?;
+    fn find(&self, params: &Wanted) -> Result<Read, Fault> {
+        let bounds = self.check_readable(params)?;
         let mut read = self.without_records(&bounds);
-        if wanted.last_fetched_epoch >= 0 {
-            read.diverging = self.divergence(wanted)?;
+        if params.last_fetched_epoch >= 0 {
+            read.diverging = self.divergence(params)?;
             if read.diverging.is_some() {
                 return Ok(read);
             }
         }
-        let committed = wanted.kind == ReadKind::Committed;
-        let upper = match wanted.kind {
+        let committed = params.kind == ReadKind::Committed;
+        let upper = match params.kind {
             ReadKind::Committed => bounds.last_stable,
             ReadKind::Uncommitted if is_seeded(Bug::ReadUncommitted) => bounds.end,
             ReadKind::Uncommitted => bounds.high_watermark,
             ReadKind::Replica => bounds.end,
         };
-        if wanted.offset > bounds.end {
+        if params.offset > bounds.end {
             return Err(Fault::OutOfRange);
         }
         let found = self.log.read(&ReadRequest {
-            offset: wanted.offset,
-            max_bytes: wanted.max_bytes,
+            offset: params.offset,
+            max_bytes: params.max_bytes,
             upper,
-            min_one: wanted.min_one,
+            min_one: params.min_one,
             aborted: committed,
         })?;
         read.range = found.range;
@@ -121,7 +122,7 @@ impl Replica {
         Ok(read)
     }
 
-    /// The answer to a reader that is sent to another replica.
+    /// A result that redirects the reader to another replica.
     #[must_use]
     pub fn redirected(&self, preferred: NodeId) -> Read {
         let bounds = self.bounds(&self.core());
@@ -145,11 +146,11 @@ impl Replica {
         }
     }
 
-    fn check_readable(&self, wanted: &Wanted) -> Result<Bounds, Fault> {
+    fn check_readable(&self, params: &Wanted) -> Result<Bounds, Fault> {
         let core = self.core();
-        core.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
+        core.check_epoch(LeaderEpoch(params.current_leader_epoch))?;
         if !core.is_leader() {
-            if wanted.leader_only {
+            if params.leader_only {
                 return Err(Fault::NotLeader);
             }
             self.has_readers.store(true, Ordering::Relaxed);
@@ -157,13 +158,13 @@ impl Replica {
         Ok(self.bounds(&core))
     }
 
-    /// Where the reader's last epoch ends here, if that is not where the reader believes.
-    fn divergence(&self, wanted: &Wanted) -> Result<Option<EpochEnd>, Fault> {
-        let end = self.log.end_offset_for_epoch(wanted.last_fetched_epoch);
+    /// The diverging epoch and its end offset, if the reader's log diverges.
+    fn divergence(&self, params: &Wanted) -> Result<Option<EpochEnd>, Fault> {
+        let end = self.log.end_offset_for_epoch(params.last_fetched_epoch);
         if end == EpochEnd::UNDEFINED {
             return Err(Fault::OutOfRange);
         }
-        let diverges = end.epoch < wanted.last_fetched_epoch || end.end_offset < wanted.offset;
+        let diverges = end.epoch < params.last_fetched_epoch || end.end_offset < params.offset;
         let diverges = diverges && !is_seeded(Bug::HideDivergence);
         Ok(diverges.then_some(end))
     }

@@ -21,15 +21,15 @@ use crate::{Fault, LogDir, PartitionKey, Purpose, Settings};
 /// task.
 #[derive(Debug)]
 pub struct Replica {
-    /// Which partition.
+    /// The partition's key.
     pub key: PartitionKey,
-    /// The log directory that it lies in.
+    /// The current log directory.
     dir: ArcSwap<LogDir>,
     /// The log. Leaders append through [`Replica::produce`] and [`Replica::append`] only.
     pub log: Log,
     pub(super) settings: ArcSwap<Settings>,
-    /// Held from the look at the role until the append is in `core`: offsets are given out in
-    /// the order in which `core` learns of them, and only by a leader.
+    /// Held from the role check until the append is recorded in `core`, so that only a leader
+    /// assigns offsets and `core` sees them in order.
     pub(super) appending: Mutex<()>,
     pub(super) core: Mutex<Partition>,
     /// The fetch sessions that do not read the partition until it changes.
@@ -38,17 +38,17 @@ pub struct Replica {
     pub(super) verifications: Mutex<Verifications>,
     /// Idempotent producers whose first batch was rejected.
     pub(super) first_batches: Mutex<FirstBatches>,
-    /// What is counted of its topic.
+    /// The topic's metrics.
     pub counters: Arc<TopicCounters>,
     /// Records appended since the last sync, for `flush.messages`.
     pub(super) unflushed: AtomicI64,
-    /// Whether consumers have read here under the present leader, who is another broker (KIP-392).
+    /// Whether consumers have fetched from this follower under the current leader (KIP-392).
     pub(super) has_readers: AtomicBool,
-    /// It is among those whose followers may lack records.
+    /// Whether the partition is queued for a follower lag check.
     pub(super) is_lagging: AtomicBool,
 }
 
-/// What consumers may read, at one moment.
+/// A snapshot of the offsets that limit reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Bounds {
     pub(super) high_watermark: i64,
@@ -87,18 +87,18 @@ impl Replica {
         }
     }
 
-    /// The log directory that it lies in; another one after a move.
+    /// The replica's current log directory.
     #[must_use]
     pub fn dir(&self) -> Arc<LogDir> {
         self.dir.load_full()
     }
 
-    /// The log lies in another log directory now.
+    /// Updates the log directory after a move.
     pub(super) fn set_dir(&self, dir: Arc<LogDir>) {
         self.dir.store(dir);
     }
 
-    /// Whether it lies in this log directory.
+    /// Whether the replica is in `dir`.
     #[must_use]
     pub fn is_in(&self, dir: &Arc<LogDir>) -> bool {
         Arc::ptr_eq(&self.dir.load(), dir)
@@ -110,16 +110,15 @@ impl Replica {
         self.dir.load().is_offline()
     }
 
-    /// Takes note of what a failure says about the log directory: nothing, if the log is deleted
-    /// meanwhile.
+    /// Reports the underlying disk error, if any, to the log directory.
     pub(super) fn judge(&self, fault: &Fault) {
         if let Some(error) = fault.disk() {
-            self.judge_disk(error);
+            self.handle_disk_error(error);
         }
     }
 
-    /// The same of a failure of the disk.
-    pub(super) fn judge_disk(&self, error: &DiskError) {
+    /// Reports a disk error to the log directory, unless the log was deleted.
+    pub(super) fn handle_disk_error(&self, error: &DiskError) {
         if self.log.is_deleted() {
             return;
         }
@@ -134,7 +133,8 @@ impl Replica {
     /// Checks that its log directory has not failed.
     ///
     /// # Errors
-    /// [`Fault::Offline`].
+    ///
+    /// Fails with [`Fault::Offline`].
     pub fn check_online(&self) -> Result<(), Fault> {
         if self.is_offline() { Err(Fault::Offline) } else { Ok(()) }
     }
@@ -145,12 +145,12 @@ impl Replica {
         &self.log.partition().topic
     }
 
-    /// For what its records need space.
+    /// The space priority of this replica's records.
     pub(super) fn purpose(&self) -> Purpose {
         if is_internal(self.topic()) { Purpose::Own } else { Purpose::Records }
     }
 
-    /// The settings in force.
+    /// The current settings.
     #[must_use]
     pub fn settings(&self) -> Arc<Settings> {
         self.settings.load_full()
@@ -175,9 +175,9 @@ impl Replica {
         self.bounds(&self.core()).last_stable
     }
 
-    /// Looks at the replication state.
-    pub fn inspect<T>(&self, look: impl FnOnce(&Partition) -> T) -> T {
-        look(&self.core())
+    /// Calls `read` with the replication state locked.
+    pub fn inspect<T>(&self, read: impl FnOnce(&Partition) -> T) -> T {
+        read(&self.core())
     }
 
     pub(super) fn core(&self) -> MutexGuard<'_, Partition> {
@@ -187,7 +187,8 @@ impl Replica {
     /// Records an append in the replication state. Returns whether the high watermark moved.
     ///
     /// # Errors
-    /// `Offline` if the log has lost records that the replication state knows.
+    ///
+    /// Fails with `Offline` if the log ends below the replication state's end offset.
     pub(super) fn appended(
         &self,
         core: &mut Partition,
@@ -221,10 +222,10 @@ impl Replica {
         self.core_to_change().step_down();
     }
 
-    /// Takes over what the metadata says about the partition.
+    /// Applies the partition's metadata.
     pub(super) fn apply_metadata(&self, metadata: &Metadata, now_ms: i64) -> RoleChange {
         let _appending = self.appending.try_lock().unwrap_or_else(|_| {
-            // A log that is being cut holds it until the disk has synced that.
+            // A truncation holds the lock until it is synced.
             machine::wait_for_disk(|| self.appending.lock().unpoisoned())
         });
         let mut core = self.core_to_change();
@@ -233,28 +234,28 @@ impl Replica {
             // Another leader may have ended the transactions meanwhile.
             self.verifications.lock().unpoisoned().clear();
         }
-        let leads_anew = matches!(change, RoleChange::Leader | RoleChange::LeadsOn);
-        if leads_anew || change == RoleChange::Follower {
+        let starts_epoch = matches!(change, RoleChange::Leader | RoleChange::LeadsOn);
+        if starts_epoch || change == RoleChange::Follower {
             self.has_readers.store(false, Ordering::Relaxed);
         }
-        if leads_anew {
+        if starts_epoch {
             let (epoch, start) = (core.leader_epoch().0, core.end_offset());
-            // A broker that starts goes through metadata of the past, and may have led in it. What
-            // its log has of later epochs is not forgotten for that.
+            // A starting broker replays old metadata in which it may be leader. Keep the log's
+            // later epochs.
             if self.log.latest_epoch().is_none_or(|latest| latest.epoch < epoch) {
                 self.log.assign_epoch(epoch, start);
             }
         }
         self.log.set_high_watermark(core.high_watermark());
         if change == RoleChange::Follower && is_seeded(Bug::CutToHighWatermark) {
-            // What cannot be cut stays.
+            // Best effort.
             let _ = self.log.truncate_to(core.high_watermark(), now_ms);
             core.truncated(self.log.end_offset());
         }
         change
     }
 
-    /// Takes over changed configs. Returns whether the high watermark moved.
+    /// Applies changed configs. Returns whether the high watermark moved.
     pub(super) fn apply_settings(&self, settings: Arc<Settings>, now_ms: i64) -> bool {
         self.log.set_config(settings.log.clone());
         let (min, synced_only) = (settings.min_insync_replicas, settings.syncs_every_append());
@@ -268,9 +269,9 @@ impl Replica {
         moved
     }
 
-    /// The log was synced. Returns what can be read now, if the high watermark moved.
+    /// Records a completed sync. Returns the readable bytes if the high watermark moved.
     pub(super) fn synced(&self, now_ms: i64) -> Option<Progress> {
-        // A cut that came meanwhile has lowered it.
+        // A concurrent truncation may have lowered the recovery point.
         let end_offset = self.log.recovery_point();
         let mut core = self.core();
         if !core.synced(end_offset, now_ms) {
@@ -280,11 +281,11 @@ impl Replica {
         Some(core.progress())
     }
 
-    /// Moves the log's start up, as DeleteRecords asks; -1 stands for the high watermark. Returns
-    /// the log's start.
+    /// Advances the log start offset for DeleteRecords and returns it. -1 means the high watermark.
     ///
     /// # Errors
-    /// `NotLeader`, or `OutOfRange` above the high watermark.
+    ///
+    /// Fails with `NotLeader`, or `OutOfRange` above the high watermark.
     pub fn delete_records(&self, before: i64) -> Result<i64, Fault> {
         self.check_online()?;
         let high_watermark = {
@@ -302,20 +303,20 @@ impl Replica {
         Ok(self.log.start_offset())
     }
 
-    /// Deletes what retention no longer keeps.
+    /// Deletes the segments that exceed retention.
     pub(super) fn apply_retention(&self, now_ms: i64) -> Result<usize, LogError> {
         let deleted = self.move_start(|log| log.apply_retention(now_ms))?.deleted();
         self.log.remove_deleted(now_ms)?;
         Ok(deleted)
     }
 
-    /// Does what may move the log's start, also when it fails. The core is not locked meanwhile:
-    /// Produce and Fetch need it, and do not wait for the disk.
+    /// Runs `change` and propagates a new log start offset, even on failure. `core` is not locked
+    /// meanwhile, so that Produce and Fetch do not wait for the disk.
     pub(super) fn move_start<T>(&self, change: impl FnOnce(&Log) -> T) -> T {
         let before = self.log.start_offset();
         let outcome = change(&self.log);
         if self.log.start_offset() != before {
-            // Read under the lock: the log may be cut meanwhile.
+            // Read under the lock, because the log may be truncated concurrently.
             self.core_to_change().log_start_moved(self.log.start_offset());
         }
         outcome
@@ -325,7 +326,7 @@ impl Replica {
 impl Delete for Replica {
     fn delete(&self) {
         if let Err(error) = self.log.delete() {
-            tracing::error!(partition = %self.key, %error, "cannot remove a partition");
+            tracing::error!(partition = %self.key, %error, "failed to remove a partition");
         }
     }
 }

@@ -9,9 +9,9 @@ use barnabas_storage::LogConfig;
 /// Effective settings of a partition, derived from its topic's configs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
-    /// What produced batches must comply with; the Produce version decides about zstd.
+    /// Validation rules for produced batches. `allow_zstd` depends on the Produce version.
     pub rules: Rules,
-    /// What the log obeys.
+    /// The log's configuration.
     pub log: LogConfig,
     /// `min.cleanable.dirty.ratio`.
     pub min_cleanable_ratio: f64,
@@ -69,7 +69,7 @@ impl Settings {
         }
     }
 
-    /// Whether each append is synced before it counts as one (`flush.messages` = 1).
+    /// Whether each append is synced before it is committed (`flush.messages` = 1).
     #[must_use]
     pub fn syncs_every_append(&self) -> bool {
         self.flush_messages == 1

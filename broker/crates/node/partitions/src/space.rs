@@ -9,16 +9,16 @@ use barnabas_storage::disk::Capacity;
 
 /// Share of the volume that is kept free of produced records.
 const RESERVE_SHARE: u64 = 100;
-/// Bounds of what is kept free, bytes.
+/// Bounds of the reserve, bytes.
 const RESERVE_BYTES: std::ops::RangeInclusive<u64> = (16 << 20)..=(256 << 20);
 /// No more than this share of a small volume is kept free.
 const SMALL_SHARE: u64 = 8;
-/// Bytes that are appended at most between two looks at the volume.
-const LOOK_BYTES: u64 = 64 << 20;
-/// A look allows this share of what is free: others may write to the same volume.
-const LOOK_SHARE: u64 = 4;
+/// Maximum bytes appended between free space checks.
+const ALLOWANCE_MAX: u64 = 64 << 20;
+/// Each check grants only this fraction of the free space, because the volume may be shared.
+const ALLOWANCE_SHARE: u64 = 4;
 
-/// What space is needed for. Each purpose may use more of the reserve than the one before it.
+/// The purpose of a write. Each variant may use more of the reserve than the previous.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
     /// Produced or replicated records.
@@ -28,7 +28,7 @@ pub enum Purpose {
     OpenTransaction,
     /// Replicated records that were fetched together with a marker.
     WithMarker,
-    /// What the broker itself writes, such as committed offsets.
+    /// Internal writes, such as committed offsets.
     Own,
     /// Transaction markers. The rest of the reserve covers the segment roll, producer snapshot and
     /// transaction index entry that a marker may cause.
@@ -57,7 +57,7 @@ impl Purpose {
         }
     }
 
-    /// The purpose of fetched records, of which the last batch may be cut off.
+    /// The purpose of fetched records, whose last batch may be partial.
     pub(super) fn of_replicated(mut records: &[u8], has_open_transaction: bool) -> Self {
         if is_seeded(Bug::RejectMarkersWhenFull) {
             return Self::Records;
@@ -80,27 +80,26 @@ impl Purpose {
     }
 }
 
-/// Keeps account of the space of one volume.
+/// Free space accounting for one volume.
 #[derive(Debug, Default)]
 pub(super) struct Space {
-    /// Bytes that may be appended before the volume is looked at again.
+    /// Bytes that may be appended before the next check.
     allowed: AtomicI64,
     full: AtomicBool,
 }
 
-/// What a look at the volume found.
+/// The state transition found by a free space check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Change {
-    /// As before.
+pub(super) enum SpaceChange {
     None,
-    /// There was space, and now there is none.
+    /// The volume became full.
     Filled,
     /// There is space again.
     Freed,
 }
 
 impl Space {
-    /// Takes bytes off what the last look allowed; whether they were covered.
+    /// Deducts `bytes` from the allowance. Returns `false` if it is too small.
     pub(super) fn take(&self, bytes: u64) -> bool {
         let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
         let allowed = self.allowed.load(Ordering::Relaxed);
@@ -111,50 +110,55 @@ impl Space {
         true
     }
 
-    /// A look at the volume: whether bytes may be written for this purpose.
-    pub(super) fn look(&self, volume: Capacity, bytes: u64, purpose: Purpose) -> (bool, Change) {
+    /// Updates the allowance from `volume`. Returns whether `bytes` may be written for `purpose`.
+    pub(super) fn refresh(
+        &self,
+        volume: Capacity,
+        bytes: u64,
+        purpose: Purpose,
+    ) -> (bool, SpaceChange) {
         let reserve = reserve(volume.total);
         let free = volume.usable.saturating_sub(reserve);
         let was_full = self.full.load(Ordering::Relaxed);
-        // Once full, a little more has to be free again, or every deletion would be a change.
+        // Hysteresis, so that small deletions do not toggle the full state.
         let needed = if was_full { bytes.saturating_add(reserve / 4) } else { bytes };
         let fits = free >= needed;
-        let allowed = if fits { (free / LOOK_SHARE).min(LOOK_BYTES) } else { 0 };
+        let allowed = if fits { (free / ALLOWANCE_SHARE).min(ALLOWANCE_MAX) } else { 0 };
         let allowed = i64::try_from(allowed.saturating_sub(bytes)).unwrap_or(0);
         self.allowed.store(allowed, Ordering::Relaxed);
         let change = match (self.full.swap(!fits, Ordering::Relaxed), fits) {
-            (false, false) => Change::Filled,
-            (true, true) => Change::Freed,
-            _ => Change::None,
+            (false, false) => SpaceChange::Filled,
+            (true, true) => SpaceChange::Freed,
+            _ => SpaceChange::None,
         };
         (fits || purpose != Purpose::Records && fits_in_reserve(volume, bytes, purpose), change)
     }
 
-    /// Makes the next append look at the volume.
-    pub(super) fn forget_allowance(&self) {
+    /// Forces a free space check on the next append.
+    pub(super) fn reset_allowance(&self) {
         self.allowed.store(0, Ordering::Relaxed);
     }
 
-    /// A write found no space. Returns whether there was space before.
+    /// Marks the volume full after a failed write. Returns whether the state changed.
     pub(super) fn exhausted(&self) -> bool {
-        self.forget_allowance();
+        self.reset_allowance();
         !self.full.swap(true, Ordering::Relaxed)
     }
 
-    /// Whether records are refused for want of space.
+    /// Whether records are rejected for lack of space.
     pub(super) fn is_full(&self) -> bool {
         self.full.load(Ordering::Relaxed)
     }
 }
 
-/// Whether a write leaves as much of the reserve as its purpose has to.
+/// Whether a write leaves the part of the reserve that its purpose must not use.
 pub(super) fn fits_in_reserve(volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
     volume.usable.saturating_sub(reserve(volume.total) * purpose.sixteenths_left() / 16) >= bytes
 }
 
-/// Whether a volume can take over from a full one: it has the reserve free twice. The gap to the
-/// point at which it counts as full keeps leadership from moving back and forth.
-pub(super) fn is_spacious(volume: Capacity) -> bool {
+/// Whether a volume has twice its reserve free and can take over from a full one. The margin
+/// prevents leadership flapping.
+pub(super) fn has_headroom(volume: Capacity) -> bool {
     volume.usable / 2 >= reserve(volume.total)
 }
 
@@ -176,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reserve_follows_the_volume() {
+    fn reserve_scales_with_volume() {
         assert_eq!(reserve(80), 10);
         assert_eq!(reserve(TOTAL), RESERVE);
         assert_eq!(reserve(10 << 30), (10 << 30) / 100);
@@ -186,14 +190,14 @@ mod tests {
     #[test]
     fn records_leave_the_reserve_alone() {
         let space = Space::default();
-        let look = |usable, purpose| space.look(volume(usable), 1000, purpose);
-        assert_eq!(look(RESERVE + 1000, Purpose::Records), (true, Change::None));
-        assert_eq!(look(RESERVE + 999, Purpose::Records), (false, Change::Filled));
-        assert_eq!(look(RESERVE, Purpose::Own), (true, Change::None));
-        assert_eq!(look(RESERVE / 2 + 999, Purpose::Own), (false, Change::None));
+        let refresh = |usable, purpose| space.refresh(volume(usable), 1000, purpose);
+        assert_eq!(refresh(RESERVE + 1000, Purpose::Records), (true, SpaceChange::None));
+        assert_eq!(refresh(RESERVE + 999, Purpose::Records), (false, SpaceChange::Filled));
+        assert_eq!(refresh(RESERVE, Purpose::Own), (true, SpaceChange::None));
+        assert_eq!(refresh(RESERVE / 2 + 999, Purpose::Own), (false, SpaceChange::None));
         assert!(space.is_full() && !space.take(1));
-        assert_eq!(look(RESERVE + 1000, Purpose::Records), (false, Change::None));
-        assert_eq!(look(RESERVE * 2, Purpose::Records), (true, Change::Freed));
+        assert_eq!(refresh(RESERVE + 1000, Purpose::Records), (false, SpaceChange::None));
+        assert_eq!(refresh(RESERVE * 2, Purpose::Records), (true, SpaceChange::Freed));
     }
 
     #[test]
@@ -201,20 +205,20 @@ mod tests {
         use Purpose::{Marker, OpenTransaction, Own, Records, WithMarker};
         for pair in [Records, OpenTransaction, WithMarker, Own, Marker].windows(2) {
             let left = volume(RESERVE * pair[0].sixteenths_left() / 16);
-            let fits = |purpose| Space::default().look(left, 1000, purpose).0;
+            let fits = |purpose| Space::default().refresh(left, 1000, purpose).0;
             assert!(!fits(pair[0]) && fits(pair[1]), "{pair:?}");
         }
     }
 
     #[test]
-    fn between_looks_only_a_part_of_what_is_free_is_given_out() {
+    fn allowance_is_fraction_of_free_space() {
         let space = Space::default();
         assert!(!space.take(1), "nothing is known of the volume yet");
         let free = 40 << 20;
-        assert!(space.look(volume(RESERVE + free), 0, Purpose::Records).0);
-        assert!(space.take(free / LOOK_SHARE) && !space.take(1));
-        assert!(space.look(volume(u64::MAX), 0, Purpose::Records).0);
-        assert!(space.take(LOOK_BYTES) && !space.take(1));
+        assert!(space.refresh(volume(RESERVE + free), 0, Purpose::Records).0);
+        assert!(space.take(free / ALLOWANCE_SHARE) && !space.take(1));
+        assert!(space.refresh(volume(u64::MAX), 0, Purpose::Records).0);
+        assert!(space.take(ALLOWANCE_MAX) && !space.take(1));
         assert!(space.exhausted() && !space.exhausted());
     }
 }

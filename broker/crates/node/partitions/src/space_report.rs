@@ -25,10 +25,10 @@ impl Partitions {
     pub async fn space_report(&self) -> SpaceReport {
         let online = self.dirs().iter().filter(|dir| !dir.is_offline());
         let mut report = SpaceReport::default();
-        for (dir, is_full, is_spacious) in join_all(online.map(check)).await {
+        for (dir, is_full, has_headroom) in join_all(online.map(check)).await {
             if is_full {
                 report.full.push(dir);
-            } else if is_spacious {
+            } else if has_headroom {
                 report.spacious.push(dir);
             }
         }
@@ -36,12 +36,12 @@ impl Partitions {
     }
 }
 
-/// Returns the directory's id, whether it is full, and whether it is spacious.
+/// Returns the directory's id, whether it is full, and whether it has headroom.
 async fn check(dir: &Arc<LogDir>) -> (Uuid, bool, bool) {
     // A write can fail for lack of space although the volume shows some, as under a quota.
     let was_full = dir.is_full();
     let at = Arc::clone(dir);
     let checked = tokio::time::timeout(CHECK_TIMEOUT, dir.threads.run(move || at.check_space()));
-    let is_spacious = matches!(checked.await, Ok(Ok(true)));
-    (dir.id, was_full || dir.is_full(), is_spacious)
+    let has_headroom = matches!(checked.await, Ok(Ok(true)));
+    (dir.id, was_full || dir.is_full(), has_headroom)
 }

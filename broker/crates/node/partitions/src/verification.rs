@@ -1,7 +1,7 @@
-//! Transactions that are verified before their first records are appended (KIP-890).
+//! Verifies transactions before their first append (KIP-890).
 //!
-//! Records may arrive after the marker that ends their transaction. They would begin a transaction
-//! that nobody ends. So the leader asks the coordinator first, and appends only if no marker came
+//! Records that arrive after their transaction's marker would create a hanging transaction. The
+//! leader therefore checks with the coordinator first, and appends only if no marker arrived
 //! meanwhile.
 
 #[cfg(test)]
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use barnabas_records::{BatchHeader, ProducerFields};
 use barnabas_storage::{ProducerEntry, ProducerError};
 
-/// Producers that a partition verifies at a time. The oldest gives way, and has to ask again.
+/// Maximum concurrent verifications per partition. The oldest is evicted and must be repeated.
 const VERIFIED_MAX: usize = 10_000;
 
 /// Permits the first append of a transaction, if its coordinator confirms the partition, and for as
@@ -25,7 +25,7 @@ impl VerificationGuard {
     pub const OFF: Self = Self(0);
 }
 
-/// What the log knows of a producer.
+/// A producer's state in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KnownProducer {
     pub(super) epoch: i16,
@@ -56,13 +56,13 @@ pub(super) struct Verifications {
 struct Verification {
     guard: u64,
     epoch: i16,
-    /// The first records that were refused until the coordinator answers. Later ones wait for them.
+    /// The lowest sequence awaiting verification. Later batches must not overtake it.
     lowest_sequence: i32,
     has_epoch_per_transaction: bool,
 }
 
 impl Verifications {
-    /// Begins to verify the transaction of a batch. Returns none if it has records in the log.
+    /// Starts verifying a batch's transaction. Returns `None` if the transaction is already open.
     pub(super) fn begin(
         &mut self,
         known: Option<KnownProducer>,
@@ -114,7 +114,7 @@ impl Verifications {
         let verification = self.by_producer.get(&producer_id);
         let verification = verification.filter(|it| guard == Some(VerificationGuard(it.guard)));
         let verification = verification.ok_or(ProducerError::InvalidTxnState { producer_id })?;
-        // With an epoch per transaction, the first records have the first sequence.
+        // With an epoch per transaction, the first batch must have sequence 0.
         let has_missed = verification.has_epoch_per_transaction
             && sequence > 0
             && known.is_none_or(|known| !known.has_records);
@@ -124,11 +124,10 @@ impl Verifications {
         Ok(())
     }
 
-    /// A batch or marker of a transaction is in the log: the guard of the producer has served, or
-    /// comes too late.
+    /// Invalidates the producer's guard after a transactional batch or marker was appended.
     pub(super) fn appended(&mut self, batch: &BatchHeader) {
         let Some(verification) = self.by_producer.get(&batch.producer_id) else { return };
-        // A marker with this epoch ends the transaction before. The guard is for the next one.
+        // A marker with this epoch ends the previous transaction; the guard is for the next.
         let is_for_next = batch.is_control()
             && verification.has_epoch_per_transaction
             && verification.epoch == batch.producer_epoch;
@@ -138,7 +137,7 @@ impl Verifications {
         }
     }
 
-    /// No guard holds any longer.
+    /// Invalidates all guards.
     pub(super) fn clear(&mut self) {
         self.by_producer.clear();
         self.by_guard.clear();

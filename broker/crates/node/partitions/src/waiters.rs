@@ -1,4 +1,4 @@
-//! The requests that wait for a partition, and the one timer that they share.
+//! Delayed Fetch and Produce requests and their shared timer.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
@@ -23,7 +23,7 @@ const NEVER: i64 = i64::MAX;
 pub struct Waiters {
     fetches: Mutex<FetchPurgatory<PartitionKey, oneshot::Sender<()>>>,
     produces: Mutex<ProducePurgatory<PartitionKey, oneshot::Sender<Acks>>>,
-    /// Waiting fetches, so that an append that nobody waits for takes no lock.
+    /// Number of delayed fetches. Lets appends skip the lock when there are none.
     fetching: AtomicUsize,
     producing: AtomicUsize,
     /// Partitions whose followers may lack records.
@@ -48,10 +48,10 @@ impl Default for Waiters {
 }
 
 impl Waiters {
-    /// Waits until a fetch has enough bytes, one of its partitions has something else to report, or
-    /// its deadline passed. `current` returns a partition's progress at this moment.
+    /// Waits until a fetch has enough bytes, is interrupted or expires. `current` returns a
+    /// partition's current progress.
     ///
-    /// A dropped future gives up the wait.
+    /// Dropping the future cancels the wait.
     pub async fn fetch(
         &self,
         partitions: Vec<barnabas_replication::WaitingFetch<PartitionKey>>,
@@ -61,8 +61,8 @@ impl Waiters {
     ) {
         let (token, done) = oneshot::channel();
         let seen: Vec<_> = partitions.iter().map(|wait| (wait.partition, wait.seen)).collect();
-        // Counted before it is registered: an append that sees no waiter was before the look at
-        // the progress below.
+        // Increment before registering: an append that sees no waiter then precedes the progress
+        // check below.
         self.fetching.fetch_add(1, Ordering::SeqCst);
         let id = self.fetches().wait(FetchWait { deadline_ms, min_bytes, partitions, token });
         let _cancel = CancelFetch { waiters: self, id };
@@ -78,9 +78,9 @@ impl Waiters {
         let _ = done.await;
     }
 
-    /// Waits until each append is replicated, failed, or the deadline passed; says how each ended.
+    /// Waits until each append is replicated, fails or times out, and returns the outcomes.
     ///
-    /// A dropped future gives up the wait.
+    /// Dropping the future cancels the wait.
     pub async fn produce(
         &self,
         wait: Vec<barnabas_replication::WaitingProduce<PartitionKey>>,
@@ -98,10 +98,10 @@ impl Waiters {
         done.await.unwrap_or_default()
     }
 
-    /// A partition's log grew.
+    /// Completes the requests satisfied by a partition's progress.
     pub fn progressed(&self, replica: &Replica, progress: Progress, high_watermark_moved: bool) {
         if progress.high_watermark_bytes < progress.log_end_bytes {
-            self.lags(replica);
+            self.mark_lagging(replica);
         }
         if self.fetching.load(Ordering::SeqCst) > 0 {
             let finished = self.fetches().progressed(&replica.key, progress);
@@ -112,39 +112,39 @@ impl Waiters {
         }
     }
 
-    /// The followers of a partition may lack records.
-    pub(super) fn lags(&self, replica: &Replica) {
+    /// Queues a partition for a follower lag check.
+    pub(super) fn mark_lagging(&self, replica: &Replica) {
         let is_known = &replica.is_lagging;
         if !is_known.load(Ordering::Relaxed) && !is_known.swap(true, Ordering::AcqRel) {
             self.lagging().insert(replica.key);
         }
     }
 
-    /// Those partitions. Whoever takes them notes again those whose followers still do.
+    /// Takes the queued partitions. The caller must requeue those that still lag.
     pub(super) fn take_lagging(&self) -> BTreeSet<PartitionKey> {
         std::mem::take(&mut *self.lagging())
     }
 
-    /// A partition changed its leader or was removed: nobody waits for it any longer.
+    /// Completes all requests for a partition that changed leader or was removed.
     pub fn interrupted(&self, key: &PartitionKey) {
         wake(self.fetches().interrupted(key));
         let lost = self.produces().leadership_lost(key);
         finish(lost);
     }
 
-    /// This broker leads a partition on in a new epoch: those who read have to know of it.
-    pub(super) fn leads_on(&self, replica: &Replica) {
+    /// Wakes fetches and rechecks produces when this broker remains leader in a new epoch.
+    pub(super) fn on_epoch_bump(&self, replica: &Replica) {
         wake(self.fetches().interrupted(&replica.key));
         self.acknowledge(replica);
     }
 
-    /// Requests that wait now: fetches and produces.
+    /// The numbers of delayed fetches and produces.
     #[must_use]
     pub fn len(&self) -> (usize, usize) {
         (self.fetches().waiting(), self.produces().waiting())
     }
 
-    /// A partition's high watermark or ISR may have changed.
+    /// Rechecks delayed produces after a high watermark or ISR change.
     pub(super) fn acknowledge(&self, replica: &Replica) {
         let core = replica.core();
         let done =
@@ -184,8 +184,7 @@ impl Waiters {
     }
 }
 
-/// Lets requests go whose deadline passed. Runs as long as the broker; sleeps until the earliest
-/// deadline.
+/// Expires delayed requests for the lifetime of the broker.
 pub async fn expire_waiters(waiters: Arc<Waiters>, clock: Arc<dyn Clock>) {
     loop {
         let next = waiters.next_deadline();

@@ -1,4 +1,4 @@
-//! How a fetch session learns that one of its idle partitions has changed.
+//! Notifies fetch sessions of changes to their idle partitions.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -17,31 +17,31 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// The session fetches: that counts for its idle partitions, too.
+    /// Records a fetch, which also applies to the session's idle partitions.
     pub fn fetched(&self, now_ms: i64) {
         self.fetched_ms.fetch_max(now_ms, Ordering::Relaxed);
     }
 
-    /// Waits until there is a change to be taken.
+    /// Waits for a pending change.
     pub async fn changed(&self) {
         loop {
-            // From here on no change is missed.
+            // Register before checking, so that no notification is missed.
             let notified = self.notify.notified();
-            if !self.places().is_empty() {
+            if !self.positions().is_empty() {
                 return;
             }
             notified.await;
         }
     }
 
-    fn places(&self) -> MutexGuard<'_, Vec<LinePlace>> {
+    fn positions(&self) -> MutexGuard<'_, Vec<LinePlace>> {
         self.changed.lock().unpoisoned()
     }
 }
 
 impl SessionWatch for Watch {
     fn take_changed(&self) -> Vec<LinePlace> {
-        std::mem::take(&mut *self.places())
+        std::mem::take(&mut *self.positions())
     }
 }
 
@@ -49,7 +49,7 @@ impl SessionWatch for Watch {
 #[derive(Debug)]
 pub(super) struct Watcher {
     watch: Weak<Watch>,
-    place: LinePlace,
+    position: LinePlace,
     follower: Option<(NodeId, BrokerEpoch)>,
     fetched_ms: Arc<AtomicI64>,
 }
@@ -57,27 +57,27 @@ pub(super) struct Watcher {
 impl Watcher {
     pub(super) fn new(
         watch: &Arc<Watch>,
-        place: LinePlace,
+        position: LinePlace,
         follower: Option<(NodeId, BrokerEpoch)>,
     ) -> Self {
         let fetched_ms = Arc::clone(&watch.fetched_ms);
-        Self { watch: Arc::downgrade(watch), place, follower, fetched_ms }
+        Self { watch: Arc::downgrade(watch), position, follower, fetched_ms }
     }
 
-    /// Whether its session still exists, and is not the one of `watch`.
-    pub(super) fn is_of_another(&self, watch: &Arc<Watch>) -> bool {
+    /// Whether this watcher belongs to a live session other than that of `watch`.
+    pub(super) fn is_for_other_session(&self, watch: &Arc<Watch>) -> bool {
         self.watch.upgrade().is_some_and(|own| !Arc::ptr_eq(&own, watch))
     }
 
-    /// The session learns that the partition is no longer idle.
+    /// Notifies the session that the partition is no longer idle.
     pub(super) fn report_change(self) {
         if let Some(watch) = self.watch.upgrade() {
-            watch.places().push(self.place);
+            watch.positions().push(self.position);
             watch.notify.notify_waiters();
         }
     }
 
-    /// The leader learns of the fetches that have passed over the partition.
+    /// Credits the follower with the fetches that skipped this idle partition.
     pub(super) fn report_fetches(&self, core: &mut Partition) {
         if let Some(follower) = self.follower {
             core.follower_fetched_idle(follower, self.fetched_ms.load(Ordering::Relaxed));

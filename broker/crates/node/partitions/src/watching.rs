@@ -1,4 +1,4 @@
-//! The sessions for which a partition is idle: they are told of its next change.
+//! Registers and notifies the fetch sessions that watch an idle partition.
 
 use std::sync::{Arc, MutexGuard};
 
@@ -9,11 +9,11 @@ use crate::watch::{Watch, Watcher};
 use crate::{Read, Replica};
 
 impl Replica {
-    /// Has the next change reported, if the partition is idle for a reader at `offset` and still
-    /// as it was `read`. Returns whether it is.
+    /// Watches the partition if it is idle at `offset` and unchanged since `read`. Returns whether
+    /// the watch was registered.
     pub fn watch(
         &self,
-        (watch, place): (&Arc<Watch>, LinePlace),
+        (watch, position): (&Arc<Watch>, LinePlace),
         follower: Option<(NodeId, BrokerEpoch)>,
         offset: i64,
         read: &Read,
@@ -24,17 +24,17 @@ impl Replica {
             return false;
         }
         let mut watchers = self.watchers.lock().unpoisoned();
-        // One for each session that exists, so that sessions which come and go leave nothing.
+        // Keep one watcher per live session, so that closed sessions do not leak.
         watchers.retain(|known| {
             known.report_fetches(&mut core);
-            known.is_of_another(watch)
+            known.is_for_other_session(watch)
         });
         watchers.reserve_exact(1);
-        watchers.push(Watcher::new(watch, place, follower));
+        watchers.push(Watcher::new(watch, position, follower));
         true
     }
 
-    /// The replication state, for a change that readers at the log's end have to see.
+    /// Locks the replication state and notifies watchers, for a change that idle readers must see.
     pub(super) fn core_to_change(&self) -> MutexGuard<'_, Partition> {
         let mut core = self.core();
         self.end_watches(&mut core);

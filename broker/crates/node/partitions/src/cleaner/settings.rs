@@ -1,11 +1,11 @@
-//! What cleaners may use.
+//! Log cleaner configuration.
 
 use std::time::Duration;
 
 use barnabas_metadata::LiveConfig;
 use barnabas_metadata::live::key;
 
-/// Least memory for reading and for writing, bytes.
+/// Minimum size of the read and write buffers, bytes.
 const BUFFER_MIN: usize = 4096;
 
 /// The cleaners' configs.
@@ -26,7 +26,7 @@ pub struct CleanerSettings {
 }
 
 impl CleanerSettings {
-    /// The settings in force.
+    /// Reads the current settings.
     #[must_use]
     pub fn new(live: &LiveConfig) -> Self {
         let number = |key| live.get::<i64>(key).max(0).unsigned_abs();
@@ -42,12 +42,12 @@ impl CleanerSettings {
         }
     }
 
-    /// Memory of one thread for keys, bytes.
+    /// Offset map size per thread, bytes.
     pub(crate) fn key_bytes(&self) -> u64 {
         self.key_bytes / self.threads.max(1) as u64
     }
 
-    /// Memory of one thread for reading, and as much for writing, bytes.
+    /// Size of each thread's read buffer and write buffer, bytes.
     pub(crate) fn buffer_bytes(&self) -> usize {
         (self.io_bytes / self.threads.max(1) / 2).max(BUFFER_MIN)
     }

@@ -1,4 +1,4 @@
-//! Which log is cleaned next (`LogCleanerManager.grabFilthiestCompactedLog`).
+//! Selects the next log to clean (`LogCleanerManager.grabFilthiestCompactedLog`).
 
 use std::sync::Arc;
 
@@ -6,28 +6,26 @@ use barnabas_runtime::Unpoisoned;
 
 use crate::{Partitions, Replica};
 
-/// A log to clean.
-pub(super) struct Chosen {
+pub(super) struct LogToClean {
     pub(super) replica: Arc<Replica>,
     /// The value of `Log::cuts` before `cleaned` was looked up.
     pub(super) cuts: u64,
-    /// The offset up to which it was cleaned.
+    /// The cleaner checkpoint.
     pub(super) cleaned: i64,
     /// Tombstones or markers that an earlier cleaning had to keep can be removed now.
     pub(super) revisits: bool,
 }
 
 impl Partitions {
-    /// The log of which the largest share is dirty, of those that are due. Until its cleaning has
-    /// ended, nobody else gets it.
-    pub(super) fn choose_log(&self) -> Option<Chosen> {
+    /// Selects the due log with the highest dirty ratio and marks it busy.
+    pub(super) fn choose_log(&self) -> Option<LogToClean> {
         let _choosing = self.cleaner.choosing.lock().unpoisoned();
         if self.cleaner.is_stopping() {
             return None;
         }
         let now_ms = self.clock().wall_ms();
         let mut dirtiest = 0.0_f64;
-        let mut chosen: Option<(f64, Chosen)> = None;
+        let mut chosen: Option<(f64, LogToClean)> = None;
         for replica in self.all().into_iter().filter(|replica| self.is_candidate(replica)) {
             self.publish_cleaned_offset(&replica);
             let cuts = replica.log.cuts();
@@ -35,17 +33,17 @@ impl Partitions {
             let cleanable = match replica.log.cleanable(Some(cleaned), now_ms) {
                 Ok(cleanable) => cleanable,
                 Err(error) => {
-                    self.note_failed(&replica, &error);
+                    self.record_failed(&replica, &error);
                     continue;
                 }
             };
             let ratio = cleanable.dirty_ratio();
             dirtiest = dirtiest.max(ratio);
             let is_dirtier = chosen.as_ref().is_none_or(|(best, _)| ratio > *best);
-            let revisits = self.can_remove_held(&replica);
+            let revisits = self.can_remove_retained(&replica);
             let is_due = revisits || cleanable.is_due(replica.settings().min_cleanable_ratio);
             if is_dirtier && is_due {
-                chosen = Some((ratio, Chosen { replica, cuts, cleaned, revisits }));
+                chosen = Some((ratio, LogToClean { replica, cuts, cleaned, revisits }));
             }
         }
         self.metrics.cleaner.max_dirty_percent.set((dirtiest * 100.0) as i64);
@@ -54,11 +52,11 @@ impl Partitions {
         Some(chosen)
     }
 
-    /// It is about to be looked for logs to clean.
-    pub(super) fn note_run(&self) {
+    /// Records the start of a scan for cleanable logs.
+    pub(super) fn record_run(&self) {
         let mut logs = self.cleaner.logs();
         logs.last_run_ms = self.clock().monotonic_ms();
-        // What is not here any more needs no cleaning.
+        // Drop the state of removed partitions.
         logs.set_aside.retain(|key| self.get(key).is_some());
         logs.held.retain(|key, _| self.get(key).is_some());
         // A replica that begins to follow reports its cleaned offset with its first fetch.
@@ -67,12 +65,12 @@ impl Partitions {
     }
 
     fn is_candidate(&self, replica: &Replica) -> bool {
-        let is_there = !replica.is_offline() && !replica.log.is_deleted();
-        if !replica.settings().log.compact || !is_there {
+        let is_available = !replica.is_offline() && !replica.log.is_deleted();
+        if !replica.settings().log.compact || !is_available {
             return false;
         }
         let logs = self.cleaner.logs();
-        let left_out = [&logs.busy, &logs.put_off, &logs.set_aside];
-        !left_out.iter().any(|logs| logs.contains(&replica.key))
+        let excluded = [&logs.busy, &logs.deferred, &logs.set_aside];
+        !excluded.iter().any(|logs| logs.contains(&replica.key))
     }
 }

@@ -1,4 +1,4 @@
-//! The cleaner's part in agreeing on when tombstones and markers may go: see
+//! The cleaner's side of coordinated tombstone and marker removal. See
 //! [`barnabas_replication::Partition::removal_bound`].
 
 use barnabas_bugs::{Bug, is_seeded};
@@ -8,7 +8,7 @@ use barnabas_runtime::Unpoisoned;
 use crate::{Partitions, Replica};
 
 impl Partitions {
-    /// Copies the cleaner's checkpoint into the replication state, where other replicas learn it.
+    /// Copies the cleaner checkpoint into the replication state, to be sent to other replicas.
     pub(super) fn publish_cleaned_offset(&self, replica: &Replica) {
         if self.cleaned_offset(replica) == replica.core().cleaned_offset() {
             return;
@@ -25,7 +25,7 @@ impl Partitions {
     }
 
     /// Remembers which expired tombstones and markers a cleaning had to keep, and logs why.
-    pub(super) fn note_held(&self, replica: &Replica, held: Option<i64>) {
+    pub(super) fn record_retained(&self, replica: &Replica, held: Option<i64>) {
         let Some(offset) = held else {
             self.cleaner.logs().held.remove(&replica.key);
             return;
@@ -57,7 +57,7 @@ impl Partitions {
     }
 
     /// Whether the removal bound has passed something that the last cleaning had to keep.
-    pub(super) fn can_remove_held(&self, replica: &Replica) -> bool {
+    pub(super) fn can_remove_retained(&self, replica: &Replica) -> bool {
         let held = self.cleaner.logs().held.get(&replica.key).copied();
         held.is_some_and(|offset| offset < removal_bound(replica))
     }

@@ -1,4 +1,4 @@
-//! Which partitions are fetched from whom (`kafka.server.ReplicaFetcherManager`).
+//! Assigns followed partitions to fetchers (`kafka.server.ReplicaFetcherManager`).
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -13,36 +13,36 @@ use tokio::sync::Notify;
 use super::ReplicaSettings;
 use crate::{PartitionKey, Partitions};
 
-/// The first pause after a failed fetch, ms. Kafka pauses `replica.fetch.backoff.ms` at once: after
-/// an election the new leader is often there a moment later, and acks=all waits for its followers.
+/// Initial backoff after a failed fetch, ms. Shorter than Kafka's fixed `replica.fetch.backoff.ms`,
+/// because a new leader is usually ready moments later and acks=all waits for its followers.
 const BACKOFF_FIRST_MS: i64 = 20;
 
-/// A broker that partitions are fetched from, by one of `num.replica.fetchers`.
+/// One of the `num.replica.fetchers` fetchers for a source broker.
 #[derive(Debug)]
 pub struct Source {
     /// The id of the broker that leads the fetched partitions.
     pub broker: i32,
-    /// Which one.
+    /// Index among the source broker's fetchers.
     index: usize,
     core: Mutex<Fetcher<PartitionKey>>,
-    /// Partitions came or went, or the broker changed.
+    /// Notified when the partitions or the broker's registration change.
     pub changed: Notify,
 }
 
 impl Source {
-    /// Decides what is fetched next, and what comes of the answers.
+    /// Locks the fetcher's state machine.
     pub fn core(&self) -> MutexGuard<'_, Fetcher<PartitionKey>> {
         self.core.lock().unpoisoned()
     }
 }
 
-/// All fetchers of this broker. Their number is bounded by that of brokers; one without
-/// partitions waits for some.
+/// All fetchers of this broker, bounded by the number of brokers. Fetchers without partitions stay
+/// idle.
 #[derive(Debug)]
 pub struct Fetchers {
     backoff: Backoff,
     state: Mutex<Sources>,
-    /// A source is new: somebody has to run it.
+    /// Notified when a new source needs a task.
     started: Notify,
 }
 
@@ -56,7 +56,7 @@ struct Sources {
 }
 
 impl Fetchers {
-    /// None yet: they come with the metadata, see [`Fetchers::apply`].
+    /// Creates an empty set. [`Fetchers::apply`] adds fetchers.
     #[must_use]
     pub fn new(settings: &ReplicaSettings) -> Self {
         let longest_ms = settings.backoff_ms.max(BACKOFF_FIRST_MS);
@@ -73,8 +73,7 @@ impl Fetchers {
         }
     }
 
-    /// Spreads the partitions over so many fetchers per source. Those that lose theirs stay, and
-    /// wait.
+    /// Redistributes partitions over `per_source` fetchers per broker. Surplus fetchers stay idle.
     pub fn resize(&self, partitions: &Partitions, per_source: usize) {
         let mut state = self.state();
         if state.per_source == per_source {
@@ -82,7 +81,7 @@ impl Fetchers {
         }
         state.per_source = per_source;
         let moved = state.assigned.iter();
-        let moved = moved.filter(|(key, source)| source.index != place(key, per_source));
+        let moved = moved.filter(|(key, source)| source.index != fetcher_index(key, per_source));
         let moved: Vec<PartitionKey> = moved.map(|(key, _)| *key).collect();
         for key in moved {
             state.unfollow(&key);
@@ -100,7 +99,7 @@ impl Fetchers {
         state.sources.values().filter(|source| source.core().counts().0 > 0).count()
     }
 
-    /// Follows whom the image names. To be called with every published image in turn, after the
+    /// Follows the leaders in `image`. Call with every published image in order, after the
     /// partitions have applied it.
     pub fn apply(&self, partitions: &Partitions, image: &Image, changes: &Changes) {
         let mut state = self.state();
@@ -136,8 +135,8 @@ impl Fetchers {
         }
     }
 
-    /// Stops fetching the partitions of failed log directories. A fetch session would go on
-    /// reporting an idle partition as caught up.
+    /// Stops fetching the partitions of failed log directories. A fetch session would otherwise
+    /// keep reporting an idle partition as caught up.
     pub fn unfollow_offline(&self, partitions: &Partitions) {
         let mut state = self.state();
         for replica in partitions.all().iter().filter(|replica| replica.is_offline()) {
@@ -152,7 +151,7 @@ impl Fetchers {
         state.sources.values().map(|source| source.core().counts().1).sum()
     }
 
-    /// All sources, to be run; [`Fetchers::new_sources`] returns further ones.
+    /// All current sources. [`Fetchers::new_sources`] returns those added later.
     #[must_use]
     pub fn sources(&self) -> Vec<Arc<Source>> {
         let mut state = self.state();
@@ -160,14 +159,14 @@ impl Fetchers {
         state.sources.values().cloned().collect()
     }
 
-    /// Waits for sources that nobody runs.
+    /// Waits for newly added sources.
     pub async fn new_sources(&self) -> Vec<Arc<Source>> {
         self.started.notified().await;
         std::mem::take(&mut self.state().new)
     }
 
     fn follow(&self, state: &mut Sources, key: PartitionKey, leader: i32, position: FetchPosition) {
-        let index = place(&key, state.per_source);
+        let index = fetcher_index(&key, state.per_source);
         let source = match state.sources.get(&(leader, index)) {
             Some(known) => Arc::clone(known),
             None => {
@@ -205,8 +204,8 @@ impl Sources {
     }
 }
 
-/// Which of a broker's fetchers has the partition: always the same.
-fn place(key: &PartitionKey, fetchers: usize) -> usize {
+/// The stable fetcher index of a partition.
+fn fetcher_index(key: &PartitionKey, fetchers: usize) -> usize {
     let sum = key.topic.0.iter().fold(0_u32, |sum, byte| sum.wrapping_mul(31) + u32::from(*byte));
     sum.wrapping_add(key.partition.unsigned_abs()) as usize % fetchers
 }

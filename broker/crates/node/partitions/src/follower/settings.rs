@@ -1,4 +1,4 @@
-//! What an operator can set about replication.
+//! Replication configuration.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,12 @@ use barnabas_metadata::config::{Layers, Value};
 use barnabas_metadata::image::{BrokerImage, ResourceConfigs};
 use barnabas_metadata::record::BrokerEndpoint;
 
-/// The shortest time without any fetch, ms, after which an in-sync follower that holds appends
-/// back counts as stopped: see `barnabas_replication::Partition::tick`.
+/// Lower bound of the follower silence timeout, ms. See `barnabas_replication::Partition::tick`.
 const SILENCE_MIN_MS: i64 = 1_200;
-/// Selects by rack (KIP-392); the only selector besides none.
+/// The only supported replica selector (KIP-392).
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// Replication configs of the broker, as its file has them. Only the fetchers are dynamic.
+/// Replication configs from the properties file. Only `num.replica.fetchers` is dynamic.
 #[derive(Clone, Debug)]
 pub struct ReplicaSettings {
     /// `num.replica.fetchers`: fetchers per source broker.
@@ -36,7 +35,7 @@ pub struct ReplicaSettings {
 }
 
 impl ReplicaSettings {
-    /// The settings that a properties file makes. Its values were checked when it was read.
+    /// Reads the settings from validated properties.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
         let none = ResourceConfigs::new();
@@ -60,13 +59,14 @@ impl ReplicaSettings {
         }
     }
 
-    /// After so many ms without a fetch a follower counts as stopped: longer than two of its waits.
+    /// Time without a fetch, ms, after which a follower is considered stopped. Exceeds two fetch
+    /// waits.
     #[must_use]
     pub fn silence_max_ms(&self) -> i64 {
         (2 * i64::from(self.fetch_wait_max_ms) + 200).max(SILENCE_MIN_MS)
     }
 
-    /// Where another broker is reached by brokers.
+    /// The inter-broker endpoint of `broker`.
     #[must_use]
     pub fn endpoint<'a>(&self, broker: &'a BrokerImage) -> Option<&'a BrokerEndpoint> {
         match &self.listener {

@@ -1,12 +1,11 @@
-//! The limits on replication that catches up (KIP-73).
+//! Replication throttles (KIP-73).
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_replication::Throttle;
 use barnabas_runtime::{Clock, Unpoisoned};
 
-/// One limit for what followers outside of the ISR are sent, one for what this broker takes where
-/// it is one.
+/// The leader-side and follower-side throttles for out-of-sync replicas.
 #[derive(Debug)]
 pub struct Throttles {
     clock: Arc<dyn Clock>,
@@ -15,13 +14,13 @@ pub struct Throttles {
 }
 
 impl Throttles {
-    /// No limits.
+    /// Creates unlimited throttles.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, leader: Mutex::default(), follower: Mutex::default() }
     }
 
-    /// Takes over `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
+    /// Applies `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
     pub fn set_rates(&self, leader: i64, follower: i64) {
         let now_ms = self.clock.monotonic_ms();
         lock(&self.leader).set_rate(leader, now_ms);
@@ -34,18 +33,18 @@ impl Throttles {
         lock(&self.leader).wait_ms(self.clock.monotonic_ms()) == 0
     }
 
-    /// A leader sends to a throttled follower.
+    /// Records bytes sent to a throttled follower.
     pub fn sent(&self, bytes: u64) {
         lock(&self.leader).record(bytes, self.clock.monotonic_ms());
     }
 
-    /// Counts bytes that a throttled follower took. Returns whether the limit is exceeded.
+    /// Records bytes fetched as a throttled follower. Returns whether the limit is exceeded.
     pub fn taken(&self, bytes: u64) -> bool {
         lock(&self.follower).record(bytes, self.clock.monotonic_ms());
         self.follower_bytes() == 0
     }
 
-    /// Bytes that throttled followers may take now.
+    /// Bytes that throttled followers may fetch now.
     #[must_use]
     pub fn follower_bytes(&self) -> i64 {
         lock(&self.follower).available(self.clock.monotonic_ms())

@@ -1,5 +1,4 @@
-//! Logs that nobody uses: once their records are durable, they need neither files nor memory, and
-//! there is nothing to check in them after a crash.
+//! Syncs idle logs. Once durable, they need no open files, memory or crash recovery.
 
 use std::sync::Arc;
 
@@ -7,13 +6,13 @@ use barnabas_storage::{Log, LogError};
 
 use crate::{LogDir, Partitions, Replica};
 
-/// From so many logs on, one sync of the whole volume takes less than one of each.
-const MANY: usize = 32;
+/// Number of logs from which one volume-wide sync is faster than syncing each.
+const VOLUME_SYNC_MIN_LOGS: usize = 32;
 
 /// Makes idle logs durable.
 pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Replica>]) {
-    if let Err(error) = sync_as_one(dir, logs, Log::write_out) {
-        tracing::error!(dir = %dir.path.display(), %error, "cannot sync idle logs");
+    if let Err(error) = sync_volume(dir, logs, Log::write_out) {
+        tracing::error!(dir = %dir.path.display(), %error, "failed to sync idle logs");
         if let Some(error) = error.disk() {
             dir.judge(error);
         }
@@ -30,16 +29,16 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
             // Deleted meanwhile.
             Err(_) if replica.log.is_deleted() => {}
             Err(error) => {
-                tracing::error!(partition = %replica.key, %error, "cannot sync an idle log");
+                tracing::error!(partition = %replica.key, %error, "failed to sync an idle log");
                 replica.judge(&error.into());
             }
         }
     }
 }
 
-/// Makes many logs durable with one sync, if that is possible: what is left to do for each of them
-/// is nearly nothing then. `write_out` leaves nothing of a log in memory only.
-pub(crate) fn sync_as_one(
+/// Syncs many logs with one volume-wide sync if possible, making their own flushes cheap.
+/// `write_out` must write all of a log's buffered data.
+pub(crate) fn sync_volume(
     dir: &LogDir,
     logs: &[Arc<Replica>],
     write_out: impl Fn(&Log) -> Result<(), LogError>,
@@ -51,6 +50,7 @@ pub(crate) fn sync_as_one(
         }
     }
     let volume = dir.disk.volume(&dir.path);
-    let is_worth_it = || logs.iter().filter(|replica| replica.log.is_unsynced()).count() >= MANY;
+    let is_worth_it =
+        || logs.iter().filter(|replica| replica.log.is_unsynced()).count() >= VOLUME_SYNC_MIN_LOGS;
     if volume.syncs() && is_worth_it() { Ok(volume.sync(&dir.path)?) } else { Ok(()) }
 }

@@ -1,13 +1,13 @@
-//! What a broker does with a replica whose log is incomplete or cannot be opened.
+//! Handling of replicas whose log is incomplete or cannot be opened.
 //!
-//! The broker assigns the replica to `Uuid::LOST_DIR` (KIP-858), which takes it out of the ISR and
-//! the ELR and out of every election. The log stays closed until the metadata shows that
-//! assignment: opening it overwrites the checkpoints that prove the loss.
+//! The broker assigns the replica to `Uuid::LOST_DIR` (KIP-858), which removes it from the ISR, the
+//! ELR and all elections. The log stays closed until the metadata shows that assignment, because
+//! opening it overwrites the checkpoints that prove the loss.
 
 use barnabas_metadata::image::PartitionImage;
 use barnabas_wire::Uuid;
 
-/// How a log is known to be incomplete.
+/// Evidence that a log is incomplete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Loss {
     #[error("the partition directory is missing")]
@@ -18,9 +18,9 @@ pub(super) enum Loss {
     End { end: i64, synced: i64 },
 }
 
-/// What to do if a log turns out to be incomplete.
+/// The action to take for an incomplete log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Remedy {
+pub(super) enum LossAction {
     /// Keep the replica offline.
     Wait,
     /// Open it and replicate the missing records from the leader.
@@ -29,37 +29,38 @@ pub(super) enum Remedy {
     Accept,
 }
 
-/// Decides on the remedy for broker `me`. Without a leader, an incomplete log is opened only if an
-/// unclean election would pick it at once, or if `me` led last and no other replica has a usable
-/// log. A fenced broker waits: another one may be elected first, and a follower keeps its gaps.
-pub(super) fn remedy(
+/// Chooses the action for broker `me`. Without a leader, an incomplete log is opened only if an
+/// unclean election would pick it immediately, or if `me` led last and no other replica has a
+/// usable log. A fenced broker waits, because another may be elected first and a follower keeps its
+/// gaps.
+pub(super) fn loss_action(
     partition: &PartitionImage,
     me: i32,
     allows_unclean: bool,
     is_active: bool,
-) -> Remedy {
+) -> LossAction {
     let is_lost = |broker: i32| partition.directory(broker) == Some(Uuid::LOST_DIR);
     if !is_lost(me) {
-        return Remedy::Wait;
+        return LossAction::Wait;
     }
     if partition.has_leader() && partition.leader != me {
-        return Remedy::Replicate;
+        return LossAction::Replicate;
     }
     let is_last = partition.replicas.iter().copied().all(is_lost)
-        && (partition.replicas == [me] || counts_as_complete(partition, me));
-    if is_last || (allows_unclean && is_active) { Remedy::Accept } else { Remedy::Wait }
+        && (partition.replicas == [me] || is_cleanly_electable(partition, me));
+    if is_last || (allows_unclean && is_active) { LossAction::Accept } else { LossAction::Wait }
 }
 
 /// Whether the controller may elect the broker without an unclean election being allowed.
-pub(super) fn counts_as_complete(partition: &PartitionImage, me: i32) -> bool {
+pub(super) fn is_cleanly_electable(partition: &PartitionImage, me: i32) -> bool {
     [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|set| set.contains(&me))
 }
 
-/// Whether a broker that cannot open a possibly intact log should give way to another replica.
-/// Otherwise it keeps its place in the ISR or the ELR, since it may have the only complete log.
-/// Outside the ISR it holds nothing up, and a report would only take it out of the ELR.
-/// `has_active_elr` is whether a member of the ELR could lead right now.
-pub(super) fn should_give_way(partition: &PartitionImage, me: i32, has_active_elr: bool) -> bool {
+/// Whether a broker that cannot open a possibly intact log should yield to another replica.
+/// Otherwise it stays in the ISR or ELR, since it may have the only complete log. Outside the ISR
+/// it blocks nothing, and a report would only remove it from the ELR. `has_active_elr` is whether
+/// an ELR member could lead now.
+pub(super) fn should_yield(partition: &PartitionImage, me: i32, has_active_elr: bool) -> bool {
     partition.isr.contains(&me)
         && (partition.isr.len() > 1 || (partition.leader == me && has_active_elr))
 }
@@ -86,34 +87,34 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_log_stays_closed_until_the_controller_knows() {
-        assert_eq!(remedy(&leaderless(&[ONLINE]), 0, true, true), Remedy::Wait);
+    fn incomplete_log_stays_closed_until_reported() {
+        assert_eq!(loss_action(&leaderless(&[ONLINE]), 0, true, true), LossAction::Wait);
         let led = |directories| PartitionImage { leader: 1, ..leaderless(directories) };
-        assert_eq!(remedy(&led(&[ONLINE, ONLINE]), 0, false, true), Remedy::Wait);
-        assert_eq!(remedy(&led(&[LOST, ONLINE]), 0, false, true), Remedy::Replicate);
+        assert_eq!(loss_action(&led(&[ONLINE, ONLINE]), 0, false, true), LossAction::Wait);
+        assert_eq!(loss_action(&led(&[LOST, ONLINE]), 0, false, true), LossAction::Replicate);
     }
 
     #[test]
     fn the_last_leader_does_not_return_with_an_incomplete_log_while_another_log_exists() {
-        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, false, true), Remedy::Wait);
-        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true, true), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST]), 0, false, true), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 0, false, true), Remedy::Accept);
-        assert_eq!(remedy(&leaderless(&[LOST, LOST]), 1, false, true), Remedy::Wait);
+        assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, false, true), LossAction::Wait);
+        assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, true, true), LossAction::Accept);
+        assert_eq!(loss_action(&leaderless(&[LOST]), 0, false, true), LossAction::Accept);
+        assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 0, false, true), LossAction::Accept);
+        assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 1, false, true), LossAction::Wait);
     }
 
     #[test]
     fn a_fenced_broker_does_not_open_an_incomplete_log_for_an_unclean_election() {
-        assert_eq!(remedy(&leaderless(&[LOST, ONLINE]), 0, true, false), Remedy::Wait);
-        assert_eq!(remedy(&leaderless(&[LOST]), 0, true, false), Remedy::Accept);
+        assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, true, false), LossAction::Wait);
+        assert_eq!(loss_action(&leaderless(&[LOST]), 0, true, false), LossAction::Accept);
     }
 
     #[test]
-    fn a_broker_gives_way_only_to_a_replica_that_has_all_records() {
+    fn yields_only_to_complete_replica() {
         let partition = leaderless(&[ONLINE, ONLINE]);
         let with = |leader, isr: &[i32], elr: &[i32]| {
             let (isr, elr, is_active) = (isr.to_vec(), elr.to_vec(), elr.contains(&1));
-            should_give_way(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0, is_active)
+            should_yield(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0, is_active)
         };
         assert!(with(0, &[0, 1], &[]) && with(1, &[1, 0], &[]) && with(0, &[0], &[1]));
         assert!(!with(1, &[1], &[0]) && !with(1, &[1], &[]));

@@ -19,12 +19,12 @@ use barnabas_storage::{DiskError, Log, LogError, OpenOptions};
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
-use super::loss::{Loss, Remedy, counts_as_complete, remedy, should_give_way};
+use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action, should_yield};
 use super::{Partitions, role_of};
 use crate::directory::Claim;
 use crate::{LogDir, PartitionKey, Replica, Settings};
 
-/// Logs on their way to the disk threads at a time: enough to keep them busy.
+/// Maximum concurrent open jobs; enough to keep the disk threads busy.
 const OPENING_MAX: usize = 64;
 
 /// A partition about to be opened.
@@ -47,7 +47,7 @@ impl Opening {
     }
 }
 
-/// What a disk thread needs to open a log.
+/// The inputs for opening a log on a disk thread.
 #[derive(Clone)]
 struct OpenJob {
     key: PartitionKey,
@@ -60,7 +60,7 @@ struct OpenJob {
     had_log: bool,
     /// The metadata assigns the replica to the lost directory.
     is_reported: bool,
-    remedy: Remedy,
+    loss_action: LossAction,
 }
 
 /// Why a log was not opened.
@@ -87,7 +87,7 @@ impl Partitions {
         let _opening = self.opening.lock().await;
         let mut load = self.load_of_dirs();
         let open = |opening: Opening| {
-            self.unopened.note_pending(opening.key, opening.partition());
+            self.unopened.record_pending(opening.key, opening.partition());
             let (choice, dir) = self.choose(&opening, &mut load)?;
             Some(self.open_one(opening, choice, dir))
         };
@@ -106,10 +106,10 @@ impl Partitions {
         }
         let job = self.job(&opening, choice, &dir);
         // Recovering the log again would only find the same end.
-        if job.remedy == Remedy::Wait
+        if job.loss_action == LossAction::Wait
             && let Some(loss) = self.unopened.loss(&opening.key)
         {
-            return self.not_opened(&opening, &dir, &OpenError::Incomplete(loss));
+            return self.on_open_failed(&opening, &dir, &OpenError::Incomplete(loss));
         }
         let counters = self.metrics.topics.topic(&opening.topic);
         let log = loop {
@@ -119,8 +119,8 @@ impl Partitions {
             });
             match opened.await {
                 Ok(Ok(log)) => break log,
-                Ok(Err(error)) => return self.not_opened(&opening, &dir, &error),
-                // The threads have too much else to do: let the queue drain.
+                Ok(Err(error)) => return self.on_open_failed(&opening, &dir, &error),
+                // The thread pool's queue is full; let it drain.
                 Err(_) => tokio::time::sleep(Duration::from_millis(1)).await,
             }
         };
@@ -135,7 +135,7 @@ impl Partitions {
         let replica = Arc::new(Replica::new(key, dir, log, core, settings, counters));
         replica.apply_metadata(&role_of(&image), self.clock.monotonic_ms());
         self.insert(key, Arc::clone(&replica));
-        self.waiters.lags(&replica);
+        self.waiters.mark_lagging(&replica);
         here.release(&job.partition);
         self.unopened.take_pending(&key);
         // A crash after a move leaves entries in the source directory's checkpoints.
@@ -144,19 +144,19 @@ impl Partitions {
                 other.checkpoints.remove(&job.partition);
             }
         }
-        let gave_way = self.unopened.take_gave_way(&key);
-        if (gave_way || directory != Some(here.id)) && self.assigns_directories() {
+        let yielded = self.unopened.take_yielded(&key);
+        if (yielded || directory != Some(here.id)) && self.assigns_directories() {
             self.assignments.note(key, here.id);
         }
         self.resume_move(&replica);
     }
 
     /// Makes sure that the controller does not rely on a replica without a log.
-    fn not_opened(&self, opening: &Opening, dir: &LogDir, error: &OpenError) {
+    fn on_open_failed(&self, opening: &Opening, dir: &LogDir, error: &OpenError) {
         let key = opening.key;
         match error {
             OpenError::Incomplete(loss) => {
-                if self.unopened.note_unknown(key) {
+                if self.unopened.record_unknown(key) {
                     tracing::error!(
                         partition = %key,
                         %loss,
@@ -166,27 +166,28 @@ impl Partitions {
                     );
                 }
                 if matches!(loss, Loss::End { .. }) {
-                    self.unopened.note_loss(key, *loss);
+                    self.unopened.record_loss(key, *loss);
                 }
-                // The remedy also depends on topic configs and fencing, whose changes open nothing.
-                self.unopened.note_failed(key);
+                // The action also depends on topic configs and fencing, whose changes do not
+                // trigger an open.
+                self.unopened.record_failed(key);
                 self.report_loss(opening);
             }
             OpenError::Log(LogError::Disk(error)) => {
                 tracing::error!(partition = %key, %error, "partition is offline");
                 dir.judge(error);
-                self.unopened.note_failed(key);
+                self.unopened.record_failed(key);
                 if dir.is_offline() {
                     self.report(opening, dir.id);
                 } else {
-                    self.give_way_or_withdraw(opening);
+                    self.yield_or_withdraw(opening);
                 }
             }
             OpenError::Log(error) => {
                 tracing::error!(
                     partition = %key,
                     %error,
-                    "partition is offline; to replicate it anew, stop the broker and remove the \
+                    "partition is offline; to replicate it again, stop the broker and remove the \
                      partition directory"
                 );
                 self.report_loss(opening);
@@ -197,36 +198,36 @@ impl Partitions {
     /// Handles a log that may be in an offline directory. `is_assigned`: the metadata names one.
     fn not_found(&self, opening: &Opening, is_assigned: bool) {
         let key = opening.key;
-        if self.unopened.note_unknown(key) {
+        if self.unopened.record_unknown(key) {
             tracing::error!(partition = %key, "the log directory of a partition is offline");
         }
-        // The controller takes a replica without a directory for online.
+        // The controller treats a replica without an assigned directory as online.
         if !is_assigned {
-            self.give_way_or_withdraw(opening);
+            self.yield_or_withdraw(opening);
             if opening.image.leader == self.node_id {
                 // The return of an ELR member does not change the partition.
-                self.unopened.note_failed(key);
+                self.unopened.record_failed(key);
             }
         }
     }
 
-    /// Reports a log that is known to be incomplete or damaged. This report is not withdrawn.
+    /// Reports a log that is known to be incomplete or corrupt. This report is not withdrawn.
     fn report_loss(&self, opening: &Opening) {
-        self.unopened.take_gave_way(&opening.key);
+        self.unopened.take_yielded(&opening.key);
         self.report(opening, Uuid::LOST_DIR);
     }
 
     /// Reports a possibly intact log as lost if another replica should take over. Otherwise
     /// replaces such a report that the metadata does not show yet.
-    fn give_way_or_withdraw(&self, opening: &Opening) {
+    fn yield_or_withdraw(&self, opening: &Opening) {
         // Before this process is registered, the metadata may be old.
         if !self.has_started() || !self.assigns_directories() {
             return;
         }
-        if should_give_way(&opening.image, self.node_id, opening.has_active_elr) {
-            self.unopened.note_gave_way(opening.key);
+        if should_yield(&opening.image, self.node_id, opening.has_active_elr) {
+            self.unopened.record_yielded(opening.key);
             self.report(opening, Uuid::LOST_DIR);
-        } else if self.unopened.take_gave_way(&opening.key)
+        } else if self.unopened.take_yielded(&opening.key)
             && let Some(directory) = opening.directory.filter(|id| *id != Uuid::LOST_DIR)
         {
             self.assignments.note(opening.key, directory);
@@ -253,25 +254,25 @@ impl Partitions {
             let checkpointed = dir.checkpoints.of(&partition);
             checkpointed.recovery_point > 0 || checkpointed.high_watermark > 0
         };
-        // A directory that was wiped and kept its id has no checkpoints to tell.
+        // A wiped directory that kept its id has no checkpoints as evidence.
         let was_wiped = dir.checkpoints.were_absent()
             && opening.directory == Some(dir.id)
-            && counts_as_complete(&opening.image, self.node_id);
+            && is_cleanly_electable(&opening.image, self.node_id);
         let is_reported = opening.directory == Some(Uuid::LOST_DIR);
         self.is_old(&opening.key) && (is_reported || was_wiped || self.dirs.iter().any(has_records))
     }
 
-    fn remedy(&self, opening: &Opening) -> Remedy {
-        // Before metadata.version 3.7-IV2 there is no way to tell the controller.
+    fn loss_action(&self, opening: &Opening) -> LossAction {
+        // Losses cannot be reported before metadata.version 3.7-IV2.
         if !self.assigns_directories() || is_seeded(Bug::KeepLostReplicaEligible) {
-            return Remedy::Accept;
+            return LossAction::Accept;
         }
         // Before this process is registered, the metadata may be old.
         if !self.has_started() {
-            return Remedy::Wait;
+            return LossAction::Wait;
         }
         let allows_unclean = opening.settings.unclean_leader_election;
-        remedy(&opening.image, self.node_id, allows_unclean, opening.is_active)
+        loss_action(&opening.image, self.node_id, allows_unclean, opening.is_active)
     }
 
     fn insert(&self, key: PartitionKey, replica: Arc<Replica>) {
@@ -286,7 +287,7 @@ impl Partitions {
         load: &mut [usize],
     ) -> Option<(DirectoryChoice, Arc<LogDir>)> {
         let partition = opening.partition();
-        // Looked at once: what is chosen below is an index of these, also if one fails meanwhile.
+        // Snapshot the online directories, so that indexes stay valid if one fails meanwhile.
         let online = self.dirs.iter().zip(load).filter(|(dir, _)| !dir.is_offline());
         let mut online: Vec<_> = online.collect();
         let candidate = |(dir, load): &(&Arc<LogDir>, &mut usize)| DirectoryCandidate {
@@ -323,15 +324,15 @@ impl Partitions {
                 return None;
             }
             DirectoryChoice::TakenAway if !self.has_started() => {
-                self.unopened.note_failed(opening.key);
+                self.unopened.record_failed(opening.key);
                 return None;
             }
             DirectoryChoice::TakenAway => {
                 let partition = &opening.key;
                 tracing::error!(
                     %partition,
-                    "the only replica in sync is in a directory that log.dirs does not name any \
-                     more: put it back, or delete the topic"
+                    "the only in-sync replica is in a directory removed from log.dirs: restore \
+                     the directory or delete the topic"
                 );
                 return None;
             }
@@ -357,7 +358,7 @@ impl Partitions {
             now_ms: self.clock.wall_ms(),
             had_log: self.had_log(opening, dir),
             is_reported: opening.directory == Some(Uuid::LOST_DIR),
-            remedy: self.remedy(opening),
+            loss_action: self.loss_action(opening),
         }
     }
 
@@ -369,14 +370,14 @@ impl Partitions {
     }
 }
 
-/// Opens a log, or makes it.
+/// Opens or creates a log.
 fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
-    job.dir.unmark()?;
+    job.dir.remove_shutdown_marker()?;
     if job.found.is_none() && job.had_log {
-        tolerate(job, Loss::Directory)?;
+        check_loss_allowed(job, Loss::Directory)?;
     }
     let dir = job.dir.path_of(&job.partition);
-    let found = settle(job, &dir)?;
+    let found = prepare_dir(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
     if found.is_none() {
         checkpoints.forget(&job.partition)?;
@@ -398,8 +399,8 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     if was_closed
         && let Some(base) = Log::missing_segment(job.dir.disk.as_ref(), &options, is_settled)?
     {
-        tolerate(job, Loss::Segment(base))?;
-        if job.remedy == Remedy::Replicate {
+        check_loss_allowed(job, Loss::Segment(base))?;
+        if job.loss_action == LossAction::Replicate {
             // A follower fetches from its log end only, so the gap would stay.
             remove(job, &options.dir)?;
             return open_log(&OpenJob { found: None, had_log: false, ..job.clone() });
@@ -410,7 +411,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     if synced > end {
         // A crash between a truncation and its checkpoint looks the same. It happens to followers
         // only, which lose nothing by being reported.
-        tolerate(job, Loss::End { end, synced })?;
+        check_loss_allowed(job, Loss::End { end, synced })?;
         checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
     }
     if is_recovered && log.recovery_point() > checkpointed.durable() {
@@ -418,21 +419,23 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
     if job.settings.syncs_every_append() {
-        // What a process left that was killed is in the page cache only.
+        // After a process crash, records may exist only in the page cache.
         log.flush_all()?;
     }
     Ok(log)
 }
 
 /// Fails unless the job may open an incomplete log.
-fn tolerate(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
+fn check_loss_allowed(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
     let partition = &job.key;
-    match job.remedy {
-        Remedy::Wait => return Err(loss),
-        Remedy::Replicate => {
-            tracing::warn!(%partition, %loss, "replicating an incomplete log anew");
+    match job.loss_action {
+        LossAction::Wait => return Err(loss),
+        LossAction::Replicate => {
+            tracing::warn!(%partition, %loss, "replicating an incomplete log again");
         }
-        Remedy::Accept => tracing::warn!(%partition, %loss, "opening an incomplete log as it is"),
+        LossAction::Accept => {
+            tracing::warn!(%partition, %loss, "opening an incomplete log as it is");
+        }
     }
     Ok(())
 }
@@ -446,25 +449,25 @@ fn remove(job: &OpenJob, path: &Path) -> Result<(), DiskError> {
     job.dir.disk.remove_dir(&deleted)
 }
 
-/// Gives what was found the name that it is to have. A log of an earlier topic of this name is set
-/// aside, unopened: it may be damaged.
-fn settle(job: &OpenJob, wanted: &Path) -> Result<Option<Claim>, DiskError> {
+/// Renames the claimed directory to `target`. The log of an earlier topic with the same name
+/// becomes a stray without being opened, since it may be corrupt.
+fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<Claim>, DiskError> {
     let disk = job.dir.disk.as_ref();
-    // Also where nothing was found: an earlier log may be left that could not be removed.
-    let found = job.found.as_ref().map_or(wanted, |claim| &claim.path);
+    // Check even without a claim, because removing an earlier log may have failed.
+    let found = job.found.as_ref().map_or(target, |claim| &claim.path);
     let metadata = PartitionMetadata::load(disk, found)?;
     if metadata.is_some_and(|metadata| metadata.topic_id != job.key.topic) {
-        tracing::warn!(partition = %job.key, "set aside the log of an earlier topic of this name");
+        tracing::warn!(partition = %job.key, "marked an earlier topic's log as stray");
         // First: after a crash, entries without a directory would prove a loss.
         job.dir.checkpoints.forget(&job.partition)?;
         disk.rename(found, &job.dir.path.join(job.partition.stray_directory(machine::random())))?;
         job.dir.release(&job.partition);
         return Ok(None);
     }
-    if found != wanted {
-        tracing::warn!(partition = %job.key, "goes on with the copy, since the log is lost");
-        disk.rename(found, wanted)?;
-        job.dir.renamed(&job.partition, wanted);
+    if found != target {
+        tracing::warn!(partition = %job.key, "the log is lost; promoting its future replica");
+        disk.rename(found, target)?;
+        job.dir.renamed(&job.partition, target);
         disk.sync_dir(&job.dir.path)?;
     }
     Ok(job.found.clone())

@@ -31,9 +31,9 @@ impl Partitions {
         let Some(replica) = self.take(key) else {
             return pending.map(|partition| Removal { partition, replica: None });
         };
-        self.give_up_leading(&replica);
+        self.resign_leadership(&replica);
         self.moves.cancel(key);
-        // A move that is about to end writes its checkpoints first.
+        // Wait for a completing move to write its checkpoints.
         drop(replica.appending.lock().unpoisoned());
         Some(Removal { partition: replica.log.partition().clone(), replica: Some(replica) })
     }
@@ -84,11 +84,11 @@ pub(super) async fn purge_checkpoints(dir: &Arc<LogDir>) {
     match dir.threads.run(move || at.checkpoints.purge()).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => {
-            tracing::error!(dir = %dir.path.display(), %error, "cannot write checkpoints");
+            tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
             dir.judge(&error);
         }
         Err(error) => {
-            tracing::warn!(dir = %dir.path.display(), %error, "checkpoints are written later");
+            tracing::warn!(dir = %dir.path.display(), %error, "deferred writing checkpoints");
         }
     }
 }

@@ -9,7 +9,7 @@ use barnabas_runtime::machine;
 
 use crate::Settings;
 
-/// How long an idempotent producer is remembered when nothing says otherwise, ms.
+/// Default of `producer.id.expiration.ms`.
 const PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
 
 pub(super) struct Resolver<'a> {

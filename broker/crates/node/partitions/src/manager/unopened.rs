@@ -1,4 +1,4 @@
-//! Partitions that this broker should hold and has no log of.
+//! Assigned partitions that have no open log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
@@ -9,23 +9,23 @@ use barnabas_storage::directory::TopicPartition;
 use super::loss::Loss;
 use crate::PartitionKey;
 
-/// Why there is no log.
+/// Unopened replicas, by cause.
 #[derive(Debug, Default)]
 pub(super) struct Unopened {
     /// Every replica without an open log, with its name in checkpoints.
     pending: Mutex<BTreeMap<PartitionKey, TopicPartition>>,
-    /// It could not be opened, which may pass: the volume was full.
+    /// Replicas to retry after a possibly transient failure, such as a full volume.
     failed: Mutex<BTreeSet<PartitionKey>>,
     /// An earlier process may have had a log: it is in an offline directory, or incomplete.
     unknown: Mutex<BTreeSet<PartitionKey>>,
-    /// It was reported as lost although its log may be intact.
-    gave_way: Mutex<BTreeSet<PartitionKey>>,
-    /// Losses that only the recovery of the log shows.
+    /// Replicas reported as lost although their log may be intact.
+    yielded: Mutex<BTreeSet<PartitionKey>>,
+    /// Losses detected only by log recovery.
     losses: Mutex<BTreeMap<PartitionKey, Loss>>,
 }
 
 impl Unopened {
-    pub(super) fn note_pending(&self, key: PartitionKey, partition: TopicPartition) {
+    pub(super) fn record_pending(&self, key: PartitionKey, partition: TopicPartition) {
         self.pending.lock().unpoisoned().insert(key, partition);
     }
 
@@ -37,12 +37,12 @@ impl Unopened {
         self.pending.lock().unpoisoned().values().cloned().collect()
     }
 
-    pub(super) fn note_failed(&self, key: PartitionKey) {
+    pub(super) fn record_failed(&self, key: PartitionKey) {
         lock(&self.failed).insert(key);
     }
 
-    /// Returns whether that is new.
-    pub(super) fn note_unknown(&self, key: PartitionKey) -> bool {
+    /// Returns whether the key was newly added.
+    pub(super) fn record_unknown(&self, key: PartitionKey) -> bool {
         lock(&self.unknown).insert(key)
     }
 
@@ -50,16 +50,16 @@ impl Unopened {
         lock(&self.unknown).contains(key)
     }
 
-    pub(super) fn note_gave_way(&self, key: PartitionKey) {
-        lock(&self.gave_way).insert(key);
+    pub(super) fn record_yielded(&self, key: PartitionKey) {
+        lock(&self.yielded).insert(key);
     }
 
-    /// Returns whether the replica gave way, and forgets that.
-    pub(super) fn take_gave_way(&self, key: &PartitionKey) -> bool {
-        lock(&self.gave_way).remove(key)
+    /// Clears and returns the replica's yielded flag.
+    pub(super) fn take_yielded(&self, key: &PartitionKey) -> bool {
+        lock(&self.yielded).remove(key)
     }
 
-    pub(super) fn note_loss(&self, key: PartitionKey, loss: Loss) {
+    pub(super) fn record_loss(&self, key: PartitionKey, loss: Loss) {
         self.losses.lock().unpoisoned().insert(key, loss);
     }
 
@@ -67,16 +67,16 @@ impl Unopened {
         self.losses.lock().unpoisoned().get(key).copied()
     }
 
-    /// It is tried again.
+    /// Clears the failure before a retry.
     pub(super) fn retry(&self, key: &PartitionKey) {
         lock(&self.failed).remove(key);
     }
 
-    /// It is not this broker's any more.
+    /// Removes a replica that is no longer assigned to this broker.
     pub(super) fn forget(&self, key: &PartitionKey) {
         self.retry(key);
         lock(&self.unknown).remove(key);
-        lock(&self.gave_way).remove(key);
+        lock(&self.yielded).remove(key);
         self.losses.lock().unpoisoned().remove(key);
     }
 

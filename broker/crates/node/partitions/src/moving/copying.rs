@@ -1,18 +1,18 @@
-//! What a move does next (`ReplicaAlterLogDirsThread.doWork`).
+//! The state machine of a replica move (`ReplicaAlterLogDirsThread.doWork`).
 
-/// A move, from the first byte of the copy until that is the log, or nothing.
+/// The state of one move.
 #[derive(Debug, Default)]
 pub(super) struct Copying {
-    /// The controller believes that the replica is in its new directory.
+    /// The controller has committed the new directory.
     is_assigned: bool,
 }
 
-/// What was done last.
+/// The result of the last action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// There is a copy, which may lack records.
+    /// The copy is open and may lack records.
     Opened,
-    /// So many bytes were copied.
+    /// A chunk was copied.
     Copied { bytes: u64, caught_up: bool },
     /// The new directory has no space.
     Full,
@@ -20,22 +20,22 @@ pub(super) enum Event {
     Waited,
     /// The controller has committed the new directory.
     Assigned,
-    /// It has not, and will not.
+    /// The assignment was superseded or the replica removed.
     NotAssigned,
-    /// The copy is the log now.
+    /// The copy replaced the log.
     Replaced,
-    /// The copy could not take the log's place, because records are missing.
+    /// The copy fell behind before it could replace the log.
     FellBehind,
-    /// It cannot be gone on with the copy.
+    /// Copying failed permanently.
     Failed,
 }
 
-/// What else counts, read after the event.
+/// External state, sampled after the event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Conditions {
-    /// Somebody decided otherwise, or the replica is gone.
+    /// The move was cancelled or the replica removed.
     pub(super) is_cancelled: bool,
-    /// The broker stops.
+    /// The broker is shutting down.
     pub(super) is_stopping: bool,
     /// The old directory or the new one failed.
     pub(super) is_offline: bool,
@@ -43,47 +43,46 @@ pub(super) struct Conditions {
     pub(super) assigns_directories: bool,
 }
 
-/// What to do.
+/// The next action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Copy some more, if there is space.
+    /// Copy the next chunk, if there is space.
     Copy,
-    /// Wait as long as the throttle asks for after so many bytes.
-    Rest { bytes: u64 },
+    /// Wait for the throttle after copying `bytes`.
+    Throttle { bytes: u64 },
     /// Wait until there may be space.
     Pause,
     /// Have the controller commit the new directory.
     Assign,
-    /// Put the copy in the place of the log.
+    /// Replace the log with the copy.
     Replace,
-    /// That was all.
-    End(End),
+    /// Finish the move.
+    Finish(Completion),
 }
 
-/// How a move ends.
+/// The final state of a move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct End {
+pub(super) struct Completion {
     pub(super) result: MoveResult,
-    /// The controller has to hear that the replica is in its old directory.
-    pub(super) is_assigned_in_vain: bool,
+    /// The old directory must be reported to the controller again.
+    pub(super) must_revert_assignment: bool,
 }
 
-/// What came of a move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MoveResult {
     /// The replica is in its new directory.
     Moved,
-    /// Somebody decided otherwise, or something failed: the copy goes.
-    GivenUp,
-    /// The broker stops, or a directory failed: the copy stays for the next start.
+    /// The move was cancelled or failed. The copy is removed.
+    Aborted,
+    /// Shutdown or a directory failure interrupted the move. The copy is kept for the next start.
     Suspended,
 }
 
 impl Conditions {
-    /// What ends a move that could go on.
+    /// The result of the move, if it must stop now.
     pub(super) fn interruption(self) -> Option<MoveResult> {
         if self.is_cancelled {
-            return Some(MoveResult::GivenUp);
+            return Some(MoveResult::Aborted);
         }
         (self.is_stopping || self.is_offline).then_some(MoveResult::Suspended)
     }
@@ -94,27 +93,27 @@ impl Copying {
         match event {
             Event::Replaced => self.end(MoveResult::Moved),
             Event::Failed if now.is_offline => self.end(MoveResult::Suspended),
-            Event::Failed | Event::NotAssigned => self.end(MoveResult::GivenUp),
+            Event::Failed | Event::NotAssigned => self.end(MoveResult::Aborted),
             Event::Full => Action::Pause,
-            Event::Copied { bytes, caught_up: false } => Action::Rest { bytes },
-            // The log must not lie where the controller does not look for it.
+            Event::Copied { bytes, caught_up: false } => Action::Throttle { bytes },
+            // The controller must commit the new directory before the log moves there.
             Event::Copied { .. } if now.assigns_directories && !self.is_assigned => Action::Assign,
             Event::Copied { .. } => Action::Replace,
             Event::Assigned => {
                 self.is_assigned = true;
-                self.go_on(now)
+                self.proceed(now)
             }
-            Event::Opened | Event::Waited | Event::FellBehind => self.go_on(now),
+            Event::Opened | Event::Waited | Event::FellBehind => self.proceed(now),
         }
     }
 
-    fn go_on(&self, now: Conditions) -> Action {
+    fn proceed(&self, now: Conditions) -> Action {
         now.interruption().map_or(Action::Copy, |result| self.end(result))
     }
 
     fn end(&self, result: MoveResult) -> Action {
-        let is_assigned_in_vain = self.is_assigned && result != MoveResult::Moved;
-        Action::End(End { result, is_assigned_in_vain })
+        let must_revert_assignment = self.is_assigned && result != MoveResult::Moved;
+        Action::Finish(Completion { result, must_revert_assignment })
     }
 }
 
@@ -130,11 +129,11 @@ mod tests {
     };
     const CAUGHT_UP: Event = Event::Copied { bytes: 0, caught_up: true };
 
-    fn end(result: MoveResult, is_assigned_in_vain: bool) -> Action {
-        Action::End(End { result, is_assigned_in_vain })
+    fn end(result: MoveResult, must_revert_assignment: bool) -> Action {
+        Action::Finish(Completion { result, must_revert_assignment })
     }
 
-    /// A move whose new directory the controller knows.
+    /// A move whose new directory the controller has committed.
     fn assigned() -> Copying {
         let mut copying = Copying::default();
         assert_eq!(copying.step(Event::Assigned, ASSIGNS), Action::Copy);
@@ -142,14 +141,18 @@ mod tests {
     }
 
     #[test]
-    fn the_controller_knows_before_the_copy_is_the_log() {
+    fn assigns_directory_before_replacing_log() {
         let mut copying = Copying::default();
         assert_eq!(copying.step(Event::Opened, ASSIGNS), Action::Copy);
         let some = Event::Copied { bytes: 7, caught_up: false };
-        assert_eq!(copying.step(some, ASSIGNS), Action::Rest { bytes: 7 });
+        assert_eq!(copying.step(some, ASSIGNS), Action::Throttle { bytes: 7 });
         assert_eq!(copying.step(Event::Waited, ASSIGNS), Action::Copy);
         assert_eq!(copying.step(CAUGHT_UP, ASSIGNS), Action::Assign);
-        assert_eq!(copying.step(Event::Assigned, ASSIGNS), Action::Copy, "records came meanwhile");
+        assert_eq!(
+            copying.step(Event::Assigned, ASSIGNS),
+            Action::Copy,
+            "records may have arrived"
+        );
         assert_eq!(copying.step(CAUGHT_UP, ASSIGNS), Action::Replace);
         assert_eq!(copying.step(Event::FellBehind, ASSIGNS), Action::Copy);
         assert_eq!(copying.step(CAUGHT_UP, ASSIGNS), Action::Replace);
@@ -166,26 +169,26 @@ mod tests {
     }
 
     #[test]
-    fn the_copy_stays_only_if_another_start_can_go_on_with_it() {
+    fn keeps_copy_only_if_move_can_resume() {
         let cancelled = Conditions { is_cancelled: true, ..ASSIGNS };
         let stopping = Conditions { is_stopping: true, ..ASSIGNS };
         let offline = Conditions { is_offline: true, ..ASSIGNS };
         let both = Conditions { is_stopping: true, ..cancelled };
         let end_of = |event, now| Copying::default().step(event, now);
         for event in [Event::Opened, Event::Waited, Event::FellBehind] {
-            assert_eq!(end_of(event, cancelled), end(MoveResult::GivenUp, false));
-            assert_eq!(end_of(event, both), end(MoveResult::GivenUp, false));
+            assert_eq!(end_of(event, cancelled), end(MoveResult::Aborted, false));
+            assert_eq!(end_of(event, both), end(MoveResult::Aborted, false));
             assert_eq!(end_of(event, stopping), end(MoveResult::Suspended, false));
             assert_eq!(end_of(event, offline), end(MoveResult::Suspended, false));
         }
-        assert_eq!(end_of(Event::Failed, ASSIGNS), end(MoveResult::GivenUp, false));
+        assert_eq!(end_of(Event::Failed, ASSIGNS), end(MoveResult::Aborted, false));
         assert_eq!(end_of(Event::Failed, offline), end(MoveResult::Suspended, false));
-        assert_eq!(end_of(Event::NotAssigned, ASSIGNS), end(MoveResult::GivenUp, false));
+        assert_eq!(end_of(Event::NotAssigned, ASSIGNS), end(MoveResult::Aborted, false));
     }
 
     #[test]
-    fn the_controller_hears_of_a_move_that_it_knew_and_that_failed() {
-        assert_eq!(assigned().step(Event::Failed, ASSIGNS), end(MoveResult::GivenUp, true));
+    fn reverts_assignment_after_failed_move() {
+        assert_eq!(assigned().step(Event::Failed, ASSIGNS), end(MoveResult::Aborted, true));
         let stopping = Conditions { is_stopping: true, ..ASSIGNS };
         assert_eq!(assigned().step(Event::Waited, stopping), end(MoveResult::Suspended, true));
         assert_eq!(assigned().step(Event::Replaced, ASSIGNS), end(MoveResult::Moved, false));

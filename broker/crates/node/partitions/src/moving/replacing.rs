@@ -1,49 +1,49 @@
-//! When a copy may take the place of its log: it has all records, as durable as they were, and
-//! nobody appends meanwhile.
+//! The state machine that replaces a log with its copy. The copy must have all records and be at
+//! least as durable, and appends must be blocked.
 
-/// An attempt. Appends wait for its last part only.
+/// One replacement attempt. Appends are blocked only in its last phase.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Replacing {
     are_appends_held: bool,
 }
 
-/// What was done last.
+/// The result of the last action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// The copy is durable, as far as it goes.
+    /// The copy was synced.
     Synced,
-    /// The copy had or had not all records of the log when this began.
+    /// A chunk was copied. `caught_up` refers to the log's end when the step started.
     Copied { caught_up: bool },
-    /// Nobody appends to the log, cuts or cleans it until the attempt ends.
+    /// Appends, truncation and cleaning are blocked until the attempt ends.
     AppendsHeld,
 }
 
-/// What else counts, read after the event.
+/// External state, sampled after the event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Conditions {
-    /// The move is to end.
+    /// The move must stop.
     pub(super) is_interrupted: bool,
     /// Each append is durable before it is acknowledged.
     pub(super) syncs_every_append: bool,
-    /// The copy is durable below this offset,
+    /// The copy is durable below this offset.
     pub(super) copy_recovery_point: i64,
-    /// and the log below this one.
+    /// The log is durable below this offset.
     pub(super) log_recovery_point: i64,
 }
 
-/// What to do.
+/// The next action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     /// Make the copy durable.
     Sync,
-    /// Copy some more.
+    /// Copy the next chunk.
     Copy,
-    /// Hold appends back.
+    /// Block appends.
     HoldAppends,
-    /// Put the copy in the place of the log.
+    /// Replace the log with the copy.
     Replace,
-    /// Leave the log in its place.
-    GiveUp,
+    /// Keep the current log.
+    Abort,
 }
 
 impl Replacing {
@@ -56,12 +56,13 @@ impl Replacing {
             Event::Synced => Action::Copy,
             Event::Copied { caught_up: true } if !self.are_appends_held => Action::HoldAppends,
             Event::Copied { caught_up: true } => {
-                // What was acknowledged as durable stays so, also if the log is being synced now.
+                // Records acknowledged as durable must stay durable, even if the log is being
+                // synced now.
                 let is_less_durable = now.copy_recovery_point < now.log_recovery_point;
                 let must_sync = now.syncs_every_append || is_less_durable;
                 if must_sync { Action::Sync } else { Action::Replace }
             }
-            Event::Copied { caught_up: false } if self.are_appends_held => Action::GiveUp,
+            Event::Copied { caught_up: false } if self.are_appends_held => Action::Abort,
             Event::AppendsHeld => {
                 self.are_appends_held = true;
                 Self::copy_unless_interrupted(now)
@@ -71,7 +72,7 @@ impl Replacing {
     }
 
     fn copy_unless_interrupted(now: Conditions) -> Action {
-        if now.is_interrupted { Action::GiveUp } else { Action::Copy }
+        if now.is_interrupted { Action::Abort } else { Action::Copy }
     }
 }
 
@@ -79,7 +80,7 @@ impl Replacing {
 mod tests {
     use super::*;
 
-    /// A log with its copy, and what has to hold when they change places.
+    /// A model of a log and its copy that checks the replacement invariants.
     #[derive(Clone, Copy, Debug, Default)]
     struct Logs {
         log_end: i64,
@@ -100,8 +101,8 @@ mod tests {
             }
         }
 
-        /// Executes the action; `None` if that was the end.
-        fn carry_out(&mut self, action: Action) -> Option<Event> {
+        /// Executes the action; `None` if it was final.
+        fn execute(&mut self, action: Action) -> Option<Event> {
             match action {
                 Action::Sync => self.copy_synced = self.copy_end,
                 Action::Copy => {
@@ -121,19 +122,19 @@ mod tests {
                     assert!(all, "{self:?}");
                     return None;
                 }
-                Action::GiveUp => return None,
+                Action::Abort => return None,
             }
             Some(Event::Synced)
         }
     }
 
-    /// Tries all that can happen beside the next steps: an append, a sync of the log, a reason to
-    /// end. Returns how often the copy took the place of the log.
+    /// Explores all interleavings with appends, log syncs and interruptions. Returns the number
+    /// that replaced the log.
     fn explore(mut logs: Logs, replacing: Replacing, action: Action, steps: u32) -> u32 {
         if steps == 0 {
             return 0;
         }
-        let Some(event) = logs.carry_out(action) else {
+        let Some(event) = logs.execute(action) else {
             return u32::from(action == Action::Replace);
         };
         let mut replaced = 0;
@@ -151,11 +152,11 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_takes_the_place_of_its_log_only_with_all_that_the_log_had() {
+    fn replacement_preserves_records_and_durability() {
         for syncs_every_append in [false, true] {
             let logs = Logs { log_end: 2, syncs_every_append, ..Logs::default() };
             let replaced = explore(logs, Replacing::default(), Replacing::FIRST, 9);
-            assert!(replaced > 0, "it never does");
+            assert!(replaced > 0, "the log was never replaced");
         }
     }
 
@@ -167,6 +168,6 @@ mod tests {
         assert_eq!(replacing.step(Event::Copied { caught_up: false }, now), Action::Copy);
         assert_eq!(replacing.step(Event::Copied { caught_up: true }, now), Action::HoldAppends);
         assert_eq!(replacing.step(Event::AppendsHeld, now), Action::Copy);
-        assert_eq!(replacing.step(Event::Copied { caught_up: false }, now), Action::GiveUp);
+        assert_eq!(replacing.step(Event::Copied { caught_up: false }, now), Action::Abort);
     }
 }

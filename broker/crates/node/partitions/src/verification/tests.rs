@@ -1,4 +1,4 @@
-//! Histories of a producer in a partition, and what may be appended at their end.
+//! Tests of transaction verification.
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 
@@ -60,7 +60,7 @@ fn the_first_records_need_the_guard_and_later_ones_do_not() {
 
 /// The coordinator confirms the partition, and then aborts the transaction.
 #[test]
-fn a_marker_that_comes_before_the_first_records_keeps_them_out() {
+fn marker_before_first_records_invalidates_guard() {
     let mut verifications = Verifications::default();
     let first = batch(0, 0);
     let guard = verifications.begin(None, first, V1).unwrap();
@@ -72,7 +72,7 @@ fn a_marker_that_comes_before_the_first_records_keeps_them_out() {
 
 /// With an epoch per transaction, the next one may begin while the marker is on its way.
 #[test]
-fn the_marker_of_the_transaction_before_does_not_keep_out_the_next_one() {
+fn marker_of_previous_transaction_keeps_guard() {
     let mut verifications = Verifications::default();
     let next = batch(1, 0);
     let guard = verifications.begin(known(0, true), next, V2).unwrap();
@@ -105,7 +105,7 @@ fn with_an_epoch_per_transaction_the_first_sequence_comes_first() {
 }
 
 #[test]
-fn a_broker_that_is_configured_not_to_verify_takes_everything_but_old_epochs() {
+fn disabled_verification_rejects_only_stale_epochs() {
     let verifications = Verifications::default();
     let off = Some(VerificationGuard::OFF);
     verifications.check(None, batch(3, 8), off).unwrap();
@@ -113,7 +113,7 @@ fn a_broker_that_is_configured_not_to_verify_takes_everything_but_old_epochs() {
 }
 
 #[test]
-fn the_oldest_verification_gives_way_when_there_are_too_many() {
+fn evicts_oldest_verification() {
     let mut verifications = Verifications::default();
     for producer_id in 0..=10_000 {
         let batch = ProducerFields { id: producer_id, ..batch(0, 0) };

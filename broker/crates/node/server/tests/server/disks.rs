@@ -413,7 +413,7 @@ async fn the_recovery_point_is_lowered_before_a_log_is_truncated() {
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
     let replica = broker.in_dir("/a");
     broker.fail("truncate", "/a/t-");
-    assert!(replica.cut(1, broker.node.clock.as_ref()).is_err());
+    assert!(replica.truncate(1, broker.node.clock.as_ref()).is_err());
     broker.disk.heal();
     let stored = OffsetCheckpoint::RecoveryPoint.load(&broker.disk, Path::new("/a")).unwrap();
     assert_eq!(stored.get(replica.log.partition()), Some(&1));

@@ -36,7 +36,7 @@ async fn a_log_that_fails_to_open_keeps_its_place_in_the_elr() {
 }
 
 #[tokio::test]
-async fn a_replica_that_gave_way_withdraws_when_it_is_needed_or_its_log_opens() {
+async fn withdraws_loss_report_when_needed_or_log_opens() {
     let disk = stopped().await;
     let partitions = start(&disk, Vec::new());
     partitions.set_started();
