@@ -1,10 +1,9 @@
-//! The topic configurations that a log obeys.
+//! Log configuration.
 
 /// Default of `index.interval.bytes`.
 pub(crate) const INDEX_INTERVAL_BYTES: u64 = 4096;
 
-/// Effective configuration of a log; each field is the topic config of that name. Defaults are
-/// Apache Kafka's. Validation is the business of whoever accepts configurations.
+/// A log's effective topic configs, with Apache Kafka's defaults. The caller validates them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogConfig {
     /// `segment.bytes`: at most 2^31 - 1.

@@ -1,12 +1,12 @@
-//! Partition logs in Apache Kafka's file formats over a Disk seam.
+//! Partition logs in Apache Kafka's file formats, on top of the [`Disk`] trait.
 //!
-//! * [`disk`]: the seam, with the real and a simulated disk.
+//! * [`disk`]: file handling over a real or simulated disk.
 //! * [`log`]: a partition's log: append, read, flush, truncate, retention, recovery.
-//! * [`cleaner`]: what compaction decides.
-//! * [`directory`]: files of a log directory and names in it.
+//! * [`cleaner`]: compaction policy.
+//! * [`directory`]: the files and directory names of a log directory.
 //!
-//! Everything blocks on the disk and belongs on threads made for that. Time is passed in. The
-//! formats are those of Apache Kafka 4.3, byte for byte.
+//! All I/O is blocking and belongs on dedicated threads. The caller supplies the time. The formats
+//! match Apache Kafka 4.3 byte for byte.
 
 mod cleaner;
 mod config;

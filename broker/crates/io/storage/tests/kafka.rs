@@ -1,7 +1,7 @@
-//! Apache Kafka reads what we write and the other way round.
+//! On-disk compatibility with Apache Kafka, in both directions.
 //!
-//! Needs Java and the jars of Apache Kafka 4.3: `KAFKA_LIBS=<folder> cargo test -p
-//! barnabas-storage --test kafka -- --ignored`, as `make qualify` does.
+//! Needs Java and the jars of Apache Kafka 4.3: `KAFKA_LIBS=<dir> cargo test -p barnabas-storage
+//! --test kafka -- --ignored`, as `make qualify` does.
 
 #![expect(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -19,14 +19,14 @@ use barnabas_records::{
 use barnabas_storage::directory::TopicPartition;
 use barnabas_storage::{Disk, Log, LogConfig, OpenOptions, Origin, ReadRequest, RealDisk};
 
-/// Time of the first record: recent, or Kafka would forget the producers.
+/// Timestamp of the first record. Must be recent, or Kafka would expire the producers.
 static TIME: LazyLock<i64> = LazyLock::new(|| {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     i64::try_from(now.as_millis()).unwrap() - 60_000
 });
 
-/// The same appends, in Apache Kafka and here, leave the same bytes in every file, but that our
-/// snapshots of producers hold older batches before the newest.
+/// The files are byte-identical to Apache Kafka's, except that producer snapshots also hold older
+/// batches.
 #[test]
 #[ignore = "needs Java and the jars of Apache Kafka"]
 fn the_same_appends_leave_the_same_files() {
@@ -213,7 +213,7 @@ fn append(log: &Log, batches: &[EncodedBatch]) {
     }
 }
 
-/// As the oracle prints.
+/// Formats the log like the Java oracle.
 fn print(log: &Log) -> String {
     let (start, end) = (log.start_offset(), log.end_offset());
     let mut out = format!("start {start}\nend {end}\n");
@@ -272,7 +272,7 @@ fn oracle(args: &[&str]) -> String {
 }
 
 fn java(args: &[&str]) -> String {
-    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS is the folder of Kafka's jars");
+    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS must name Kafka's jar directory");
     let libs: PathBuf = Path::new(&libs).join("*");
     let output = Command::new("java").arg("-cp").arg(&libs).args(args).output().unwrap();
     let (out, error) =

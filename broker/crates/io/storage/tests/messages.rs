@@ -16,7 +16,7 @@ use barnabas_storage::{Disk, Log, OpenOptions, ReadRequest, RealDisk};
 
 const SEGMENT: &str = "00000000000000000000.log";
 
-/// All that Kafka reads is there after the conversion: here, and for Kafka.
+/// Barnabas and Apache Kafka both read the original records after the conversion.
 #[test]
 #[ignore = "needs Java and the jars of Apache Kafka"]
 fn old_records_stay_what_they_were() {
@@ -41,7 +41,7 @@ fn old_records_stay_what_they_were() {
     assert_eq!(print(&open(false)), written, "after a recovery");
 }
 
-/// As the oracle prints.
+/// Formats the log like the Java oracle.
 fn print(log: &Log) -> String {
     let (mut offset, end) = (log.start_offset(), log.end_offset());
     let mut out = String::new();
@@ -72,7 +72,7 @@ fn print(log: &Log) -> String {
 }
 
 fn oracle(command: &str, segment: &Path) -> String {
-    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS is the folder of Kafka's jars");
+    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS must name Kafka's jar directory");
     let output = Command::new("java")
         .arg("-cp")
         .arg(Path::new(&libs).join("*"))

@@ -1,4 +1,4 @@
-//! Which records stay (`Cleaner.cleanInto`).
+//! Decides which records compaction retains (`Cleaner.cleanInto`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,63 +8,63 @@ use barnabas_records::{
     Record, RecordBatch, emptied, filter,
 };
 
-use super::{Ended, OffsetMap, Transactions};
+use super::{EndedTxn, OffsetMap, Transactions};
 use crate::index::AbortedTxn;
 use crate::producer::ProducerEntry;
 
-/// Walks over a log from its first batch on and decides what is left of each.
+/// Filters a log's batches in order, starting from the first.
 #[derive(Clone, Debug)]
-pub(crate) struct Sieve {
+pub(crate) struct BatchFilter {
     /// Newest offsets of the keys below `covered`.
     pub(crate) newest: Arc<OffsetMap>,
-    /// Records at and above it stay.
+    /// End of the offset map's range. Later records are retained.
     pub(crate) covered: i64,
     pub(crate) transactions: Transactions,
-    pub(crate) lasting: Arc<Lasting>,
+    pub(crate) producer_batches: Arc<ProducerBatches>,
     pub(crate) now_ms: i64,
     /// `delete.retention.ms`.
     pub(crate) delete_retention_ms: i64,
     /// Tombstones and markers at and above this offset stay, even after their delete horizon.
     pub(crate) removal_bound: i64,
-    /// Offset of the first one that stayed only for that reason.
+    /// Offset of the first record retained only because of `removal_bound`.
     pub(crate) held: Option<i64>,
     /// Leader epoch of the last batch.
     pub(crate) epoch: i32,
 }
 
-/// Batches of which at least the header stays, because it is the last that is known of a producer.
+/// Batches whose headers are retained to preserve producer state.
 ///
-/// Apache Kafka keeps the last batch of each. This keeps all that a log remembers: after a crash, a
-/// producer that sends several again is answered as before.
+/// Apache Kafka keeps each producer's last batch. This keeps all cached batches, so that duplicates
+/// of any of them are still detected after a crash.
 #[derive(Debug, Default)]
-pub(crate) struct Lasting {
+pub(crate) struct ProducerBatches {
     /// Last offsets of data batches.
     offsets: BTreeSet<i64>,
     /// Epochs of producers that have written nothing but markers.
     epochs: BTreeMap<i64, i16>,
 }
 
-/// What is left of a batch.
 #[derive(Clone, Debug)]
-pub(crate) struct Sifted {
-    /// None: it goes, or nothing but its absence was left.
+pub(crate) struct FilteredBatch {
+    /// `None` if the batch is removed.
     pub(crate) batch: Option<EncodedBatch>,
-    /// It is as it was.
     pub(crate) unchanged: bool,
-    /// To be indexed: readers have to leave records of this transaction out.
+    /// An aborted transaction to add to the transaction index.
     pub(crate) aborted: Option<AbortedTxn>,
 }
 
-impl Lasting {
+impl ProducerBatches {
     pub(crate) fn new<'a>(producers: impl Iterator<Item = &'a ProducerEntry>) -> Self {
-        let mut lasting = Self::default();
+        let mut producer_batches = Self::default();
         for producer in producers {
             if producer.batches().is_empty() {
-                lasting.epochs.insert(producer.producer_id, producer.producer_epoch);
+                producer_batches.epochs.insert(producer.producer_id, producer.producer_epoch);
             }
-            lasting.offsets.extend(producer.batches().iter().map(|batch| batch.last_offset));
+            producer_batches
+                .offsets
+                .extend(producer.batches().iter().map(|batch| batch.last_offset));
         }
-        lasting
+        producer_batches
     }
 
     fn has_batch(&self, header: &BatchHeader) -> bool {
@@ -78,59 +78,59 @@ impl Lasting {
     }
 }
 
-impl Sieve {
-    /// Decides over the next batch. `is_last` says that it ends a segment: then at least its header
-    /// stays, so that no segment ends before the next one begins. For the same reason the first
-    /// batch of each leader epoch does: whoever copies the log learns from it where the epoch
-    /// began.
-    pub(crate) fn sift(
+impl BatchFilter {
+    /// Filters the next batch. The header of a segment's last batch (`is_last`) is always retained,
+    /// so that segments stay contiguous. So is that of each leader epoch's first batch, from which
+    /// replicas derive the epoch's start.
+    pub(crate) fn filter_batch(
         &mut self,
         batch: &RecordBatch,
         is_last: bool,
-    ) -> Result<Sifted, BatchError> {
+    ) -> Result<FilteredBatch, BatchError> {
         let header = &batch.header;
         let begins_epoch = header.partition_leader_epoch > self.epoch;
         self.epoch = self.epoch.max(header.partition_leader_epoch);
         let (filtered, aborted) = if header.is_control() {
-            self.sift_marker(batch)?
+            self.filter_marker(batch)?
         } else if self.transactions.is_aborted(header) && header.base_offset < self.covered {
             (Filtered::Nothing, None)
         } else {
-            (self.sift_records(batch)?, None)
+            (self.filter_records(batch)?, None)
         };
         let (left, unchanged) = match filtered {
             Filtered::Unchanged => (Some(EncodedBatch::from(batch)), true),
             Filtered::Rewritten(rewritten) => (Some(rewritten), false),
-            Filtered::Nothing if is_last || begins_epoch || self.lasting.has_batch(header) => {
+            Filtered::Nothing
+                if is_last || begins_epoch || self.producer_batches.has_batch(header) =>
+            {
                 (Some(emptied(header)), header.records_count == 0)
             }
             Filtered::Nothing => (None, false),
         };
-        Ok(Sifted { batch: left, unchanged, aborted })
+        Ok(FilteredBatch { batch: left, unchanged, aborted })
     }
 
-    fn sift_records(&mut self, batch: &RecordBatch) -> Result<Filtered, BatchError> {
+    fn filter_records(&mut self, batch: &RecordBatch) -> Result<Filtered, BatchError> {
         let header = &batch.header;
         if header.base_offset >= self.covered {
             return Ok(Filtered::Unchanged);
         }
         let horizon = header.delete_horizon_ms();
-        let forgets_deletions = horizon.is_some_and(|horizon| self.now_ms >= horizon);
+        let horizon_passed = horizon.is_some_and(|horizon| self.now_ms >= horizon);
         let plain = batch.decompress(MAX_COMPACTED_BYTES)?;
         filter(header, &plain, self.horizon(false), |record: &Record<'_>| {
             if record.offset >= self.covered {
                 return true;
             }
-            // Without a key it can neither replace nor be replaced.
+            // Records without a key are discarded.
             let Some(key) = record.key else { return false };
             let is_newest = self.newest.get(key).is_none_or(|newest| record.offset >= newest);
-            is_newest && (record.value.is_some() || !forgets_deletions || self.hold(record.offset))
+            is_newest && (record.value.is_some() || !horizon_passed || self.hold(record.offset))
         })
     }
 
-    /// A marker stays as long as records of its transaction do, and for the time that a tombstone
-    /// stays from then on.
-    fn sift_marker(
+    /// Retains a marker while its transaction has records, and then for `delete.retention.ms`.
+    fn filter_marker(
         &mut self,
         batch: &RecordBatch,
     ) -> Result<(Filtered, Option<AbortedTxn>), BatchError> {
@@ -138,14 +138,16 @@ impl Sieve {
         let plain = batch.decompress(MAX_COMPACTED_BYTES)?;
         let kind = control_type(batch, &plain)?;
         let ended = self.transactions.end(header, kind);
-        let ends_nothing = ended == Ended::Nothing;
-        let is_over = header.delete_horizon_ms().is_some_and(|horizon| self.now_ms >= horizon);
-        let is_expired = ends_nothing && is_over && !self.lasting.has_marker(header);
+        let is_empty_txn = ended == EndedTxn::Nothing;
+        let horizon_passed =
+            header.delete_horizon_ms().is_some_and(|horizon| self.now_ms >= horizon);
+        let is_expired =
+            is_empty_txn && horizon_passed && !self.producer_batches.has_marker(header);
         if is_expired && !self.hold(header.base_offset) {
             return Ok((Filtered::Nothing, None));
         }
-        let filtered = filter(header, &plain, self.horizon(ends_nothing), |_| true)?;
-        let aborted = if let Ended::Records(aborted) = ended { aborted } else { None };
+        let filtered = filter(header, &plain, self.horizon(is_empty_txn), |_| true)?;
+        let aborted = if let EndedTxn::Records(aborted) = ended { aborted } else { None };
         Ok((filtered, aborted))
     }
 
@@ -163,7 +165,7 @@ impl Sieve {
     }
 }
 
-/// What the first record of a control batch says; none in one without records.
+/// The type of a control batch's first record; `None` for an empty batch.
 pub(crate) fn control_type(
     batch: &RecordBatch,
     plain: &[u8],

@@ -1,22 +1,26 @@
-//! Neighbours that are small enough to become one segment (`Cleaner.groupSegmentsBySize`).
+//! Groups adjacent segments for merging (`Cleaner.groupSegmentsBySize`).
 
 use std::ops::Range;
 
-/// What counts of a segment.
+/// The offsets and sizes of a segment.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Grouped {
+pub(crate) struct SegmentExtent {
     pub(crate) base: i64,
-    /// Offset after its last one.
+    /// Exclusive end offset.
     pub(crate) end: i64,
-    /// Bytes of its log.
+    /// Size of the log file, bytes.
     pub(crate) size: u64,
-    /// Bytes of its larger index.
+    /// Size of the larger index, bytes.
     pub(crate) index_size: u64,
 }
 
 /// Splits segments into runs of at most `max_size` bytes each, with indexes of at most `max_index`
 /// and offsets that fit into 32 bits. Each run has at least one segment.
-pub(crate) fn group(segments: &[Grouped], max_size: u64, max_index: u64) -> Vec<Range<usize>> {
+pub(crate) fn group(
+    segments: &[SegmentExtent],
+    max_size: u64,
+    max_index: u64,
+) -> Vec<Range<usize>> {
     let mut groups = Vec::new();
     let mut start = 0;
     while start < segments.len() {
@@ -42,12 +46,12 @@ pub(crate) fn group(segments: &[Grouped], max_size: u64, max_index: u64) -> Vec<
 mod tests {
     use super::*;
 
-    fn segment(base: i64, size: u64, index_size: u64) -> Grouped {
-        Grouped { base, end: base + 10, size, index_size }
+    fn segment(base: i64, size: u64, index_size: u64) -> SegmentExtent {
+        SegmentExtent { base, end: base + 10, size, index_size }
     }
 
     #[test]
-    fn small_neighbours_become_one_and_large_ones_stay_alone() {
+    fn merges_small_adjacent_segments() {
         let sizes = [300, 300, 300, 1200, 100, 900, 200];
         let segments: Vec<_> =
             (0..).zip(sizes).map(|(at, size)| segment(at * 10, size, 8)).collect();
@@ -57,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_of_one_segment_are_no_further_apart_than_its_indexes_can_express() {
+    fn group_offsets_fit_in_32_bits() {
         let far = i64::from(i32::MAX);
         let segments = [segment(0, 1, 8), segment(far - 20, 1, 8), segment(far - 5, 1, 8)];
         assert_eq!(group(&segments, 1000, 100), [0..2, 2..3]);

@@ -4,13 +4,13 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 
 /// Bytes of an entry: 16 of hash, 8 of offset.
 const SLOT: u64 = 24;
-/// Most memory of one map, as in Apache Kafka.
+/// Maximum size of a map, as in Apache Kafka.
 const BYTES_MAX: u64 = i32::MAX as u64;
 
-/// Keys are distinguished by 128 bits of a hash that no outsider can foresee; they are not kept.
+/// Stores a randomly keyed 128-bit hash of each key instead of the key itself.
 #[derive(Debug)]
 pub(crate) struct OffsetMap {
-    /// Both halves of the hash and the offset after the one noted; 0 in a free slot.
+    /// Both halves of the hash, and the offset plus one; 0 marks a free slot.
     slots: Vec<[u64; 3]>,
     len: usize,
     keys_max: usize,
@@ -18,8 +18,8 @@ pub(crate) struct OffsetMap {
 }
 
 impl OffsetMap {
-    /// For `keys` keys, or as many as fit into `bytes` of memory of which the share `load` may be
-    /// in use; for one at least.
+    /// Creates a map for `keys` keys, limited by `bytes` and the load factor. Holds at least one
+    /// key.
     pub(crate) fn new(keys: u64, bytes: u64, load: f64) -> Self {
         let load = if load.is_nan() { 0.5 } else { load.clamp(0.01, 0.99) };
         let wanted = (keys as f64 / load) as u64;
@@ -29,7 +29,7 @@ impl OffsetMap {
         Self { slots: vec![[0; 3]; slots], len: 0, keys_max, hashers }
     }
 
-    /// Notes an offset that is above all before it; `false` if there is no room for another key.
+    /// Inserts a key's offset; offsets must increase. Returns `false` if the map is full.
     pub(crate) fn put(&mut self, key: &[u8], offset: i64) -> bool {
         let (at, hash) = self.find(key);
         let slot = &mut self.slots[at];
@@ -43,13 +43,13 @@ impl OffsetMap {
         true
     }
 
-    /// The newest offset noted.
+    /// The key's latest offset.
     pub(crate) fn get(&self, key: &[u8]) -> Option<i64> {
         let (at, _) = self.find(key);
         self.slots[at][2].checked_sub(1).map(u64::cast_signed)
     }
 
-    /// The slot that has the key, or the free one where it belongs: one is always free.
+    /// Finds the key's slot or a free slot for it. At least one slot is always free.
     fn find(&self, key: &[u8]) -> (usize, [u64; 2]) {
         let hash = [0, 1].map(|half: usize| {
             let mut hasher = self.hashers[half].build_hasher();
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_has_the_newest_offset_of_every_key() {
+    fn stores_latest_offset_per_key() {
         let mut map = OffsetMap::new(1_000, u64::MAX, 0.9);
         for offset in 0..3_000 {
             assert!(map.put(format!("key {}", offset % 1_000).as_bytes(), offset));
@@ -85,15 +85,15 @@ mod tests {
     }
 
     #[test]
-    fn it_takes_no_more_keys_than_its_memory_has_room_for() {
+    fn rejects_new_keys_when_full() {
         let mut map = OffsetMap::new(u64::MAX, 100 * SLOT, 0.5);
         let taken = (0..1_000).take_while(|at| map.put(&at.to_string().into_bytes(), *at)).count();
         assert_eq!(taken, 50);
-        assert!(map.put(b"7", 2_000), "one that it knows");
+        assert!(map.put(b"7", 2_000), "an existing key");
         assert_eq!((map.get(b"7"), map.get(b"999")), (Some(2_000), None));
         for (bytes, load) in [(0, 0.9), (SLOT, 0.0), (SLOT, f64::NAN), (SLOT, 7.0)] {
             let mut map = OffsetMap::new(10, bytes, load);
-            assert!(map.put(b"one", 1), "always one");
+            assert!(map.put(b"one", 1), "at least one key fits");
             assert_eq!((map.get(b"one"), map.get(b"two")), (Some(1), None));
         }
     }

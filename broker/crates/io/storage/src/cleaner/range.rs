@@ -1,24 +1,22 @@
-//! Which part of a log may be cleaned, and whether that is worth it (`LogCleanerManager`).
+//! Computes a log's cleanable range and dirty ratio (`LogCleanerManager`).
 
-/// A closed segment, as far as it counts.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Closed {
-    /// Offset after its last one.
+pub(crate) struct ClosedSegment {
+    /// Exclusive end offset.
     pub(crate) end: i64,
     /// Bytes.
     pub(crate) size: u64,
-    /// Timestamp of its first batch, ms; none if it has none or no limit of age is set.
+    /// Timestamp of the first batch, ms; `None` if absent or no maximum lag is set.
     pub(crate) first_ms: Option<i64>,
-    /// Newest timestamp, ms; none if no limit of age is set.
+    /// Largest timestamp, ms; `None` if no minimum lag is set.
     pub(crate) newest_ms: Option<i64>,
 }
 
-/// What bounds a cleaning.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bounds {
+pub(crate) struct CleaningBounds {
     /// First offset that was not cleaned.
     pub(crate) from: i64,
-    /// What is at or above is not certain to stay: the high watermark or last stable offset.
+    /// The lower of the high watermark and the last stable offset.
     pub(crate) stable: i64,
     /// `min.compaction.lag.ms`.
     pub(crate) min_lag_ms: i64,
@@ -27,7 +25,7 @@ pub(crate) struct Bounds {
     pub(crate) now_ms: i64,
 }
 
-/// What of a log may be cleaned now.
+/// The currently cleanable range of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cleanable {
     /// First offset that was not cleaned.
@@ -36,9 +34,9 @@ pub struct Cleanable {
     pub upto: i64,
     /// Bytes of segments that were cleaned.
     pub clean_bytes: u64,
-    /// Bytes of those that are to be.
+    /// Bytes of cleanable dirty segments.
     pub dirty_bytes: u64,
-    /// Records wait for longer than `max.compaction.lag.ms`.
+    /// Some dirty records are older than `max.compaction.lag.ms`.
     pub is_overdue: bool,
 }
 
@@ -50,17 +48,17 @@ impl Cleanable {
         if all == 0 { 0.0 } else { self.dirty_bytes as f64 / all as f64 }
     }
 
-    /// Whether to clean it: more than `min_ratio` is dirty (`min.cleanable.dirty.ratio`), or some
-    /// of it is overdue.
+    /// Whether the log is overdue or its dirty ratio exceeds `min_ratio`
+    /// (`min.cleanable.dirty.ratio`).
     #[must_use]
     pub fn is_due(&self, min_ratio: f64) -> bool {
         self.dirty_bytes > 0 && (self.is_overdue || self.dirty_ratio() > min_ratio)
     }
 }
 
-/// Decides over the closed segments of a log, in order.
-pub(crate) fn cleanable(segments: &[Closed], bounds: &Bounds) -> Cleanable {
-    let Bounds { from, stable, min_lag_ms, max_lag_ms, now_ms } = *bounds;
+/// Computes the cleanable range from a log's closed segments, given in order.
+pub(crate) fn cleanable(segments: &[ClosedSegment], bounds: &CleaningBounds) -> Cleanable {
+    let CleaningBounds { from, stable, min_lag_ms, max_lag_ms, now_ms } = *bounds;
     let mut found = Cleanable { from, upto: from, ..Cleanable::default() };
     for segment in segments {
         if segment.end <= from {
@@ -86,9 +84,9 @@ mod tests {
 
     const NOW: i64 = 100_000;
 
-    /// Segments of 10 offsets and 100 bytes, each written in one second of the last ones.
-    fn segments(count: i64) -> Vec<Closed> {
-        let segment = |at: i64| Closed {
+    /// Segments of 10 offsets and 100 bytes, spanning one second each and ending at `NOW`.
+    fn segments(count: i64) -> Vec<ClosedSegment> {
+        let segment = |at: i64| ClosedSegment {
             end: 10 * (at + 1),
             size: 100,
             first_ms: Some(NOW - 1_000 * (count - at)),
@@ -97,30 +95,30 @@ mod tests {
         (0..count).map(segment).collect()
     }
 
-    fn bounds(from: i64) -> Bounds {
-        Bounds { from, stable: i64::MAX, min_lag_ms: 0, max_lag_ms: i64::MAX, now_ms: NOW }
+    fn bounds(from: i64) -> CleaningBounds {
+        CleaningBounds { from, stable: i64::MAX, min_lag_ms: 0, max_lag_ms: i64::MAX, now_ms: NOW }
     }
 
-    fn found(bounds: &Bounds) -> (i64, u64, u64) {
+    fn found(bounds: &CleaningBounds) -> (i64, u64, u64) {
         let found = cleanable(&segments(5), bounds);
         (found.upto, found.clean_bytes, found.dirty_bytes)
     }
 
     #[test]
-    fn only_whole_segments_that_are_certain_to_stay_are_cleaned() {
+    fn cleans_only_whole_stable_segments() {
         assert_eq!(found(&bounds(0)), (50, 0, 500));
         assert_eq!(found(&bounds(20)), (50, 200, 300));
-        assert_eq!(found(&bounds(25)), (50, 200, 300), "a cleaning had no room for more keys");
+        assert_eq!(found(&bounds(25)), (50, 200, 300), "the offset map was full");
         assert_eq!(found(&bounds(50)), (50, 500, 0));
-        assert_eq!(found(&Bounds { stable: 39, ..bounds(0) }), (30, 0, 300));
-        assert_eq!(found(&Bounds { stable: 40, ..bounds(0) }), (40, 0, 400));
-        assert_eq!(found(&Bounds { stable: 5, ..bounds(0) }), (0, 0, 0));
+        assert_eq!(found(&CleaningBounds { stable: 39, ..bounds(0) }), (30, 0, 300));
+        assert_eq!(found(&CleaningBounds { stable: 40, ..bounds(0) }), (40, 0, 400));
+        assert_eq!(found(&CleaningBounds { stable: 5, ..bounds(0) }), (0, 0, 0));
     }
 
     #[test]
-    fn young_records_wait_and_old_ones_do_not() {
+    fn applies_min_and_max_compaction_lag() {
         let lagging = |min_lag_ms, max_lag_ms| {
-            cleanable(&segments(5), &Bounds { min_lag_ms, max_lag_ms, ..bounds(20) })
+            cleanable(&segments(5), &CleaningBounds { min_lag_ms, max_lag_ms, ..bounds(20) })
         };
         assert_eq!(lagging(2_000, i64::MAX).upto, 30);
         assert_eq!(lagging(i64::MAX, i64::MAX).upto, 20);
@@ -129,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_cleaned_when_more_than_its_share_is_dirty() {
+    fn log_is_due_above_min_dirty_ratio() {
         let half = Cleanable { clean_bytes: 100, dirty_bytes: 100, ..Cleanable::default() };
         assert!(half.is_due(0.49) && !half.is_due(0.5));
         assert!(Cleanable { is_overdue: true, ..half }.is_due(1.0));

@@ -1,5 +1,5 @@
-//! Transactions along a walk over a log (`CleanedTransactionMetadata`): which batches belong to
-//! aborted ones, and which markers end one of which no records are left.
+//! Tracks transactions during a cleaner scan (`CleanedTransactionMetadata`) to identify aborted
+//! batches and the markers of empty transactions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,25 +9,25 @@ use crate::index::AbortedTxn;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Transactions {
-    /// Those to come, the next one last.
+    /// Aborted transactions not reached yet, in reverse order.
     aborted: Vec<AbortedTxn>,
-    /// By producer, with whether any of their batches was seen.
+    /// Ongoing aborted transactions by producer, and whether any of their batches was seen.
     aborting: BTreeMap<i64, (AbortedTxn, bool)>,
     /// Producers with batches of other transactions.
     committing: BTreeSet<i64>,
 }
 
-/// What a control batch ends.
+/// The transaction that a control batch ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ended {
-    /// A transaction with batches. If it was aborted, readers have to learn of that.
+pub(crate) enum EndedTxn {
+    /// A transaction with batches, and its index entry if aborted.
     Records(Option<AbortedTxn>),
-    /// A transaction without any.
+    /// A transaction without batches.
     Nothing,
 }
 
 impl Transactions {
-    /// `aborted` has the transactions that have batches or markers in the part to be walked over.
+    /// `aborted` lists the aborted transactions that overlap the scanned range.
     pub(crate) fn new(mut aborted: Vec<AbortedTxn>) -> Self {
         aborted.sort_unstable_by_key(|txn| std::cmp::Reverse(txn.first_offset));
         Self { aborted, aborting: BTreeMap::new(), committing: BTreeSet::new() }
@@ -47,19 +47,19 @@ impl Transactions {
         false
     }
 
-    /// What a control batch ends; `kind` is that of its record, if it still has one.
-    pub(crate) fn end(&mut self, header: &BatchHeader, kind: Option<ControlType>) -> Ended {
+    /// Processes a control batch. `kind` is `None` if it has no recognized record.
+    pub(crate) fn end(&mut self, header: &BatchHeader, kind: Option<ControlType>) -> EndedTxn {
         self.advance(header.last_offset());
         let producer = header.producer_id;
         match kind {
             Some(ControlType::Abort) => match self.aborting.remove(&producer) {
-                Some((txn, true)) => Ended::Records(Some(txn)),
-                _ => Ended::Nothing,
+                Some((txn, true)) => EndedTxn::Records(Some(txn)),
+                _ => EndedTxn::Nothing,
             },
-            Some(ControlType::Commit) if !self.committing.remove(&producer) => Ended::Nothing,
-            // The marker was emptied, or is of a kind that came later.
-            None if header.records_count == 0 => Ended::Nothing,
-            _ => Ended::Records(None),
+            Some(ControlType::Commit) if !self.committing.remove(&producer) => EndedTxn::Nothing,
+            // An emptied marker. Unknown control types fall through and are retained.
+            None if header.records_count == 0 => EndedTxn::Nothing,
+            _ => EndedTxn::Records(None),
         }
     }
 

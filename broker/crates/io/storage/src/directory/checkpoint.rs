@@ -20,10 +20,10 @@ pub enum CheckpointError {
     /// The content is not UTF-8.
     #[error("the content is not text")]
     NotText,
-    /// The last line has no end: a crash may have cut a number short.
+    /// The last line has no newline, so a crash may have truncated a number.
     #[error("the last line is incomplete")]
     Torn,
-    /// The first line is not a version that we know.
+    /// The version is unsupported.
     #[error("the version is not {VERSION}")]
     Version,
 }
@@ -31,7 +31,8 @@ pub enum CheckpointError {
 /// Splits the entries into their fields.
 ///
 /// # Errors
-/// If the version is another or the count is wrong.
+///
+/// Fails if the content is malformed or its version is unsupported.
 pub fn parse(content: &[u8]) -> Result<Vec<Vec<&str>>, CheckpointError> {
     let text = std::str::from_utf8(content).map_err(|_| CheckpointError::NotText)?;
     if !text.ends_with('\n') {

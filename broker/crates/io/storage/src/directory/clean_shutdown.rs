@@ -9,10 +9,10 @@ use crate::disk::{Disk, DiskError, read_file, write_atomically};
 const VERSION: i32 = 0;
 const BYTES_MAX: u64 = 64 << 10;
 
-/// The marker's content; that it exists says the logs are clean.
+/// The marker's content. Its presence means that the logs are clean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanShutdown {
-    /// Epoch of the broker that stopped; `None` if the content does not say it.
+    /// The broker epoch at shutdown; `None` if missing or unreadable.
     pub broker_epoch: Option<i64>,
 }
 
@@ -24,10 +24,11 @@ struct Content {
 }
 
 impl CleanShutdown {
-    /// Reads the marker of a log directory; `None` after an unclean stop.
+    /// Reads the marker of a log directory; `None` after an unclean shutdown.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, DiskError> {
         let Some(content) = read_file(disk, &path(dir), BYTES_MAX)? else { return Ok(None) };
         let content = serde_json::from_slice::<Content>(&content).ok();
@@ -37,7 +38,8 @@ impl CleanShutdown {
     /// Writes the marker; durable on return. The last thing that a clean shutdown does.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn store(disk: &dyn Disk, dir: &Path, broker_epoch: i64) -> Result<(), DiskError> {
         let content = format!("{{\"version\":{VERSION},\"brokerEpoch\":{broker_epoch}}}");
         write_atomically(disk, &path(dir), content.as_bytes(), true)
@@ -46,7 +48,8 @@ impl CleanShutdown {
     /// Removes the marker, durably, before the first append.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         match disk.remove_file(&path(dir)) {
             Err(error) if error.is_not_found() => Ok(()),

@@ -9,10 +9,10 @@ use crate::disk::{Disk, DiskError, Lock};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LockError {
-    /// The disk fails.
+    /// A disk operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// Another broker is running on it.
+    /// Another broker holds the lock.
     #[error("another process uses the log directory {}", dir.display())]
     InUse {
         /// The log directory that another process has locked.
@@ -20,10 +20,11 @@ pub enum LockError {
     },
 }
 
-/// Locks a log directory until the returned value is dropped or the process ends.
+/// Locks a log directory until the guard is dropped or the process exits.
 ///
 /// # Errors
-/// `InUse` if another broker, ours or Apache Kafka, has it.
+///
+/// Fails with `InUse` if another Barnabas or Apache Kafka broker holds the lock.
 pub fn lock_directory(disk: &dyn Disk, dir: &Path) -> Result<Lock, LockError> {
     disk.lock(&dir.join(".lock")).map_err(|error| {
         if error.source.kind() == io::ErrorKind::WouldBlock {

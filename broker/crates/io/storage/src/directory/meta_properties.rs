@@ -1,4 +1,4 @@
-//! `meta.properties`: to which cluster and node a log directory belongs (`MetaProperties`).
+//! `meta.properties`: a log directory's cluster and node identity (`MetaProperties`).
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -26,7 +26,7 @@ pub struct MetaProperties {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum MetaPropertiesError {
-    /// It belongs to another cluster.
+    /// The directory belongs to another cluster.
     #[error(
         "{} belongs to cluster {found}, not to {expected}: \
          wrong volume, or format the directory for this cluster",
@@ -37,10 +37,10 @@ pub enum MetaPropertiesError {
         dir: PathBuf,
         /// The cluster id in the directory's `meta.properties`.
         found: String,
-        /// Ours.
+        /// The expected cluster id.
         expected: String,
     },
-    /// The disk fails.
+    /// A disk operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// A property is absent or has no valid value.
@@ -51,7 +51,7 @@ pub enum MetaPropertiesError {
         /// Name of the property.
         property: &'static str,
     },
-    /// It belongs to another node.
+    /// The directory belongs to another node.
     #[error(
         "{} belongs to node {found}, not to {expected}: wrong volume, or wrong node.id",
         dir.display()
@@ -61,13 +61,13 @@ pub enum MetaPropertiesError {
         dir: PathBuf,
         /// The node id in the directory's `meta.properties`.
         found: i32,
-        /// Ours.
+        /// This node's id.
         expected: i32,
     },
     /// Two directories of the node have the same id: one was copied from the other.
     #[error("{} and {} have the same directory.id {id}", first.display(), second.display())]
     SameDirectoryId {
-        /// One of them.
+        /// The first log directory with that id.
         first: PathBuf,
         /// The other log directory with that id.
         second: PathBuf,
@@ -80,7 +80,8 @@ impl MetaProperties {
     /// Reads the file of a log directory; `None` if the directory is not formatted.
     ///
     /// # Errors
-    /// If the disk fails or the content is not valid.
+    ///
+    /// Fails on a disk error or if the content is not valid.
     pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, MetaPropertiesError> {
         match read_file(disk, &dir.join(FILE), BYTES_MAX)? {
             None => Ok(None),
@@ -91,15 +92,17 @@ impl MetaProperties {
     /// Writes the file; durable on return.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn store(&self, disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         write_atomically(disk, &dir.join(FILE), self.render().as_bytes(), true)
     }
 
-    /// Checks the directories of one node against its configuration and one another.
+    /// Checks a node's directories against its configuration and each other.
     ///
     /// # Errors
-    /// The first contradiction.
+    ///
+    /// Fails on the first mismatch.
     pub fn check(
         directories: &[(PathBuf, Self)],
         cluster_id: Option<&str>,
@@ -169,7 +172,7 @@ impl MetaProperties {
     }
 }
 
-/// One line of Java properties, without continuation lines, which nobody writes here.
+/// Parses one Java properties line. Continuation lines do not occur in this file.
 fn property(line: &str) -> Option<(String, String)> {
     let line = line.trim();
     if line.is_empty() || line.starts_with(['#', '!']) {

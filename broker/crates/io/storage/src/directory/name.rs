@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-/// Longest file name that Linux file systems take.
+/// Maximum file name length on Linux.
 const NAME_MAX: usize = 255;
 
 /// A partition of a topic.
@@ -16,7 +16,7 @@ pub struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// Names a partition.
+    /// Creates a topic partition.
     #[must_use]
     pub fn new(topic: &str, partition: i32) -> Self {
         Self { topic: topic.into(), partition }
@@ -40,12 +40,12 @@ impl TopicPartition {
         self.suffixed(unique, "-stray")
     }
 
-    /// The topic is cut so that the name fits.
+    /// Truncates the topic name to fit `NAME_MAX`.
     fn suffixed(&self, unique: u128, end: &str) -> String {
         let tail = format!("-{}.{unique:032x}{end}", self.partition);
         let keep = NAME_MAX.saturating_sub(tail.len()).min(self.topic.len());
-        let cut = (0..=keep).rev().find(|at| self.topic.is_char_boundary(*at)).unwrap_or(0);
-        format!("{}{tail}", &self.topic[..cut])
+        let len = (0..=keep).rev().find(|at| self.topic.is_char_boundary(*at)).unwrap_or(0);
+        format!("{}{tail}", &self.topic[..len])
     }
 }
 
@@ -55,12 +55,12 @@ impl fmt::Display for TopicPartition {
     }
 }
 
-/// What the name of a directory in a log directory says.
+/// A parsed partition directory name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DirectoryName {
     /// To be deleted.
     Deleted(TopicPartition),
-    /// The future place of a partition that is being moved between log directories.
+    /// The future replica of a partition being moved between log directories.
     Future(TopicPartition),
     /// In use.
     Partition(TopicPartition),

@@ -38,11 +38,12 @@ impl OffsetCheckpoint {
         }
     }
 
-    /// Reads the file. One that is absent is empty; so is, with a warning, one that is malformed:
-    /// each of these offsets only saves work or is a lower bound.
+    /// Reads the file. A missing or malformed file is treated as empty, the latter with a warning,
+    /// because these offsets are only optimizations or lower bounds.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn load(self, disk: &dyn Disk, dir: &Path) -> Result<Offsets, DiskError> {
         let path = dir.join(self.file_name());
         let Some(content) = read_file(disk, &path, BYTES_MAX)? else {
@@ -61,7 +62,8 @@ impl OffsetCheckpoint {
     /// Replaces the file; durable on return.
     ///
     /// # Errors
-    /// If the disk fails; the old content is then still there.
+    ///
+    /// Fails on a disk error; the old content is then still there.
     pub fn store(self, disk: &dyn Disk, dir: &Path, offsets: &Offsets) -> Result<(), DiskError> {
         let content = render(offsets);
         write_atomically(disk, &dir.join(self.file_name()), content.as_bytes(), true)

@@ -11,16 +11,17 @@ const BYTES_MAX: u64 = 4096;
 /// Content of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionMetadata {
-    /// Which incarnation of the topic's name the directory belongs to.
+    /// The id of the topic that owns the directory.
     pub topic_id: Uuid,
 }
 
 impl PartitionMetadata {
-    /// Reads the file of a partition directory; `None` if it is absent or says nothing (it was
-    /// not synced before the machine stopped).
+    /// Reads a partition directory's file; `None` if it is missing or malformed, as after a power
+    /// failure.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, DiskError> {
         let path = dir.join(FILE);
         let Some(content) = read_file(disk, &path, BYTES_MAX)? else { return Ok(None) };
@@ -34,7 +35,8 @@ impl PartitionMetadata {
     /// Writes the file. It becomes durable with the first flush of the log.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn store(self, disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         let content = format!("version: 0\ntopic_id: {}", self.topic_id);
         write_atomically(disk, &dir.join(FILE), content.as_bytes(), false)

@@ -113,7 +113,7 @@ fn clean_shutdown_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn a_clean_shutdown_marker_without_content_still_counts() {
+fn accepts_empty_clean_shutdown_marker() {
     let disk = disk_with(".kafka_cleanshutdown", b"");
     let loaded = CleanShutdown::load(&disk, Path::new("/d")).unwrap();
     assert_eq!(loaded, Some(CleanShutdown { broker_epoch: None }));
@@ -134,7 +134,7 @@ fn meta_properties_of_kafka_are_read() {
 }
 
 #[test]
-fn meta_properties_say_what_is_wrong() {
+fn meta_properties_error_names_invalid_property() {
     let parse = |content: &str| MetaProperties::parse(Path::new("/d"), content.as_bytes());
     let property = |content: &str| match parse(content) {
         Err(MetaPropertiesError::Invalid { property, .. }) => property,
@@ -151,7 +151,7 @@ fn meta_properties_say_what_is_wrong() {
 }
 
 #[test]
-fn directories_of_another_cluster_or_node_are_refused() {
+fn rejects_directories_of_another_cluster_or_node() {
     let meta = |cluster: &str, node_id, id: u8| MetaProperties {
         cluster_id: cluster.into(),
         node_id,

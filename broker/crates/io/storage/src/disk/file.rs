@@ -1,4 +1,4 @@
-//! Whole small files: read with a bound, replace atomically.
+//! Bounded reads and atomic replacement of small files.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ pub fn read_file(disk: &dyn Disk, path: &Path, limit: u64) -> Result<Option<Vec<
     if size > limit {
         let source = io::Error::new(
             io::ErrorKind::FileTooLarge,
-            format!("has {size} bytes, more than the {limit} that are plausible"),
+            format!("file size of {size} bytes exceeds the limit of {limit}"),
         );
         return Err(DiskError::new("read", path, source));
     }
@@ -38,7 +38,8 @@ pub fn write_atomically(
     let written =
         write_new(disk, &temporary, content, sync).and_then(|()| disk.rename(&temporary, path));
     if let Err(error) = written {
-        // On a full disk even this little counts; if it stays, the next writer replaces it.
+        // Free the space in case the volume is full. If this fails, the next write replaces the
+        // file.
         let _ = disk.remove_file(&temporary);
         return Err(error);
     }
@@ -48,8 +49,8 @@ pub fn write_atomically(
     Ok(())
 }
 
-/// Writes what is to replace a file, durably, under a name of its own: a rename makes it the file.
-/// Others may replace that with [`write_atomically`] meanwhile.
+/// Durably writes a replacement for `path` to a temporary file, for the caller to rename. Does not
+/// conflict with a concurrent [`write_atomically`].
 pub(crate) fn stage(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<PathBuf, DiskError> {
     let staged = temporary_path(&temporary_path(path));
     write_new(disk, &staged, content, true)?;

@@ -1,4 +1,4 @@
-//! A file of a partition's directory that is opened when it is used.
+//! Lazily opened files of a partition directory.
 
 use std::sync::{Arc, OnceLock};
 
@@ -6,7 +6,7 @@ use barnabas_disk::Held;
 
 use super::{DiskError, OpenMode, Opened, PartitionDir};
 
-/// A file of a [`PartitionDir`], opened when it is used and it is not open.
+/// A file of a [`PartitionDir`], opened on demand.
 #[derive(Debug, Default)]
 pub(crate) struct FileSlot {
     held: OnceLock<Arc<Held>>,

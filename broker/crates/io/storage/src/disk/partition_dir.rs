@@ -1,4 +1,4 @@
-//! Where a partition's files live.
+//! A partition's directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,22 +16,22 @@ pub(crate) const PARTITION_METADATA_FILE: &str = "partition.metadata";
 /// A directory that may be renamed while its files are in use.
 #[derive(Debug)]
 pub(crate) struct PartitionDir {
-    disk: Arc<NamingDisk>,
+    disk: Arc<TrackingDisk>,
     dir: Arc<Mutex<PathBuf>>,
-    names: Arc<Names>,
+    changes: Arc<EntryChanges>,
     files: Arc<OpenFiles>,
-    /// Ends the names of all files that are reached through this.
+    /// Suffix appended to every file name.
     ending: &'static str,
 }
 
-/// When names last changed that may not be durable yet, by [`Volume::now`]; 0 is never.
+/// Times of the last unsynced directory entry changes, by [`Volume::now`]; 0 for none.
 #[derive(Debug)]
-struct Names {
-    /// Of the directory's files.
+struct EntryChanges {
+    /// Last change to entries inside the directory.
     inside: AtomicU64,
-    /// The directory's own name, and the content of its `partition.metadata`.
+    /// Last change to the directory's own name or its `partition.metadata`.
     own: AtomicU64,
-    /// Held while they are synced: whoever finds nothing to do must not be early.
+    /// Held during a sync, so that a concurrent caller does not return before it completes.
     syncing: Mutex<()>,
     volume: Arc<Volume>,
 }
@@ -40,22 +40,22 @@ impl PartitionDir {
     pub(crate) fn new(disk: Arc<dyn Disk>, dir: PathBuf) -> Self {
         let volume = disk.volume(&dir);
         let (inside, own) = (AtomicU64::new(volume.now()), AtomicU64::new(volume.now()));
-        let names = Arc::new(Names { inside, own, syncing: Mutex::default(), volume });
+        let changes = Arc::new(EntryChanges { inside, own, syncing: Mutex::default(), volume });
         Self {
             files: disk.open_files(),
-            disk: Arc::new(NamingDisk { disk, names: Arc::clone(&names) }),
+            disk: Arc::new(TrackingDisk { disk, changes: Arc::clone(&changes) }),
             dir: Arc::new(Mutex::new(dir)),
-            names,
+            changes,
             ending: "",
         }
     }
 
-    /// The same directory, for files that are to take the place of those in use.
+    /// A view of the same directory for staged replacement files.
     pub(crate) fn staged(&self, ending: &'static str) -> Self {
         Self {
             disk: Arc::clone(&self.disk),
             dir: Arc::clone(&self.dir),
-            names: Arc::clone(&self.names),
+            changes: Arc::clone(&self.changes),
             files: Arc::clone(&self.files),
             ending,
         }
@@ -66,7 +66,7 @@ impl PartitionDir {
     }
 
     pub(crate) fn volume(&self) -> &Arc<Volume> {
-        &self.names.volume
+        &self.changes.volume
     }
 
     pub(crate) fn files(&self) -> &Arc<OpenFiles> {
@@ -87,16 +87,16 @@ impl PartitionDir {
         let mut dir = self.dir.lock().unpoisoned();
         self.disk.disk.rename(&dir, to)?;
         *dir = to.to_path_buf();
-        self.names.own.store(self.volume().now(), Ordering::Release);
+        self.changes.own.store(self.volume().now(), Ordering::Release);
         Ok(())
     }
 
-    /// Makes the names durable that have changed since the last time: those in the directory, and
-    /// its own in its parent. A file system may write all that it has in its journal for each.
+    /// Syncs the directory and its parent, each only if changed, because a directory sync may flush
+    /// the file system's whole journal.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
-        let _syncing = self.names.syncing.lock().unpoisoned();
-        self.names.synced(&self.names.inside, || self.disk.sync_dir(&self.dir()))?;
-        self.names.synced(&self.names.own, || {
+        let _syncing = self.changes.syncing.lock().unpoisoned();
+        self.changes.sync_if_changed(&self.changes.inside, || self.disk.sync_dir(&self.dir()))?;
+        self.changes.sync_if_changed(&self.changes.own, || {
             let dir = self.dir();
             match self.disk.open(&dir.join(PARTITION_METADATA_FILE), OpenMode::Write) {
                 Ok(file) => file.sync()?,
@@ -108,9 +108,9 @@ impl PartitionDir {
     }
 }
 
-impl Names {
-    /// Syncs what has changed. What changes meanwhile has to be synced again.
-    fn synced(
+impl EntryChanges {
+    /// Runs `sync` if there are unsynced changes. Concurrent changes need another sync.
+    fn sync_if_changed(
         &self,
         changed: &AtomicU64,
         sync: impl FnOnce() -> Result<(), DiskError>,
@@ -125,25 +125,25 @@ impl Names {
     }
 }
 
-/// Notes when the names of files change.
+/// Records the time of directory entry changes.
 #[derive(Debug)]
-struct NamingDisk {
+struct TrackingDisk {
     disk: Arc<dyn Disk>,
-    names: Arc<Names>,
+    changes: Arc<EntryChanges>,
 }
 
-impl NamingDisk {
-    /// Notes what was done, also what failed and may have been done in part. Noted before, a sync
-    /// that goes on meanwhile could miss it.
-    fn noted<T>(&self, result: Result<T, DiskError>) -> Result<T, DiskError> {
-        self.names.inside.store(self.names.volume.now(), Ordering::Release);
+impl TrackingDisk {
+    /// Records a change, even a failed and possibly partial one. Must follow the operation, or a
+    /// concurrent sync could miss it.
+    fn track<T>(&self, result: Result<T, DiskError>) -> Result<T, DiskError> {
+        self.changes.inside.store(self.changes.volume.now(), Ordering::Release);
         result
     }
 }
 
-impl Disk for NamingDisk {
+impl Disk for TrackingDisk {
     fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.noted(self.disk.create_dir(path))
+        self.track(self.disk.create_dir(path))
     }
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, DiskError> {
         self.disk.list(dir)
@@ -153,22 +153,22 @@ impl Disk for NamingDisk {
     }
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
         let file = self.disk.open(path, mode);
-        if matches!(mode, OpenMode::Create | OpenMode::Truncate) { self.noted(file) } else { file }
+        if matches!(mode, OpenMode::Create | OpenMode::Truncate) { self.track(file) } else { file }
     }
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.noted(self.disk.rename(from, to))
+        self.track(self.disk.rename(from, to))
     }
     fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.noted(self.disk.remove_file(path))
+        self.track(self.disk.remove_file(path))
     }
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.noted(self.disk.remove_dir(path))
+        self.track(self.disk.remove_dir(path))
     }
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         self.disk.sync_dir(path)
     }
     fn lock(&self, path: &Path) -> Result<Lock, DiskError> {
-        self.noted(self.disk.lock(path))
+        self.track(self.disk.lock(path))
     }
     fn capacity(&self, path: &Path) -> Result<Capacity, DiskError> {
         self.disk.capacity(path)

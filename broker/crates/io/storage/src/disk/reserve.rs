@@ -1,4 +1,4 @@
-//! A disk with something in reserve: a file that is given up when the volume is full.
+//! A disk wrapper with a reserve file that is deleted when the volume is full.
 
 use std::fs::File;
 use std::io::IoSlice;
@@ -16,15 +16,14 @@ use super::{
 const FILE: &str = ".barnabas-reserve";
 /// Bytes in reserve, on a large volume.
 const BYTES_MAX: u64 = 8 << 20;
-/// On a small one, this share.
+/// The reserve is at most this fraction of the volume.
 const SHARE: u64 = 32;
-/// The file is written anew when so many times its size are free.
+/// The reserve is recreated when this multiple of its size is free.
 const RENEW_FACTOR: u64 = 4;
 const CHUNK: usize = 64 << 10;
 
-/// Another disk, for what has to be written even when the volume is full: an operation that finds
-/// no space is tried again once the reserve was given up. The reserve comes back when there is
-/// space again.
+/// Wraps a disk for writes that must succeed on a full volume. An operation that runs out of space
+/// is retried after releasing the reserve. The reserve is recreated when space is available.
 #[derive(Clone, Debug)]
 pub struct ReserveDisk {
     disk: Arc<dyn Disk>,
@@ -37,12 +36,12 @@ struct Reserve {
     dir: PathBuf,
     path: PathBuf,
     is_held: AtomicBool,
-    /// Held while the file comes or goes.
+    /// Held while the file is created or removed.
     changing: Mutex<()>,
 }
 
 impl ReserveDisk {
-    /// Puts space in reserve, in a directory that exists; as far as there is space.
+    /// Creates the reserve in an existing directory, if there is enough space.
     #[must_use]
     pub fn new(disk: Arc<dyn Disk>, dir: &Path) -> Self {
         let path = dir.join(FILE);
@@ -58,7 +57,7 @@ impl ReserveDisk {
         Self { disk, reserve: Arc::new(reserve) }
     }
 
-    /// Whether there is anything in reserve now.
+    /// Whether the reserve file exists.
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.reserve.is_held.load(Ordering::Acquire)
@@ -68,13 +67,13 @@ impl ReserveDisk {
 impl Reserve {
     fn attempt<T>(&self, operation: impl Fn() -> Result<T, DiskError>) -> Result<T, DiskError> {
         match operation() {
-            Err(error) if error.is_full() && self.give_up() => operation(),
+            Err(error) if error.is_full() && self.release() => operation(),
             done => done,
         }
     }
 
-    /// Removes the file; whether there was one.
-    fn give_up(&self) -> bool {
+    /// Removes the reserve file. Returns whether space was freed.
+    fn release(&self) -> bool {
         let _changing = self.changing.lock().unpoisoned();
         if !self.is_held.swap(false, Ordering::AcqRel) {
             return false;
@@ -98,7 +97,7 @@ impl Reserve {
         if self.write(bytes).is_ok() {
             self.is_held.store(true, Ordering::Release);
         } else {
-            // It is tried again.
+            // A later sync retries.
             let _ = self.disk.remove_file(&self.path);
         }
     }
@@ -194,7 +193,7 @@ impl DiskFile for ReserveFile {
         self.reserve.attempt(|| self.file.truncate(size))
     }
 
-    /// A sync that failed, for want of space or not, is never tried again.
+    /// A failed sync is never retried, even if the cause was lack of space.
     fn sync(&self) -> Result<(), DiskError> {
         self.file.sync()?;
         self.reserve.renew();
@@ -233,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_fill_can_still_be_written_to() {
+    fn writes_succeed_on_full_volume() {
         let (sim, reserve) = disk(320_000);
         assert!(reserve.is_held());
         append(&sim, 310_000).unwrap();
@@ -244,8 +243,8 @@ mod tests {
         assert!(append(&reserve, 4_000).unwrap_err().is_full(), "it is used up");
         sim.limit_capacity(3_200_000);
         append(&reserve, 4_000).unwrap();
-        assert!(reserve.is_held(), "it comes back");
-        // And the next process knows it.
+        assert!(reserve.is_held(), "the reserve is recreated");
+        // The reserve survives a restart.
         let again = ReserveDisk::new(Arc::new(sim.clone()), Path::new(DIR));
         sim.limit_capacity(0);
         append(&again, 1).unwrap_err();
@@ -253,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_without_limit_needs_none() {
+    fn unlimited_disk_has_no_reserve() {
         let (_, reserve) = disk(u64::MAX);
         assert!(!reserve.is_held());
     }

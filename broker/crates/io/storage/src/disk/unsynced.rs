@@ -1,35 +1,35 @@
-//! How a file that may have been closed since it was written becomes durable.
+//! Syncing of files that may have been closed since they were written.
 
 use std::sync::Arc;
 
 use super::{DiskError, DiskFile, Opened, PartitionDir, Volume};
 
-/// What was written to a file since it was last synced.
+/// Tracks a file's writes since its last sync.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Unsynced {
-    /// When the last of it was, by [`Volume::now`]; 0 is never.
+    /// Time of the last write, by [`Volume::now`]; 0 for none.
     at: u64,
-    /// Through which handle all of it was written, if it was one.
+    /// The handle used for all writes; `None` if there were several.
     handle: Option<u32>,
 }
 
 impl Unsynced {
-    /// To be called after the write.
-    pub(crate) fn note(&mut self, partition_dir: &PartitionDir, handle: u32) {
-        let is_one = !self.is_any(partition_dir) || self.handle == Some(handle);
-        *self = Self { at: partition_dir.volume().now(), handle: is_one.then_some(handle) };
+    /// Records a write. Call after the write.
+    pub(crate) fn record(&mut self, partition_dir: &PartitionDir, handle: u32) {
+        let is_same_handle = !self.needs_sync(partition_dir) || self.handle == Some(handle);
+        *self = Self { at: partition_dir.volume().now(), handle: is_same_handle.then_some(handle) };
     }
 
-    pub(crate) fn is_any(self, partition_dir: &PartitionDir) -> bool {
+    pub(crate) fn needs_sync(self, partition_dir: &PartitionDir) -> bool {
         !partition_dir.volume().covers(self.at)
     }
 
-    /// How to make it durable, with the file open now.
+    /// The sync needed to make the writes durable.
     pub(crate) fn due(self, partition_dir: &PartitionDir, opened: Opened) -> DueSync {
-        if !self.is_any(partition_dir) {
+        if !self.needs_sync(partition_dir) {
             return DueSync::None;
         }
-        // A file system that cannot be synced as a whole had it synced before it was closed.
+        // Without volume-wide sync, files are synced before they are closed.
         if self.handle == Some(opened.handle) || !partition_dir.volume().syncs() {
             return DueSync::File(opened.file);
         }
@@ -46,8 +46,7 @@ impl Unsynced {
 pub(crate) enum DueSync {
     None,
     File(Arc<dyn DiskFile>),
-    /// The file was closed since it was written. Only a sync of all files shows whether that
-    /// reached the disk.
+    /// The file was closed after the write, so only a volume-wide sync can report a lost write.
     Volume {
         volume: Arc<Volume>,
         at: u64,

@@ -9,21 +9,21 @@ pub struct EpochEntry {
     pub start_offset: i64,
 }
 
-/// Answer to "where does this epoch end?". -1 in both fields: undefined.
+/// The end offset of a leader epoch; both fields are -1 if undefined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EpochEnd {
-    /// The largest known epoch that is not above the one asked for.
+    /// The largest known epoch up to the requested epoch.
     pub epoch: i32,
     /// Offset after its last record.
     pub end_offset: i64,
 }
 
 impl EpochEnd {
-    /// The epoch is unknown and no answer is safe.
+    /// The result for an unknown epoch.
     pub const UNDEFINED: Self = Self { epoch: -1, end_offset: -1 };
 }
 
-/// Both columns strictly increase.
+/// Invariant: epochs and start offsets strictly increase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EpochCache {
     entries: Vec<EpochEntry>,

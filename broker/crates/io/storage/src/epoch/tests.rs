@@ -24,7 +24,7 @@ fn file_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn assignment_drops_what_contradicts_it() {
+fn assign_drops_conflicting_entries() {
     let mut cache = cache(&[(1, 10), (3, 20), (5, 30)]);
     assert!(!cache.assign(5, 40), "an epoch keeps its first offset");
     assert!(cache.assign(4, 25));

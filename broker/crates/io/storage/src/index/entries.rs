@@ -14,7 +14,7 @@ const PAGE: usize = 4096;
 pub(crate) enum IndexError {
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The content contradicts itself: rebuild it from the log.
+    /// The index is inconsistent and must be rebuilt from the log.
     #[error("the index {name} is corrupt")]
     Corrupt { name: String },
 }
@@ -30,9 +30,8 @@ pub(crate) struct Entries<const N: usize> {
     /// Entries that follow those in the file.
     pending: Vec<[u8; N]>,
     last: Option<[u8; N]>,
-    /// The page of the file where the last lookup ended, and the number of its first entry: a
-    /// reader that goes on looks there next.
-    near: (u64, Vec<[u8; N]>),
+    /// The first entry number and content of the last page searched, cached for sequential readers.
+    cached_page: (u64, Vec<[u8; N]>),
     loaded: bool,
 }
 
@@ -46,7 +45,7 @@ impl<const N: usize> Entries<N> {
             written: 0,
             pending: Vec::new(),
             last: None,
-            near: (0, Vec::new()),
+            cached_page: (0, Vec::new()),
             loaded: false,
         }
     }
@@ -64,8 +63,8 @@ impl<const N: usize> Entries<N> {
         self.last.as_ref()
     }
 
-    /// Reads how many entries there are, and the last one. An absent file has none. One that is
-    /// empty, as with most logs of few records, is not opened.
+    /// Loads the entry count and the last entry. A missing or empty file, common for small logs, is
+    /// not opened.
     pub(crate) fn load(&mut self, partition_dir: &PartitionDir) -> Result<(), IndexError> {
         if self.loaded {
             return Ok(());
@@ -101,7 +100,7 @@ impl<const N: usize> Entries<N> {
         Ok(())
     }
 
-    /// Writes what is pending. After a failure it stays pending.
+    /// Writes the pending entries. They remain pending on failure.
     pub(crate) fn write(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         if self.pending.is_empty() {
             return Ok(());
@@ -111,17 +110,16 @@ impl<const N: usize> Entries<N> {
         let written = file.write_at(&[IoSlice::new(bytes)], end);
         // A short write must not stay: `truncate` drops pending entries in memory only.
         let written = written.or_else(|error| file.truncate(end).and(Err(error)));
-        self.unsynced.note(partition_dir, handle);
+        self.unsynced.record(partition_dir, handle);
         written?;
         self.written += self.pending.len() as u64;
         self.pending = Vec::new();
         Ok(())
     }
 
-    /// What is to be done to make durable what was written. It does not count as done before
-    /// [`Entries::synced`] says so.
+    /// The sync needed for the written entries. It remains due until [`Entries::synced`] is called.
     pub(crate) fn due_sync(&self, partition_dir: &PartitionDir) -> Result<DueSync, DiskError> {
-        if !self.unsynced.is_any(partition_dir) {
+        if !self.unsynced.needs_sync(partition_dir) {
             return Ok(DueSync::None);
         }
         let opened = self.slot.open(partition_dir, || self.name.clone(), OpenMode::Write)?;
@@ -132,7 +130,7 @@ impl<const N: usize> Entries<N> {
         self.unsynced = Unsynced::default();
     }
 
-    /// Makes all entries durable, where no flush comes: below the recovery point.
+    /// Makes all entries durable. Used below the recovery point, which flushes skip.
     pub(crate) fn sync(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         self.write(partition_dir)?;
         self.due_sync(partition_dir)?.run()?;
@@ -144,7 +142,7 @@ impl<const N: usize> Entries<N> {
     pub(crate) fn reset(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         *self = Self::new(std::mem::take(&mut self.name));
         let opened = self.slot.open(partition_dir, || self.name.clone(), OpenMode::Truncate)?;
-        self.unsynced.note(partition_dir, opened.handle);
+        self.unsynced.record(partition_dir, opened.handle);
         self.loaded = true;
         Ok(())
     }
@@ -161,11 +159,11 @@ impl<const N: usize> Entries<N> {
         }
         if len < self.written {
             let Opened { file, handle } = self.open(partition_dir)?;
-            let cut = file.truncate(len * N as u64);
-            self.unsynced.note(partition_dir, handle);
-            cut?;
+            let truncated = file.truncate(len * N as u64);
+            self.unsynced.record(partition_dir, handle);
+            truncated?;
             self.written = len;
-            self.near = (0, Vec::new());
+            self.cached_page = (0, Vec::new());
         }
         let keep = usize::try_from(len - self.written).unwrap_or(usize::MAX);
         self.pending.truncate(keep);
@@ -176,8 +174,8 @@ impl<const N: usize> Entries<N> {
         Ok(())
     }
 
-    /// Keeps the longest prefix whose entries all pass `check`, which sees them in order; for a
-    /// file of which the end may be anything.
+    /// Keeps the longest prefix whose entries pass `check`, called in order. Tolerates a corrupt
+    /// tail.
     pub(crate) fn keep_while(
         &mut self,
         partition_dir: &PartitionDir,
@@ -200,20 +198,20 @@ impl<const N: usize> Entries<N> {
         if let Err(IndexError::Corrupt { .. }) = self.load(partition_dir) {
             let Opened { file, handle } = self.open(partition_dir)?;
             let size = file.size()?;
-            let cut = file.truncate(size - size % N as u64);
-            self.unsynced.note(partition_dir, handle);
-            cut?;
+            let truncated = file.truncate(size - size % N as u64);
+            self.unsynced.record(partition_dir, handle);
+            truncated?;
             self.load(partition_dir)?;
         }
         Ok(())
     }
 
-    /// Forgets what is in memory, and closes a file that is synced; the next use reads it again.
+    /// Frees cached state and closes the file if it is synced. The next use reloads it.
     pub(crate) fn release(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         self.write(partition_dir)?;
         let (slot, unsynced) = (std::mem::take(&mut self.slot), self.unsynced);
         *self = Self::new(std::mem::take(&mut self.name));
-        if unsynced.is_any(partition_dir) {
+        if unsynced.needs_sync(partition_dir) {
             (self.slot, self.unsynced) = (slot, unsynced);
         }
         Ok(())
@@ -259,7 +257,7 @@ impl<const N: usize> Entries<N> {
         partition_dir: &PartitionDir,
         fits: impl Fn(&[u8; N]) -> bool,
     ) -> Result<Option<(u64, [u8; N])>, IndexError> {
-        if let Some(found) = self.floor_nearby(&fits) {
+        if let Some(found) = self.floor_in_cached_page(&fits) {
             return Ok(Some(found));
         }
         let per_page = (PAGE / N) as u64;
@@ -274,20 +272,20 @@ impl<const N: usize> Entries<N> {
             }
         }
         let from = low - low % per_page;
-        self.near = (from, self.read(partition_dir, from, (self.written - from).min(per_page))?);
-        if let Some(found) = self.floor_nearby(&fits) {
+        self.cached_page =
+            (from, self.read(partition_dir, from, (self.written - from).min(per_page))?);
+        if let Some(found) = self.floor_in_cached_page(&fits) {
             return Ok(Some(found));
         }
-        // The wanted entries lie on both sides of a page's end.
+        // The search range spans a page boundary.
         let page = self.read(partition_dir, low, high - low)?;
         let count = page.partition_point(fits);
         Ok(count.checked_sub(1).map(|at| (low + at as u64, page[at])))
     }
 
-    /// The answer if it is certain from the last page alone: an entry of it fits, and the next one
-    /// does not or does not exist.
-    fn floor_nearby(&self, fits: impl Fn(&[u8; N]) -> bool) -> Option<(u64, [u8; N])> {
-        let (from, page) = &self.near;
+    /// Searches only the cached page. Returns `None` unless the result is conclusive.
+    fn floor_in_cached_page(&self, fits: impl Fn(&[u8; N]) -> bool) -> Option<(u64, [u8; N])> {
+        let (from, page) = &self.cached_page;
         let at = page.partition_point(fits).checked_sub(1)?;
         let reaches_end = from + page.len() as u64 == self.written;
         (at + 1 < page.len() || reaches_end).then(|| (from + at as u64, page[at]))
@@ -319,7 +317,7 @@ impl<const N: usize> Entries<N> {
         Ok(entries)
     }
 
-    /// Only a file that has nothing yet may be absent: one that was deleted does not come back.
+    /// Creates the file only if the index is empty, so that a deleted index is not recreated.
     fn open(&self, partition_dir: &PartitionDir) -> Result<Opened, DiskError> {
         let mode = if self.written == 0 { OpenMode::Create } else { OpenMode::Write };
         self.slot.open(partition_dir, || self.name.clone(), mode)

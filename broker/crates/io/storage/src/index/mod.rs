@@ -2,7 +2,7 @@
 //!
 //! Entries of the active segment collect in memory and are written when a page of them is full, on
 //! flush and on roll. Nothing is mapped or preallocated, so that an idle partition costs neither
-//! address space nor descriptors: lookups read the file page by page. After an unclean stop the
+//! address space nor descriptors: lookups read the file page by page. After an unclean shutdown the
 //! entries beyond the recovery point are rebuilt from the log.
 
 mod entries;

@@ -1,4 +1,4 @@
-//! What offset and time index have in common: entries that grow with the offsets of their segment.
+//! The sorted index shared by the offset and time indexes.
 
 use std::marker::PhantomData;
 
@@ -9,13 +9,13 @@ use crate::disk::PartitionDir;
 pub(crate) trait Entry<const N: usize>: Copy {
     fn decode(base: i64, bytes: &[u8; N]) -> Self;
 
-    /// `None` for what the form cannot hold.
+    /// Returns `None` if the entry is not representable.
     fn encode(self, base: i64) -> Option<[u8; N]>;
 
     /// The last offset of the batch that it refers to.
     fn offset(self) -> i64;
 
-    /// Whether it may come after `last`.
+    /// Whether this entry may follow `last`.
     fn follows(self, last: Self) -> bool;
 }
 
@@ -31,7 +31,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         Self { base, entries: Entries::new(name), entry: PhantomData }
     }
 
-    /// Reads the extent of the index and rejects one that cannot be right.
+    /// Loads and sanity-checks the index.
     pub(crate) fn load(&mut self, partition_dir: &PartitionDir) -> Result<(), IndexError> {
         self.entries.load(partition_dir)?;
         let Some(last) = self.last() else { return Ok(()) };
@@ -45,7 +45,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         Ok(())
     }
 
-    /// Bytes of as many entries as fit.
+    /// `bytes_max` rounded down to a multiple of the entry size.
     pub(crate) fn full_size(bytes_max: u32) -> u64 {
         u64::from(bytes_max) / N as u64 * N as u64
     }
@@ -72,7 +72,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         entry.encode(self.base).map_or(Ok(()), |bytes| self.entries.push(partition_dir, bytes))
     }
 
-    /// The last entry for which `fits` holds, given that it holds for the first ones and no others.
+    /// The last entry that satisfies `fits`, which must hold for a prefix of the index.
     pub(super) fn floor(
         &mut self,
         partition_dir: &PartitionDir,
@@ -91,7 +91,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         self.entries.truncate(partition_dir, found.map_or(0, |(number, _)| number + 1))
     }
 
-    /// After an unclean stop: drops entries that end at or above `offset`, and everything from
+    /// After an unclean shutdown: drops entries that end at or above `offset`, and everything from
     /// the first entry on that does not follow its predecessor.
     pub(crate) fn keep_below(
         &mut self,

@@ -100,7 +100,7 @@ fn lookups_find_the_floor_in_file_and_memory() {
         let entry = OffsetEntry { offset: 50 + 10 * i64::from(number), position: 100 * number };
         index.push(&partition_dir, entry).unwrap();
     }
-    // Here and there, then on and on: a lookup starts where the one before ended.
+    // Random lookups, then sequential ones that use the cached page.
     let scattered = [12_041, 50, 51, 59, 60, 5_000, 5_059, 12_039, 12_040, 51, i64::MAX];
     for offset in scattered.into_iter().chain(50..12_100).chain((50..12_100).rev()) {
         let number = ((offset - 50) / 10).min(i64::from(count) - 1);
@@ -117,7 +117,7 @@ fn lookups_find_the_floor_in_file_and_memory() {
 }
 
 #[test]
-fn indexes_that_cannot_be_right_are_refused() {
+fn rejects_corrupt_indexes() {
     let partition_dir = partition_dir();
     let preallocated = unhex("000000040000000000000013000012670000000000000000");
     let unordered = unhex("00000013000012670000000400001300");
@@ -136,7 +136,7 @@ fn indexes_that_cannot_be_right_are_refused() {
 }
 
 #[test]
-fn a_torn_index_keeps_its_good_beginning() {
+fn torn_index_keeps_valid_prefix() {
     let partition_dir = partition_dir();
     let torn = unhex("0000000400000000000000130000126700000000000000000000");
     store(&partition_dir, "x.index", &torn);
@@ -156,7 +156,7 @@ fn a_short_write_leaves_no_entry_behind() {
     let mut index = TxnIndex::new("x.txnindex".into());
     let txn = AbortedTxn { producer_id: 7, first_offset: 0, last_offset: 1, last_stable_offset: 2 };
     index.push(&partition_dir, txn).unwrap();
-    // The simulated disk fails a write as a whole, so the part that was written comes first.
+    // The simulated disk has no short writes, so write the partial entry directly.
     store(&partition_dir, "x.txnindex", &[1; 20]);
     disk.inject(Fault { operation: "write", path: "", after: 0, times: 1, kind: FaultKind::Full });
     assert!(index.entries.write(&partition_dir).unwrap_err().is_full());

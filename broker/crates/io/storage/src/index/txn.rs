@@ -10,14 +10,13 @@ const VERSION: i16 = 0;
 /// A transaction whose abort marker is in the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AbortedTxn {
-    /// Whose transaction it was.
+    /// The transaction's producer.
     pub producer_id: i64,
-    /// Its first record.
+    /// Offset of the first record.
     pub first_offset: i64,
-    /// Its abort marker.
+    /// Offset of the abort marker.
     pub last_offset: i64,
-    /// Last stable offset once the marker is replicated: no later reader needs this entry's
-    /// successors for offsets below it.
+    /// Last stable offset once the marker is replicated. Reads below it need no later entries.
     pub last_stable_offset: i64,
 }
 
@@ -94,7 +93,7 @@ impl TxnIndex {
         }
     }
 
-    /// After an unclean stop: drops transactions whose marker is at or above `offset`, and
+    /// After an unclean shutdown: drops transactions whose marker is at or above `offset`, and
     /// everything from the first entry on that is not above its predecessor.
     pub(crate) fn keep_below(
         &mut self,

@@ -1,4 +1,4 @@
-//! Aborted transactions of segments whose index files are gone (`LogLoader.recoverSegment`).
+//! Rebuilds missing transaction indexes (`LogLoader.recoverSegment`).
 
 use super::LogError;
 use super::recovery::Recovery;
@@ -7,10 +7,10 @@ use crate::producer::Producers;
 use crate::segment::WalkError;
 
 impl Recovery<'_> {
-    /// Indexes them again below `until`; recovery does it for the rest. Only segments with aborts
-    /// have a `.txnindex`, so a missing `.index` is the one sign that it may be missing, too. This
-    /// has to be durable before that sign goes.
-    pub(super) fn index_aborted_again(&self, until: i64) -> Result<(), LogError> {
+    /// Rebuilds the transaction indexes below `until`; recovery handles the rest. Only segments
+    /// with aborts have a `.txnindex`, so a missing `.index` is the only sign of its loss. The
+    /// result must be durable before the `.index` is rebuilt.
+    pub(super) fn rebuild_txn_indexes(&self, until: i64) -> Result<(), LogError> {
         let mut unindexed = self.unindexed.range(..until);
         let Some(&first) = unindexed.next() else { return Ok(()) };
         let last = *unindexed.next_back().unwrap_or(&first);
@@ -24,7 +24,7 @@ impl Recovery<'_> {
                 }
                 Ok(())
             };
-            // Damage is for recovery to judge.
+            // Recovery handles corruption.
             if let Err(WalkError::Disk(error)) = replay(&mut producers, segment, index) {
                 return Err(error.into());
             }
@@ -35,7 +35,7 @@ impl Recovery<'_> {
         Ok(self.partition_dir.sync()?)
     }
 
-    /// The newest usable snapshot that is not above the offset, or nothing at the first segment.
+    /// The newest usable snapshot up to `offset`, or empty state at the first segment.
     fn producers_up_to(&self, offset: i64) -> Result<Producers, LogError> {
         for snapshot in self.snapshots.range(..=offset).rev() {
             if let Some(producers) = self.restore(*snapshot)? {

@@ -6,23 +6,22 @@ use barnabas_bugs::Unpoisoned;
 use barnabas_records::{BatchError, EncodedBatch, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
-use super::producers::Checked;
+use super::producers::ProducerCheck;
 use super::{AppendError, Log, LogConfig, View, Writer};
 use crate::producer::Origin;
-use crate::segment::Appending;
+use crate::segment::PendingBatch;
 
-/// Outcome of an append that was not refused.
+/// The outcome of an accepted append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
-    /// The batch is among the last that its producer wrote: nothing was appended, the producer
-    /// gets the answer that it missed.
+    /// The batch duplicates a recent one and was not appended. Holds the original offsets.
     Duplicate(AppendInfo),
     /// The batches are in the log, in the page cache.
     Written(AppendInfo),
 }
 
 impl Appended {
-    /// What to answer the producer.
+    /// The offsets for the producer's response.
     #[must_use]
     pub fn info(&self) -> &AppendInfo {
         match self {
@@ -31,7 +30,7 @@ impl Appended {
     }
 }
 
-/// Where appended batches are.
+/// The offsets and size of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AppendInfo {
     /// Offset of the first record.
@@ -57,6 +56,7 @@ impl Log {
     /// All batches are appended or none. `now_ms` ages segments without timestamps.
     ///
     /// # Errors
+    ///
     /// See [`AppendError`]; nothing was appended.
     pub fn append_as_leader(
         &self,
@@ -74,17 +74,17 @@ impl Log {
             header.partition_leader_epoch = leader_epoch;
             next = header.next_offset();
             let [_, payload] = batch.parts();
-            appending.push(Appending { header, payload });
+            appending.push(PendingBatch { header, payload });
         }
         self.append(&mut writer, &appending, origin, now_ms)
     }
 
-    /// Appends batches as the leader sent them, up to the first with a higher epoch than
-    /// `leader_epoch`, which belongs to a leader that this replica does not follow yet. A batch
-    /// cut off at the end is ignored. An empty log starts anew at a first batch that straddles its
-    /// start: the leader's log begins inside that batch.
+    /// Appends the leader's batches unchanged, stopping before any with an epoch above
+    /// `leader_epoch`. A partial trailing batch is ignored. An empty log restarts at a first batch
+    /// that straddles its start offset, because the leader's log starts inside that batch.
     ///
     /// # Errors
+    ///
     /// See [`AppendError`]; nothing was appended.
     pub fn append_as_follower(
         &self,
@@ -95,9 +95,12 @@ impl Log {
         let mut writer = self.writer.lock().unpoisoned();
         self.restart_at_straddling(&mut writer, records, leader_epoch, now_ms)?;
         let batches = self.parse_replicated(records, leader_epoch)?;
-        let appending: Vec<Appending<'_>> = batches
+        let appending: Vec<PendingBatch<'_>> = batches
             .iter()
-            .map(|batch| Appending { header: batch.header, payload: &batch.bytes()[HEADER_LEN..] })
+            .map(|batch| PendingBatch {
+                header: batch.header,
+                payload: &batch.bytes()[HEADER_LEN..],
+            })
             .collect();
         if appending.is_empty() {
             return Ok(None);
@@ -162,7 +165,7 @@ impl Log {
     fn append(
         &self,
         writer: &mut Writer,
-        batches: &[Appending<'_>],
+        batches: &[PendingBatch<'_>],
         origin: Origin,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
@@ -175,12 +178,12 @@ impl Log {
         let Some(mut info) = summary(batches, &view) else {
             return Err(BatchError::Truncated.into());
         };
-        // What the leader has was small enough there; several of its batches may come at once.
+        // The leader has checked replicated batches, and a fetch may return several at once.
         if info.bytes > config.segment_bytes && origin != Origin::Replication {
             return Err(AppendError::TooLarge { bytes: info.bytes, max: config.segment_bytes });
         }
         let checked = match self.check_producers(batches, origin)? {
-            Checked::Duplicate(batch) => {
+            ProducerCheck::Duplicate(batch) => {
                 info.first_offset = batch.first_offset();
                 info.last_offset = batch.last_offset;
                 info.max_timestamp = batch.timestamp;
@@ -188,14 +191,14 @@ impl Log {
                 info.bytes = 0;
                 return Ok(Appended::Duplicate(info));
             }
-            Checked::Accepted(checked) => checked,
+            ProducerCheck::Accepted(checked) => checked,
         };
         info.rolled = self.roll_if_due(writer, &info, &config, now_ms)?;
         let active = Arc::clone(self.view.lock().unpoisoned().active());
         if checked.has_abort() {
             active.load_aborted()?;
         }
-        self.note_epochs(batches.iter().map(|batch| &batch.header));
+        self.record_epochs(batches.iter().map(|batch| &batch.header));
         active.append(batches, &config).inspect_err(|failure| {
             if !failure.clean {
                 self.fail();
@@ -220,9 +223,8 @@ impl Log {
         let due =
             active.should_roll(info.bytes, info.max_timestamp, info.last_offset, config, now_ms)?;
         if due {
-            // A follower's batch may come after a gap that compaction left. The next segment begins
-            // before it, where the last one ends: else recovery would take what is missing for
-            // lost.
+            // A replicated batch may follow a compaction gap. Start the new segment at the previous
+            // end, or recovery would mistake the gap for lost records.
             let is_near = i32::try_from(info.last_offset.saturating_sub(end)).is_ok();
             self.roll_locked(writer, if is_near { end } else { info.first_offset }, now_ms)?;
         }
@@ -231,7 +233,7 @@ impl Log {
 }
 
 /// `None` if there are no batches.
-fn summary(batches: &[Appending<'_>], view: &View) -> Option<AppendInfo> {
+fn summary(batches: &[PendingBatch<'_>], view: &View) -> Option<AppendInfo> {
     let (first, last) = (batches.first()?, batches.last()?);
     Some(AppendInfo {
         first_offset: first.header.base_offset,

@@ -1,8 +1,8 @@
-//! Compaction (`Cleaner.clean`): reads the part that was not cleaned for the newest offset of each
-//! key, then writes the closed segments anew without what is outdated.
+//! Compaction (`Cleaner.clean`): builds an offset map of the dirty range, then rewrites the closed
+//! segments without superseded records.
 //!
-//! Appends and reads go on; a log that is cut or replaced meanwhile ends the cleaning. What was
-//! swapped in until then stays, and the next cleaning begins where this one did.
+//! Appends and reads continue meanwhile. Truncating or replacing the log aborts the cleaning.
+//! Segments already swapped in remain, and the next cleaning starts from the same offset.
 
 mod cleaning;
 
@@ -15,22 +15,22 @@ use barnabas_bugs::Unpoisoned;
 use self::cleaning::Cleaning;
 use super::view::View;
 use super::{CleanError, Log, LogError};
-use crate::cleaner::{Bounds, Cleanable, Closed, cleanable};
+use crate::cleaner::{Cleanable, CleaningBounds, ClosedSegment, cleanable};
 use crate::segment::Segment;
 
-/// What a cleaning may use.
+/// The parameters and limits of a cleaning.
 pub struct CleanOptions<'a> {
-    /// Memory for keys, bytes (`log.cleaner.dedupe.buffer.size`). What does not fit is left to the
-    /// next cleaning.
+    /// Offset map size, bytes (`log.cleaner.dedupe.buffer.size`). Keys that do not fit are left to
+    /// the next cleaning.
     pub key_bytes: u64,
-    /// Share of it that may be in use (`log.cleaner.io.buffer.load.factor`).
+    /// Offset map load factor (`log.cleaner.io.buffer.load.factor`).
     pub key_load: f64,
     /// Bytes that are read, and written, at a time (`log.cleaner.io.buffer.size`).
     pub buffer_bytes: usize,
-    /// Now, milliseconds since the epoch.
+    /// The current time, milliseconds since the epoch.
     pub now_ms: i64,
-    /// The value of [`Log::cuts`] before the cleaned offset was looked up. If the value has changed
-    /// since, that offset is out of date. `None` if nothing else happens to the log.
+    /// The value of [`Log::cuts`] before the cleaned offset was read, to detect a stale offset.
+    /// `None` skips the check.
     pub cuts: Option<u64>,
     /// Tombstones and transaction markers at and above this offset stay, even after their delete
     /// horizon: another replica may still need them.
@@ -38,42 +38,43 @@ pub struct CleanOptions<'a> {
     /// Whether to clean a log without dirty segments too, to remove what [`Cleaned::held`]
     /// reported.
     pub revisits: bool,
-    /// Is called with the bytes that were read and written since the last call.
+    /// Throttling callback. Receives the bytes read and written since the last call.
     pub pace: &'a dyn Fn(u64) -> Pace,
 }
 
-/// How a cleaning goes on.
+/// The throttling callback's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// At once.
+    /// Continue.
     Go,
-    /// After it was asked again, about no more bytes. It may have waited.
+    /// Call the callback again with zero bytes. The callback may have slept.
     Wait,
-    /// Not at all.
+    /// Abort the cleaning.
     Stop,
 }
 
-/// What a cleaning has done.
+/// The result of a cleaning.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cleaned {
-    /// Everything below it was cleaned: for the checkpoint.
+    /// The new cleaner checkpoint.
     pub upto: i64,
-    /// The value of [`Log::cuts`] when it began.
+    /// The value of [`Log::cuts`] at the start.
     pub cuts: u64,
-    /// Bytes of the segments before.
+    /// Size of the segments before cleaning, bytes.
     pub bytes_before: u64,
-    /// Bytes that are left of them.
+    /// Size of the segments after cleaning, bytes.
     pub bytes_after: u64,
     /// Offset of the first expired tombstone or marker that [`CleanOptions::removal_bound`] kept.
     pub held: Option<i64>,
 }
 
 impl Log {
-    /// What may be cleaned now. `cleaned` is what the last cleaning reached, from the checkpoint;
-    /// if that is not in the log, everything counts as dirty.
+    /// The currently cleanable range. `cleaned` is the cleaner checkpoint; if it is outside the
+    /// log, the whole log is dirty.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn cleanable(&self, cleaned: Option<i64>, now_ms: i64) -> Result<Cleanable, LogError> {
         let view = self.view.lock().unpoisoned().clone();
         self.cleanable_in(&view, cleaned, now_ms)
@@ -89,7 +90,7 @@ impl Log {
         let known = cleaned.filter(|offset| (view.start..=view.end).contains(offset));
         let from = known.unwrap_or(view.start);
         let high_watermark = self.high_watermark();
-        let bounds = Bounds {
+        let bounds = CleaningBounds {
             from,
             stable: self.first_unstable_offset().map_or(high_watermark, |o| o.min(high_watermark)),
             min_lag_ms: config.min_compaction_lag_ms,
@@ -105,13 +106,13 @@ impl Log {
             if end > from && bounds.min_lag_ms > 0 {
                 newest_ms = Some(segment.newest_ms()?);
             }
-            Ok(Closed { end, size: segment.size(), first_ms, newest_ms })
+            Ok(ClosedSegment { end, size: segment.size(), first_ms, newest_ms })
         };
         let mut closed = Vec::with_capacity(view.segments.len());
         for (index, segment) in view.segments[..view.segments.len() - 1].iter().enumerate() {
             match describe(index, segment) {
                 Ok(found) => closed.push(found),
-                // Retention was faster.
+                // Retention deleted the segment concurrently.
                 Err(_) if segment.is_deleted() => {}
                 Err(error) => return Err(LogError::Disk(error)),
             }
@@ -119,18 +120,19 @@ impl Log {
         Ok(cleanable(&closed, &bounds))
     }
 
-    /// Cleans what [`Log::cleanable`] returns, as far as the memory for keys reaches. Takes as long
-    /// as it takes to read and write the closed segments.
+    /// Cleans as much of [`Log::cleanable`] as fits in the offset map. Blocks while rewriting the
+    /// closed segments.
     ///
     /// # Errors
-    /// [`CleanError`]; the log is as good as before, and can be cleaned again.
+    ///
+    /// See [`CleanError`]. No records are lost, and the cleaning can be retried.
     pub fn clean(
         &self,
         cleaned: Option<i64>,
         options: &CleanOptions<'_>,
     ) -> Result<Cleaned, CleanError> {
         let _cleaning = self.cleaning.lock().unpoisoned();
-        let (cuts, view) = self.seen();
+        let (cuts, view) = self.versioned_view();
         if self.has_failed() || options.cuts.is_some_and(|before| before != cuts) {
             return Err(CleanError::Interrupted);
         }
@@ -144,14 +146,14 @@ impl Log {
             view,
             bytes: Cell::new(0),
         };
-        cleaning.run(&cleanable).map_err(|error| cleaning.blame(error))
+        cleaning.run(&cleanable).map_err(|error| cleaning.classify_error(error))
     }
 
-    /// Ends a cleaning that is under way; none begins as long as the guard lives.
+    /// Aborts a running cleaning and prevents new ones until the guard is dropped.
     pub fn keep_from_cleaning(&self) -> MutexGuard<'_, ()> {
-        self.is_kept_from_cleaning.store(true, Ordering::Release);
+        self.is_cleaning_paused.store(true, Ordering::Release);
         let guard = self.cleaning.lock().unpoisoned();
-        self.is_kept_from_cleaning.store(false, Ordering::Release);
+        self.is_cleaning_paused.store(false, Ordering::Release);
         guard
     }
 }

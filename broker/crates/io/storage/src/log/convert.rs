@@ -1,5 +1,5 @@
-//! Segments with records of formats 0 and 1 are written anew when the log is opened: from then on
-//! everything that reads a log meets batches of format 2 only, and so does Apache Kafka.
+//! Converts segments with format 0 and 1 records when the log is opened, so that all later readers,
+//! including Apache Kafka, see only format 2.
 
 use std::sync::Arc;
 
@@ -7,17 +7,17 @@ use barnabas_records::{EncodedBatch, MAX_COMPACTED_BYTES, MessageConverter};
 
 use super::LogError;
 use super::recovery::Recovery;
-use super::replace::{Staged, sweep};
+use super::replace::{StagedSegment, remove_staged_files};
 use crate::disk::DiskError;
 use crate::epoch::EpochCache;
-use crate::segment::{Appending, Frames, Segment, Stored, WalkError, has_message};
+use crate::segment::{Frames, PendingBatch, Segment, Stored, WalkError, has_message};
 
-/// Batches are written when there are so many bytes of them.
+/// Write buffer size, bytes.
 const WRITE_BYTES: usize = 1 << 20;
 
 impl Recovery<'_> {
-    /// Converts what has such records. They can only lie below the first leader epoch, which came
-    /// with format 2: other segments are not looked at.
+    /// Converts the segments with legacy records. Leader epochs were introduced with format 2, so
+    /// only segments below the first epoch are checked.
     pub(super) fn convert_messages(&mut self) -> Result<(), LogError> {
         let Some(until) = self.may_have_messages_below()? else { return Ok(()) };
         let mut added = EpochCache::default();
@@ -42,7 +42,7 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// The offset below which such records may be; `None` if there are none.
+    /// The offset below which legacy records may exist, if any.
     fn may_have_messages_below(&self) -> Result<Option<i64>, LogError> {
         let first = &self.segments[0];
         let start = self.options.log_start_offset.max(first.base());
@@ -51,17 +51,18 @@ impl Recovery<'_> {
         if known_from > start {
             return Ok(Some(known_from));
         }
-        // The first epoch moves up with the start of the log, the segment that holds it stays.
+        // The first epoch advances with the log start, but the first segment may still hold older
+        // records.
         let is_old =
             start > first.base() && has_message_below(first, i64::MIN, &mut EpochCache::default())?;
         Ok(is_old.then_some(start))
     }
 
-    /// Writes a segment anew and puts that in its place. Batches that were messages get the leader
-    /// epoch before them, else 0: followers ask for an epoch that a batch of theirs has.
+    /// Rewrites and replaces a segment. Converted batches get the preceding leader epoch, or 0,
+    /// because followers send their last batch's epoch.
     fn convert(&self, old: &Segment, epochs: &mut EpochCache) -> Result<Segment, LogError> {
-        sweep(self.partition_dir)?;
-        let staged = Staged::create(self.partition_dir, old.base(), old.created_ms())?;
+        remove_staged_files(self.partition_dir)?;
+        let staged = StagedSegment::create(self.partition_dir, old.base(), old.created_ms())?;
         let written = self.write_batches(old, &staged.segment, epochs).and_then(|()| {
             staged.finish()?;
             Ok(())
@@ -70,7 +71,7 @@ impl Recovery<'_> {
             staged.discard()?;
             return Err(error);
         }
-        staged.take_place_of(old)?;
+        staged.replace_segment(old)?;
         let (base, size) = (old.base(), staged.segment.size());
         Ok(Segment::open(Arc::clone(self.partition_dir), base, size, old.created_ms()))
     }
@@ -93,7 +94,8 @@ impl Recovery<'_> {
             let epoch = epochs.latest().map_or(0, |latest| latest.epoch);
             let batches = match frames.next() {
                 Ok(Some(Stored::Message(message))) => {
-                    // Only the checksum tells a message from a batch whose magic byte was zeroed.
+                    // Only the checksum distinguishes a message from a batch whose magic byte was
+                    // zeroed.
                     if !std::mem::replace(&mut is_announced, true) {
                         self.announce(old);
                     }
@@ -112,7 +114,7 @@ impl Recovery<'_> {
                 Ok(batches) => batches,
                 Err(WalkError::Invalid { position, reason }) if self.is_torn_end(next) => {
                     let dir = self.partition_dir.dir();
-                    tracing::warn!(dir = %dir.display(), position, %reason, "cut off a torn end");
+                    tracing::warn!(dir = %dir.display(), position, %reason, "truncated torn tail");
                     break;
                 }
                 Err(error) => return Err(LogError::from_walk(self.partition_dir.dir(), error)),
@@ -145,7 +147,7 @@ impl Recovery<'_> {
         );
     }
 
-    /// Whether what follows an offset was never durable: then a crash may have left it in part.
+    /// Whether data from `next` on was never synced, so that a crash may have torn it.
     fn is_torn_end(&self, next: i64) -> bool {
         !self.options.clean_shutdown && next >= self.options.recovery_point
     }
@@ -153,9 +155,9 @@ impl Recovery<'_> {
     fn write(&self, output: &Segment, batches: &mut Vec<EncodedBatch>) -> Result<(), LogError> {
         let appending = |batch| {
             let [_, payload] = EncodedBatch::parts(batch);
-            Appending { header: batch.header(), payload }
+            PendingBatch { header: batch.header(), payload }
         };
-        let appending: Vec<Appending<'_>> = batches.iter().map(appending).collect();
+        let appending: Vec<PendingBatch<'_>> = batches.iter().map(appending).collect();
         output.append(&appending, &self.options.config).map_err(|failure| failure.error)?;
         batches.clear();
         Ok(())

@@ -8,12 +8,10 @@ use crate::disk::{DiskError, Severity, stage, write_atomically};
 use crate::epoch::{EPOCH_FILE, EpochCache, EpochEnd, EpochEntry, render};
 
 impl Log {
-    /// Notes that an epoch starts at an offset, as a new leader does before its first append. Does
-    /// not block.
+    /// Records the start offset of an epoch, before a new leader's first append. Does not block.
     ///
-    /// The file is written with the next flush; until then the batches themselves show the epoch,
-    /// and an epoch without any ends where it starts. A broker that takes over a thousand
-    /// partitions does not write a thousand files before it serves.
+    /// The file is written by the next flush, so that taking over many partitions needs no I/O.
+    /// Until then the batches record the epoch, and an epoch without batches ends where it starts.
     pub fn assign_epoch(&self, epoch: i32, start_offset: i64) {
         let mut epochs = self.epochs.lock().unpoisoned();
         if epochs.cache.assign(epoch, start_offset) {
@@ -46,21 +44,21 @@ impl Log {
         self.epochs.lock().unpoisoned().cache.epoch_of(offset)
     }
 
-    /// Lets the epochs follow the start of the log.
-    pub(super) fn forget_epochs_below(&self, start: i64) -> Result<(), DiskError> {
+    /// Drops the epochs below the log start offset, unless the log is tiered.
+    pub(super) fn truncate_epochs_below(&self, start: i64) -> Result<(), DiskError> {
         let is_tiered = self.config().is_tiered;
         self.change_epochs(|epochs| !is_tiered && epochs.truncate_head(start))
     }
 
-    /// Notes the epochs of batches that are appended. As with [`Log::assign_epoch`], the file is
-    /// written with the next flush: followers of a new leader do not write a file each for it.
-    pub(super) fn note_epochs<'a>(&self, headers: impl Iterator<Item = &'a BatchHeader>) {
+    /// Records the epochs of appended batches. As with [`Log::assign_epoch`], the next flush writes
+    /// the file.
+    pub(super) fn record_epochs<'a>(&self, headers: impl Iterator<Item = &'a BatchHeader>) {
         let mut epochs = self.epochs.lock().unpoisoned();
         for header in headers {
             let epoch = header.partition_leader_epoch;
             if epochs.cache.latest().is_some_and(|latest| (0..latest.epoch).contains(&epoch)) {
-                // A broker that lost records in a crash leads for a moment in its old epoch. It
-                // notes that epoch at the end of its log, and then fetches older ones.
+                // A broker that lost records in a crash briefly leads in its old epoch, records
+                // that epoch at its log end, and then fetches older epochs.
                 epochs.unwritten |= epochs.cache.truncate_tail(header.base_offset);
             }
             if epochs.cache.latest().is_none_or(|latest| epoch > latest.epoch) {
@@ -78,8 +76,8 @@ impl Log {
         if change(&mut epochs.cache) { self.store_epochs(&mut epochs) } else { Ok(()) }
     }
 
-    /// Makes the epochs durable if they changed. Appends and reads, which look at them, go on while
-    /// the disk works. Not to be called twice at a time.
+    /// Makes changed epochs durable without blocking appends and reads. Must not be called
+    /// concurrently.
     pub(super) fn sync_epochs(&self) -> Result<(), DiskError> {
         let partition_dir = self.partition_dir();
         let path = partition_dir.path(EPOCH_FILE);
@@ -101,8 +99,8 @@ impl Log {
         }
     }
 
-    /// Not synced: a flush does, and after an unclean stop the log supplies what is missing. For
-    /// the same reason it can wait for space.
+    /// Writes the file without syncing and ignores a full volume: a flush syncs it, and recovery
+    /// rebuilds missing epochs from the log.
     fn store_epochs(&self, epochs: &mut Epochs) -> Result<(), DiskError> {
         epochs.unwritten = true;
         let content = render(&epochs.cache);
@@ -122,7 +120,7 @@ impl Log {
         }
     }
 
-    /// Writes the epochs to the file if it lacks some.
+    /// Writes the epoch file if it is outdated.
     pub(super) fn write_epochs(&self) -> Result<(), DiskError> {
         let mut epochs = self.epochs.lock().unpoisoned();
         if epochs.unwritten { self.store_epochs(&mut epochs) } else { Ok(()) }

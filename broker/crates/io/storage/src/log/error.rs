@@ -1,4 +1,4 @@
-//! What can go wrong with a log.
+//! Log errors.
 
 use std::path::PathBuf;
 
@@ -9,46 +9,46 @@ use crate::index::IndexError;
 use crate::producer::ProducerError;
 use crate::segment::{AppendFailure, RecoverError, WalkError};
 
-/// A log cannot be opened, flushed or shortened.
+/// A failure to open, flush or truncate a log.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LogError {
-    /// Bytes that were durable are damaged. Nothing was changed: the rest of the log may be good.
-    #[error("the log in {} is damaged at position {position}: {reason}", dir.display())]
+    /// Synced data is corrupt. The log is left unchanged, since the rest may be valid.
+    #[error("the log in {} is corrupt at position {position}: {reason}", dir.display())]
     Damaged {
         /// Directory of the partition.
         dir: PathBuf,
-        /// Where in the segment.
+        /// Byte position in the segment.
         position: u64,
-        /// What is wrong there.
+        /// The validation error.
         reason: BatchError,
     },
-    /// The disk fails.
+    /// A disk operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// An earlier sync failed; only a restart shows what is on the medium.
+    /// An earlier sync failed, so the on-disk state is unknown until restart.
     #[error("the log failed before and is offline until a restart")]
     Offline,
-    /// The offset asked for is not in the log.
+    /// The requested offset is not in the log.
     #[error("offset {offset} is not in {start}..={end}")]
     OutOfRange {
-        /// Asked for.
+        /// The requested offset.
         offset: i64,
-        /// First of the log.
+        /// The log start offset.
         start: i64,
-        /// End of the log.
+        /// The log end offset.
         end: i64,
     },
 }
 
-/// An append was refused or failed: nothing was appended.
+/// A rejected or failed append. Nothing was appended.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AppendError {
-    /// The bytes are not whole batches (Kafka: `CORRUPT_MESSAGE`).
+    /// The batches are malformed (Kafka: `CORRUPT_MESSAGE`).
     #[error("invalid batch: {0}")]
     Batch(#[from] BatchError),
-    /// The disk fails (Kafka: `KAFKA_STORAGE_ERROR`).
+    /// A disk operation failed (Kafka: `KAFKA_STORAGE_ERROR`).
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// An earlier sync failed (Kafka: `KAFKA_STORAGE_ERROR`).
@@ -57,18 +57,18 @@ pub enum AppendError {
     /// A replicated batch starts below the log's end.
     #[error("batch starts at offset {offset}, the log ends at {end}")]
     OffsetOutOfOrder {
-        /// Of the batch.
+        /// The batch's base offset.
         offset: i64,
-        /// Of the log.
+        /// The log end offset.
         end: i64,
     },
-    /// A producer or transaction coordinator broke a rule.
+    /// Producer state validation failed.
     #[error(transparent)]
     Producer(#[from] ProducerError),
     /// The batches exceed `segment.bytes` (Kafka: `RECORD_LIST_TOO_LARGE`).
     #[error("{bytes} bytes exceed the segment size of {max}")]
     TooLarge {
-        /// Of the batches.
+        /// Total size of the batches.
         bytes: u64,
         /// `segment.bytes`.
         max: u64,
@@ -79,25 +79,25 @@ pub enum AppendError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// The segment's bytes are not batches (Kafka: `CORRUPT_MESSAGE`).
-    #[error("the log is damaged at position {position}: {reason}")]
+    /// The segment is corrupt (Kafka: `CORRUPT_MESSAGE`).
+    #[error("the log is corrupt at position {position}: {reason}")]
     Damaged {
-        /// Where in the segment.
+        /// Byte position in the segment.
         position: u64,
-        /// What is wrong there.
+        /// The validation error.
         reason: BatchError,
     },
-    /// The disk fails (Kafka: `KAFKA_STORAGE_ERROR`).
+    /// A disk operation failed (Kafka: `KAFKA_STORAGE_ERROR`).
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// The offset is below the log's start or above its end (Kafka: `OFFSET_OUT_OF_RANGE`).
     #[error("offset {offset} is not in {start}..={end}")]
     OutOfRange {
-        /// Asked for.
+        /// The requested offset.
         offset: i64,
-        /// First of the log.
+        /// The log start offset.
         start: i64,
-        /// End of the log.
+        /// The log end offset.
         end: i64,
     },
 }
@@ -106,16 +106,16 @@ pub enum ReadError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CleanError {
-    /// It was cut, deleted or moved meanwhile, or the caller said so. Nothing is wrong with it.
+    /// The log was truncated, deleted or moved, or the caller aborted. The log is intact.
     #[error("the cleaning was interrupted")]
     Interrupted,
-    /// It is damaged, or the disk fails.
+    /// The log is corrupt or a disk operation failed.
     #[error(transparent)]
     Log(#[from] LogError),
 }
 
 impl LogError {
-    /// The failure of the disk, if that is the reason.
+    /// The underlying disk error, if any.
     #[must_use]
     pub fn disk(&self) -> Option<&DiskError> {
         if let Self::Disk(error) = self { Some(error) } else { None }
@@ -123,7 +123,7 @@ impl LogError {
 }
 
 impl AppendError {
-    /// The failure of the disk, if that is the reason.
+    /// The underlying disk error, if any.
     #[must_use]
     pub fn disk(&self) -> Option<&DiskError> {
         if let Self::Disk(error) = self { Some(error) } else { None }
@@ -131,7 +131,7 @@ impl AppendError {
 }
 
 impl ReadError {
-    /// The failure of the disk, if that is the reason.
+    /// The underlying disk error, if any.
     #[must_use]
     pub fn disk(&self) -> Option<&DiskError> {
         if let Self::Disk(error) = self { Some(error) } else { None }
@@ -171,7 +171,7 @@ impl From<AppendFailure> for AppendError {
     }
 }
 
-/// An index that cannot be read although it was just rebuilt: only the disk can be the reason.
+/// Extracts the disk error from a failure to read a freshly rebuilt index.
 pub(super) fn index_failed(error: IndexError) -> Option<DiskError> {
     match error {
         IndexError::Disk(error) => Some(error),

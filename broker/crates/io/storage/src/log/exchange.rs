@@ -1,4 +1,4 @@
-//! A replica's log moves to another log directory: a copy takes its place (KIP-113).
+//! Copying and swapping logs for moves between log directories (KIP-113).
 
 use std::mem::swap;
 use std::sync::atomic::Ordering;
@@ -7,23 +7,24 @@ use barnabas_bugs::Unpoisoned;
 
 use super::{Log, LogError, ReadRequest};
 
-/// How far a copy is after [`Log::copy_from`].
+/// The result of [`Log::copy_from`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Copied {
     /// Bytes copied.
     pub bytes: u64,
-    /// The copy has what the log had when the copying began.
+    /// The copy reached the source's end offset as of the start of the call.
     pub caught_up: bool,
 }
 
 impl Log {
-    /// Makes this log, a copy in the making, more like `source`: what `source` no longer has is
-    /// removed, and about `max_bytes` of what is missing are copied, at least one batch.
+    /// Advances this copy: removes records that `source` no longer has, then copies about
+    /// `max_bytes`, at least one batch.
     ///
-    /// `source` may be appended to meanwhile, and truncated by a change of leader.
+    /// `source` may be appended to or truncated concurrently.
     ///
     /// # Errors
-    /// If one of the disks fails, or the source is damaged.
+    ///
+    /// Fails on a disk error or if the source is corrupt.
     pub fn copy_from(
         &self,
         source: &Self,
@@ -50,24 +51,24 @@ impl Log {
         Ok(Copied { bytes, caught_up: self.end_offset() >= end })
     }
 
-    /// Removes what `source` has lost in a change of leader, found by the epochs of both: each
-    /// has to end at the same offset, but for the last one, which may go on.
+    /// Truncates where the copy diverges from `source`. Every epoch must end at the same offset in
+    /// both logs, except that the last may be longer in `source`.
     fn drop_divergence(&self, source: &Self, now_ms: i64) -> Result<(), LogError> {
         let epochs = self.epochs();
         let ends = epochs.iter().skip(1).map(|next| next.start_offset).chain([self.end_offset()]);
         for (index, (entry, end)) in epochs.iter().zip(ends).enumerate() {
-            let there = source.end_offset_for_epoch(entry.epoch);
-            let known = there.epoch == entry.epoch;
+            let in_source = source.end_offset_for_epoch(entry.epoch);
+            let known = in_source.epoch == entry.epoch;
             let is_last = index + 1 == epochs.len();
-            let agrees = there.end_offset == end
-                || is_last && there.end_offset > end
-                // Apache Kafka's compaction may have taken the first batch of the next epoch.
-                || there.end_offset < end && !self.has_batch_in(there.end_offset, end)?;
+            let agrees = in_source.end_offset == end
+                || is_last && in_source.end_offset > end
+                // Apache Kafka's compaction may have removed the first batch of the next epoch.
+                || in_source.end_offset < end && !self.has_batch_in(in_source.end_offset, end)?;
             if known && agrees {
                 continue;
             }
-            // An epoch that is not there any more has lost all its records.
-            let agreed = if known { there.end_offset.min(end) } else { entry.start_offset };
+            // An epoch missing from the source was truncated entirely.
+            let agreed = if known { in_source.end_offset.min(end) } else { entry.start_offset };
             self.truncate_to(agreed.min(source.end_offset()), now_ms)?;
             break;
         }
@@ -89,14 +90,13 @@ impl Log {
         Ok(false)
     }
 
-    /// Exchanges the contents of two logs of one partition, directories included. Whoever holds
-    /// this log goes on with the other's files. Ranges that were read before stay readable.
+    /// Swaps the contents and directories of two logs of one partition. Existing file ranges stay
+    /// readable.
     ///
-    /// The caller has made sure that both hold the same records, and that nothing is appended or
-    /// cleaned meanwhile.
+    /// The caller must ensure that both hold the same records, and block appends and cleaning.
     pub fn exchange(&self, other: &Self) {
-        self.cut();
-        other.cut();
+        self.record_truncation();
+        other.record_truncation();
         let (_flushing, _other_flushing) =
             (self.flushing.lock().unpoisoned(), other.flushing.lock().unpoisoned());
         let (mut writer, mut other_writer) =
@@ -129,13 +129,13 @@ impl Log {
 #[non_exhaustive]
 pub enum CopyError {
     /// The log that is copied cannot be read.
-    #[error("cannot read the log to copy: {0}")]
+    #[error("failed to read the source log: {0}")]
     Source(super::ReadError),
     /// The copy cannot be written.
-    #[error("cannot write the copy: {0}")]
+    #[error("failed to write the copy: {0}")]
     Target(super::AppendError),
-    /// The copy cannot be shortened.
-    #[error("cannot shorten the copy: {0}")]
+    /// The copy cannot be truncated.
+    #[error("failed to truncate the copy: {0}")]
     Cut(#[from] LogError),
 }
 
@@ -173,7 +173,7 @@ mod tests {
         copy_all(&copy, &source);
         assert_eq!(read_all(&copy, 0), read_all(&source, 0));
         assert_eq!(copy.epochs(), source.epochs());
-        // A new leader does not know the last records, and appends others.
+        // A new leader lacks the last records and appends others.
         source.truncate_to(70, 1_000).unwrap();
         for _ in 0..10 {
             source.append_as_leader(&[batch(3, 70)], 5, Origin::Client, 1_000).unwrap();
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_fell_out_starts_anew() {
+    fn copy_below_source_start_restarts() {
         let (source, copy) = pair();
         append(&source, batch(3, 50));
         copy_all(&copy, &source);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn the_copy_takes_the_log_s_place() {
+    fn copy_replaces_log() {
         let (log, copy) = pair();
         for _ in 0..10 {
             append(&log, batch(3, 50));

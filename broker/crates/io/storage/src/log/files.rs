@@ -1,4 +1,4 @@
-//! The files of a partition directory, before a log is made of them.
+//! Scans and cleans up a partition directory before its log is opened.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,16 +25,16 @@ pub(super) struct FoundSegment {
 }
 
 impl FoundSegment {
-    /// Whether both indexes have their full size. Apache Kafka gives it to those of its active
-    /// segment, until it stops cleanly. Ours grow with their entries.
+    /// Whether both indexes are preallocated, as Apache Kafka's active indexes are until a clean
+    /// shutdown. Barnabas never preallocates them.
     pub(super) fn is_preallocated(&self, index_bytes_max: u32) -> bool {
         self.index_size == Some(OffsetIndex::full_size(index_bytes_max))
             && self.time_index_size == TimeIndex::full_size(index_bytes_max)
     }
 }
 
-/// Removes what an interrupted deletion or cleaning left, completes a finished cleaning, and says
-/// what is there.
+/// Removes leftovers of interrupted deletions and cleanings, completes pending swaps, and lists the
+/// remaining files.
 pub(super) fn clean_up(partition_dir: &PartitionDir) -> Result<FoundFiles, DiskError> {
     let entries = partition_dir.disk().list(&partition_dir.dir())?;
     let parsed: Vec<_> =
@@ -52,7 +52,7 @@ pub(super) fn clean_up(partition_dir: &PartitionDir) -> Result<FoundFiles, DiskE
                 partition_dir.disk().remove_file(&path)?;
             }
             Stage::Swap => swapped = true,
-            Stage::InUse => found.note(entry, file.offset, file.suffix),
+            Stage::InUse => found.record(entry, file.offset, file.suffix),
         }
     }
     for entry in entries.iter().filter(|entry| entry.name.ends_with(".tmp")) {
@@ -67,7 +67,7 @@ pub(super) fn clean_up(partition_dir: &PartitionDir) -> Result<FoundFiles, DiskE
 }
 
 impl FoundFiles {
-    fn note(&mut self, entry: &Entry, offset: i64, suffix: Suffix) {
+    fn record(&mut self, entry: &Entry, offset: i64, suffix: Suffix) {
         match suffix {
             Suffix::Snapshot => {
                 self.snapshots.insert(offset);
@@ -91,7 +91,8 @@ impl FoundFiles {
     }
 
     /// Removes torn transaction indexes of the segments that recovery skips, so that they are
-    /// rebuilt. The offset index goes first: after a crash, only its absence asks for the rebuild.
+    /// rebuilt. Removes the offset index first, because only its absence triggers the rebuild after
+    /// a crash.
     pub(super) fn remove_torn_txn_indexes(
         &mut self,
         partition_dir: &PartitionDir,
@@ -130,8 +131,7 @@ fn remove_orphans(partition_dir: &PartitionDir, found: &mut FoundFiles) -> Resul
     Ok(())
 }
 
-/// Puts the output of a finished cleaning in the place of the segments that it replaces: those
-/// from its base up to its last offset.
+/// Replaces the segments in each `.swap` file's offset range with that file.
 fn finish_swap(partition_dir: &PartitionDir) -> Result<(), DiskError> {
     let entries = partition_dir.disk().list(&partition_dir.dir())?;
     let files: Vec<_> =

@@ -9,13 +9,13 @@ use super::{AT_REST, IDLE, Log, LogError};
 use crate::disk::Severity;
 
 impl Log {
-    /// Makes everything below `upto` durable and moves the recovery point there. Appends and
-    /// reads go on meanwhile.
+    /// Syncs everything below `upto` and advances the recovery point. Does not block appends or
+    /// reads.
     ///
     /// # Errors
-    /// After a failed sync the log is offline: what is on the medium is unknown, and a second
-    /// sync would succeed without having written anything. Without space for an index nothing was
-    /// synced yet, and the flush can be tried again.
+    ///
+    /// A failed sync takes the log offline, because a retry could succeed without writing anything.
+    /// If an index write runs out of space, nothing was synced and the flush can be retried.
     pub fn flush(&self, upto: i64) -> Result<(), LogError> {
         let _flushing = self.flushing.lock().unpoisoned();
         if self.has_failed() {
@@ -24,7 +24,7 @@ impl Log {
         if upto.min(self.end_offset()) <= self.recovery_point() {
             return Ok(());
         }
-        let (cuts, view) = self.seen();
+        let (cuts, view) = self.versioned_view();
         let from = self.recovery_point();
         let upto = upto.min(view.end);
         if upto <= from {
@@ -34,7 +34,7 @@ impl Log {
         let synced = (first..view.segments.len())
             .filter(|index| view.segments[*index].base() < upto && !is_seeded(Bug::SkipSync))
             .try_for_each(|index| match view.segments[index].sync() {
-                // Retention was faster.
+                // Retention deleted the segment concurrently.
                 Err(_) if view.segments[index].is_deleted() => Ok(()),
                 synced => synced,
             })
@@ -50,8 +50,7 @@ impl Log {
             }
             return Err(error.into());
         }
-        // A cut that ran meanwhile has set the recovery point, and wins: what was appended since is
-        // not what was synced.
+        // After a concurrent truncation, these offsets may hold new, unsynced records.
         let _writer = self.writer.lock().unpoisoned();
         if self.cuts() == cuts {
             self.recovery_point.store(upto, Ordering::Release);
@@ -62,17 +61,18 @@ impl Log {
     /// Makes everything durable.
     ///
     /// # Errors
-    /// As [`Log::flush`].
+    ///
+    /// See [`Log::flush`].
     pub fn flush_all(&self) -> Result<(), LogError> {
         self.flush(self.end_offset())
     }
 
-    /// Writes out what is only in memory: index entries, leader epochs, producers. A sync of the
-    /// whole volume makes the log durable then, with all others, and leaves a flush nearly nothing
-    /// to do. The next start has little to read, whatever ends this process.
+    /// Writes buffered index entries, leader epochs and producer state without syncing. A
+    /// volume-wide sync then makes the log durable, so flushing and recovery have little to do.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn write_out(&self) -> Result<(), LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         self.take_snapshot(&mut writer)?;
@@ -84,10 +84,11 @@ impl Log {
         Ok(())
     }
 
-    /// The same, with the last entry that the indexes of a closed log have.
+    /// Like [`Log::write_out`], and adds the final time index entry.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn seal(&self) -> Result<(), LogError> {
         self.write_out()?;
         let active = Arc::clone(self.view.lock().unpoisoned().active());
@@ -97,8 +98,7 @@ impl Log {
         Ok(())
     }
 
-    /// Whether a crash of the machine would cost records, or what the producers' state is read
-    /// from.
+    /// Whether any records or the latest producer snapshot are unsynced.
     #[must_use]
     pub fn is_unsynced(&self) -> bool {
         let writer = self.writer.lock().unpoisoned();
@@ -109,13 +109,14 @@ impl Log {
     /// nothing to check. The log must not be appended to afterwards.
     ///
     /// # Errors
-    /// As [`Log::flush`]; the log directory must then not be marked as cleanly shut down.
+    ///
+    /// See [`Log::flush`]; the log directory must then not be marked as cleanly shut down.
     pub fn close(&self) -> Result<(), LogError> {
-        // Its cleaner was asked to stop.
+        // Wait for the cleaner, which the caller has stopped.
         let _cleaning = self.cleaning.lock().unpoisoned();
         self.seal()?;
         self.flush_all()?;
-        // Also if there were no records to flush: the next start believes what it finds.
+        // Sync even without new records, because the next start skips recovery.
         let flushing = self.flushing.lock().unpoisoned();
         let active = Arc::clone(self.view.lock().unpoisoned().active());
         active.sync()?;
@@ -130,7 +131,8 @@ impl Log {
     /// when needed.
     ///
     /// # Errors
-    /// If index entries cannot be written out.
+    ///
+    /// Fails if index entries cannot be written out.
     pub fn release(&self) -> Result<(), LogError> {
         let _writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
@@ -140,12 +142,12 @@ impl Log {
         Ok(())
     }
 
-    /// [`Log::release`] if nothing was appended or read since the last call; otherwise the same for
-    /// those of its older segments that were not. Returns whether the log is idle and has records
-    /// that are not durable: once they are, it costs nothing more.
+    /// Calls [`Log::release`] if the log was unused since the last call, otherwise releases its
+    /// idle closed segments. Returns whether the log is idle and still needs a sync.
     ///
     /// # Errors
-    /// As [`Log::release`].
+    ///
+    /// See [`Log::release`].
     pub fn release_if_idle(&self) -> Result<bool, LogError> {
         match self.in_use.load(Ordering::Relaxed) {
             AT_REST => Ok(false),
@@ -153,7 +155,7 @@ impl Log {
                 self.release()?;
                 let is_unsynced = self.recovery_point() < self.end_offset() && !self.has_failed();
                 if !is_unsynced {
-                    // Unless it was used just now.
+                    // Fails harmlessly if the log was just used.
                     let (from, to) = (IDLE, AT_REST);
                     let relaxed = Ordering::Relaxed;
                     let _ = self.in_use.compare_exchange(from, to, relaxed, relaxed);
@@ -168,7 +170,7 @@ impl Log {
         }
     }
 
-    /// Says that the log was looked at by something else than a read or an append.
+    /// Records an access other than a read or append, so that the log's files are released again.
     pub fn looked_at(&self) {
         self.in_use.fetch_max(IDLE, Ordering::Relaxed);
     }

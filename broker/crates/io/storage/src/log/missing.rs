@@ -16,7 +16,8 @@ impl Log {
     /// rules that out, only a gap in the synced part of an uncompacted log counts.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn missing_segment(
         disk: &dyn Disk,
         options: &OpenOptions,

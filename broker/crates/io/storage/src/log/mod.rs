@@ -1,7 +1,7 @@
 //! The log of one partition (`UnifiedLog`): segments, leader epochs, producers, retention.
 //!
-//! Reads and appends run beside each other: an append holds the writer's lock while it writes, a
-//! read takes a copy of the [`View`] and then works on segments that stay as they are.
+//! Reads and appends run concurrently: an append holds the writer lock, while a read works on a
+//! snapshot, the [`View`].
 
 mod aborted;
 mod append;
@@ -50,24 +50,23 @@ use crate::disk::PartitionDir;
 use crate::epoch::EpochCache;
 use crate::producer::Producers;
 
-/// Nothing is to be done for an idle log.
+/// The log is idle, synced and released.
 const AT_REST: u8 = 0;
 const IDLE: u8 = 1;
 const USED: u8 = 2;
 
-/// A partition's log. All methods take `&self` and may be called from any thread; they block on
-/// the disk unless they say otherwise.
+/// A partition's log. Methods are thread-safe and block on the disk unless documented otherwise.
 ///
 /// Locks are taken in the order of the fields.
 #[derive(Debug)]
 pub struct Log {
-    /// Another one after [`Log::exchange`].
+    /// Replaced by [`Log::exchange`].
     partition_dir: Mutex<Arc<PartitionDir>>,
     partition: TopicPartition,
     topic_id: Option<Uuid>,
-    /// Held by a cleaning, so that its files are not removed or taken over under its hands.
+    /// Held during a cleaning, so that its files are not deleted or exchanged.
     cleaning: Mutex<()>,
-    /// Held by whatever changes the log.
+    /// Held by every mutation.
     writer: Mutex<Writer>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
@@ -77,29 +76,27 @@ pub struct Log {
     view: Mutex<View>,
     /// Everything below is durable. `recovery_point <= end`.
     recovery_point: AtomicI64,
-    /// What the partition knows of it; nothing at or above is deleted.
+    /// The partition's high watermark. Retention deletes nothing at or above it.
     high_watermark: AtomicI64,
-    /// Grows whenever records at the end are removed, or the log becomes another one: what was
-    /// found in it before is then not true any more.
-    cuts: AtomicU64,
-    /// Somebody waits for a cleaning to end.
-    is_kept_from_cleaning: AtomicBool,
-    /// A sync or a repair failed: what is on the medium is unknown until the next start.
+    /// Incremented on every truncation or exchange, which invalidates earlier lookups.
+    truncations: AtomicU64,
+    /// Signals a running cleaning to abort.
+    is_cleaning_paused: AtomicBool,
+    /// A sync or repair failed, so the on-disk state is unknown until restart.
     failed: AtomicBool,
-    /// It is to be deleted, or was.
+    /// The log is deleted or pending deletion.
     deleted: AtomicBool,
-    /// Whether it was used since idle logs were last looked for: [`AT_REST`], [`IDLE`] or
-    /// [`USED`].
+    /// Activity since the last idle check: [`AT_REST`], [`IDLE`] or [`USED`].
     in_use: AtomicU8,
 }
 
 #[derive(Debug, Default)]
 struct Writer {
-    /// Files marked as deleted, with the time at which they may go.
+    /// Files marked as deleted, with their earliest removal time.
     retired: Vec<(i64, PathBuf)>,
     /// Offset of the newest producer snapshot.
     snapshot: Option<i64>,
-    /// When it was written, if it was not synced since.
+    /// Write time of the snapshot; 0 once synced.
     snapshot_written: u64,
     /// Grows whenever [`Writer::snapshot`] changes.
     snapshots_taken: u64,
@@ -108,14 +105,14 @@ struct Writer {
 #[derive(Debug, Default)]
 struct Epochs {
     cache: EpochCache,
-    /// The file does not have all of them.
+    /// The file is outdated.
     unwritten: bool,
-    /// When it was written, if it was not synced since.
+    /// Write time of the file; 0 once synced.
     written: u64,
 }
 
 impl Log {
-    /// Topic and number.
+    /// The log's topic and partition.
     #[must_use]
     pub fn partition(&self) -> &TopicPartition {
         &self.partition
@@ -133,13 +130,13 @@ impl Log {
         self.partition_dir().dir()
     }
 
-    /// The configuration in force.
+    /// The current configuration.
     #[must_use]
     pub fn config(&self) -> Arc<LogConfig> {
         Arc::clone(&self.config.lock().unpoisoned())
     }
 
-    /// Replaces the configuration; the next append and retention run go by it.
+    /// Replaces the configuration, effective from the next append or retention run.
     pub fn set_config(&self, config: LogConfig) {
         *self.config.lock().unpoisoned() = Arc::new(config);
     }
@@ -188,14 +185,13 @@ impl Log {
         self.producers.lock().unpoisoned().on_high_watermark(high_watermark);
     }
 
-    /// Something is wrong that must never be: the log takes no more records, and the other
-    /// partitions go on.
+    /// Fails this log after an invariant violation. Other partitions are unaffected.
     pub fn stop_for_bug(&self, what: &str) {
-        tracing::error!(partition = %self.partition, what, "a bug: the log takes no more records");
+        tracing::error!(partition = %self.partition, what, "bug: the log now rejects appends");
         self.fail();
     }
 
-    /// Whether a sync failed and the log refuses appends until the broker starts anew.
+    /// Whether the log has failed and rejects appends until restart.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         self.failed.load(Ordering::Acquire)
@@ -211,20 +207,19 @@ impl Log {
         }
     }
 
-    /// Grows whenever records at the end are removed, or the log becomes another one. Does not
-    /// block.
+    /// The number of truncations and exchanges so far. Does not block.
     #[must_use]
     pub fn cuts(&self) -> u64 {
-        self.cuts.load(Ordering::Acquire)
+        self.truncations.load(Ordering::Acquire)
     }
 
-    fn cut(&self) {
-        self.cuts.fetch_add(1, Ordering::AcqRel);
+    fn record_truncation(&self) {
+        self.truncations.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// What the log has, with the count of cuts for which that is true.
-    fn seen(&self) -> (u64, View) {
-        // A cut counts first, and shows what is left when it has read the disk.
+    /// A consistent pair of truncation count and view.
+    fn versioned_view(&self) -> (u64, View) {
+        // A truncation increments the count before it updates the view.
         let _writer = self.writer.lock().unpoisoned();
         (self.cuts(), self.view.lock().unpoisoned().clone())
     }

@@ -14,14 +14,15 @@ use crate::disk::{Disk, DiskError, PartitionDir};
 use crate::epoch;
 
 impl Log {
-    /// Opens a partition directory, or makes one. After an unclean stop everything above the
-    /// recovery point is checked, and a torn end is cut off. If the log then has a higher recovery
-    /// point, the caller has to store that before it appends.
+    /// Opens or creates a partition directory. After an unclean shutdown, validates everything
+    /// above the recovery point and truncates a torn tail. If the recovery point advanced, the
+    /// caller must store it before appending.
     ///
-    /// Files of the log are left closed: an idle log costs a few hundred bytes.
+    /// Files are left closed, so an idle log costs a few hundred bytes.
     ///
     /// # Errors
-    /// If the disk fails, or data below the recovery point is damaged.
+    ///
+    /// Fails on a disk error or if data below the recovery point is corrupt.
     pub fn open(disk: &Arc<dyn Disk>, options: OpenOptions) -> Result<Self, LogError> {
         disk.create_dir(&options.dir)?;
         let partition_dir = Arc::new(PartitionDir::new(Arc::clone(disk), options.dir.clone()));
@@ -61,8 +62,8 @@ impl Log {
             }),
             recovery_point: AtomicI64::new(opened.recovery_point),
             high_watermark: AtomicI64::new(high_watermark),
-            cuts: AtomicU64::new(0),
-            is_kept_from_cleaning: AtomicBool::new(false),
+            truncations: AtomicU64::new(0),
+            is_cleaning_paused: AtomicBool::new(false),
             failed: AtomicBool::new(false),
             deleted: AtomicBool::new(false),
             in_use: AtomicU8::new(super::IDLE),

@@ -1,4 +1,4 @@
-//! What a log is opened with.
+//! Options for opening a log.
 
 use std::path::PathBuf;
 
@@ -7,12 +7,12 @@ use barnabas_wire::Uuid;
 use crate::config::LogConfig;
 use crate::directory::TopicPartition;
 
-/// What is known about a log before it is opened.
+/// The configuration and checkpointed state needed to open a log.
 #[derive(Clone, Debug)]
 pub struct OpenOptions {
     /// Directory of the partition; created if absent.
     pub dir: PathBuf,
-    /// Topic and number.
+    /// The log's topic and partition.
     pub partition: TopicPartition,
     /// Id of the topic, written to a directory that has none. The caller compares it with
     /// [`Log::topic_id`](crate::Log::topic_id).
@@ -25,7 +25,7 @@ pub struct OpenOptions {
     pub recovery_point: i64,
     /// The log directory was shut down cleanly: nothing needs to be checked.
     pub clean_shutdown: bool,
-    /// Now, milliseconds since the epoch.
+    /// The current time, milliseconds since the epoch.
     pub now_ms: i64,
 }
 

@@ -12,16 +12,16 @@ use crate::producer::{
     BatchMeta, CompletedTxn, Marker, OpenTransaction, Origin, ProducerAppend, ProducerEntry,
     ProducerError, Producers, SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode,
 };
-use crate::segment::{Appending, Segment, Suffix, file_name};
+use crate::segment::{PendingBatch, Segment, Suffix, file_name};
 
 /// Result of checking an append against the producers' state.
-pub(super) enum Checked {
+pub(super) enum ProducerCheck {
     /// The batch is one that its producer wrote before.
     Duplicate(BatchMeta),
     Accepted(ProducerUpdates),
 }
 
-/// What becomes the producers' state once the append is written.
+/// Producer state changes to apply once the append is written.
 #[derive(Debug, Default)]
 pub(super) struct ProducerUpdates {
     appends: BTreeMap<i64, ProducerAppend>,
@@ -92,12 +92,12 @@ pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Vec<
 impl Log {
     pub(super) fn check_producers(
         &self,
-        batches: &[Appending<'_>],
+        batches: &[PendingBatch<'_>],
         origin: Origin,
-    ) -> Result<Checked, ProducerError> {
+    ) -> Result<ProducerCheck, ProducerError> {
         let mut updates = ProducerUpdates::default();
         if batches.iter().all(|batch| !batch.header.has_producer()) {
-            return Ok(Checked::Accepted(updates));
+            return Ok(ProducerCheck::Accepted(updates));
         }
         let producers = self.producers.lock().unpoisoned();
         for batch in batches {
@@ -106,7 +106,7 @@ impl Log {
             if checked && header.has_producer() {
                 let known = producers.get(header.producer_id);
                 if let Some(duplicate) = known.and_then(|entry| entry.find_duplicate(header)) {
-                    return Ok(Checked::Duplicate(*duplicate));
+                    return Ok(ProducerCheck::Duplicate(*duplicate));
                 }
             }
             if origin == Origin::Replication && is_seeded(Bug::FollowWithoutProducers) {
@@ -114,7 +114,7 @@ impl Log {
             }
             updates.add(&producers, header, batch.payload, origin)?;
         }
-        Ok(Checked::Accepted(updates))
+        Ok(ProducerCheck::Accepted(updates))
     }
 
     pub(super) fn update_producers(
@@ -168,19 +168,19 @@ impl Log {
         self.producers.lock().unpoisoned().entries().cloned().collect()
     }
 
-    /// What is known of one of them. Does not block.
+    /// The state of one producer. Does not block.
     #[must_use]
     pub fn producer(&self, producer_id: i64) -> Option<ProducerEntry> {
         self.producers.lock().unpoisoned().get(producer_id).cloned()
     }
 
-    /// How many they are. Does not block.
+    /// The number of known producers. Does not block.
     #[must_use]
     pub fn producer_count(&self) -> usize {
         self.producers.lock().unpoisoned().entries().count()
     }
 
-    /// Forgets producers that were silent for `producer.id.expiration.ms`. Does not block.
+    /// Removes producers that were inactive for `producer.id.expiration.ms`. Does not block.
     pub fn expire_producers(&self, now_ms: i64) {
         let expiration_ms = self.config().producer_id_expiration_ms;
         self.producers.lock().unpoisoned().expire(now_ms, expiration_ms);
@@ -189,13 +189,14 @@ impl Log {
     /// Aborted transactions with records in `start..upper`, for a read_committed reader.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn aborted_transactions(
         &self,
         start: i64,
         upper: i64,
     ) -> Result<Vec<AbortedTxn>, ReadError> {
-        self.look(|view| Ok(view.aborted(start, upper)?))
+        self.with_view(|view| Ok(view.aborted(start, upper)?))
     }
 
     /// Writes the producers' state to a file named by the log's end, unless there is one.
@@ -215,11 +216,11 @@ impl Log {
         writer.snapshot = Some(end);
         writer.snapshot_written = self.partition_dir().volume().now();
         writer.snapshots_taken += 1;
-        self.thin_snapshots(end)
+        self.prune_snapshots(end)
     }
 
-    /// Makes the newest snapshot durable: before a flush lets recovery start above it. Appends go
-    /// on while the disk works.
+    /// Syncs the newest snapshot before a flush moves the recovery point past it. Does not block
+    /// appends.
     pub(super) fn sync_newest_snapshot(&self) -> Result<(), DiskError> {
         loop {
             let writer = self.writer.lock().unpoisoned();
@@ -238,8 +239,8 @@ impl Log {
         }
     }
 
-    /// The same with the writer's lock held: before the segments go from which the snapshot could
-    /// be rebuilt.
+    /// Syncs the newest snapshot under the writer lock, before deleting the segments that could
+    /// rebuild it.
     pub(super) fn sync_snapshot(&self, writer: &mut Writer) -> Result<(), DiskError> {
         let Some(offset) = self.unsynced_snapshot(writer) else {
             return Ok(());
@@ -259,7 +260,7 @@ impl Log {
     }
 
     /// Keeps the snapshots at segment bases and the newest.
-    fn thin_snapshots(&self, newest: i64) -> Result<(), DiskError> {
+    fn prune_snapshots(&self, newest: i64) -> Result<(), DiskError> {
         let view = self.view.lock().unpoisoned().clone();
         for offset in list_snapshots(&self.partition_dir())? {
             let at_base = view.segments.iter().any(|segment| segment.base() == offset);

@@ -4,10 +4,10 @@ use super::{Log, ReadError, View};
 use crate::index::AbortedTxn;
 use crate::segment::{FileRange, Segment};
 
-/// What to read.
+/// The parameters of a log read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadRequest {
-    /// First offset wanted; the batch that holds it may start below.
+    /// First offset to read. Its batch may start earlier.
     pub offset: i64,
     /// Bytes to return at most.
     pub max_bytes: usize,
@@ -24,29 +24,29 @@ pub struct ReadRequest {
 pub struct ReadResult {
     /// The bytes, of one segment. `None` if there are none.
     pub range: Option<FileRange>,
-    /// Aborted transactions, if asked for.
+    /// Aborted transactions, if requested.
     pub aborted: Option<Vec<AbortedTxn>>,
-    /// Whoever waits for more bytes waits in vain: the next batch is there and too large for
-    /// `max_bytes`, or all of a closed segment is in the range and more will be in the next one.
+    /// Waiting would not yield more bytes: the next batch exceeds `max_bytes`, or the range is in a
+    /// fully readable closed segment.
     pub is_final: bool,
 }
 
 impl Log {
-    /// Finds the bytes from the batch that holds `offset` on.
+    /// Locates the bytes starting at the batch that contains `offset`.
     ///
-    /// As Apache Kafka does, the range lies in one segment, ends at a batch boundary only if it
-    /// reaches the segment's end or `upper`, and is empty if `max_bytes` does not cover the first
-    /// batch (without `min_one`). Nothing of the data is read here; the log is not locked while
-    /// its files are.
+    /// As in Apache Kafka, the range is within one segment, may end in a partial batch when limited
+    /// by `max_bytes`, and is empty if the first batch does not fit and `min_one` is unset. Reads
+    /// no record data and does not lock the log during I/O.
     ///
     /// # Errors
-    /// `OutOfRange` for an offset below the log's start or above its end.
+    ///
+    /// Fails with `OutOfRange` if `offset` is outside the log.
     pub fn read(&self, request: &ReadRequest) -> Result<ReadResult, ReadError> {
-        // Who waits at the end needs no files: readers ask for idle logs again and again.
+        // Polling at the log end needs no files and must not keep an idle log open.
         if request.offset < request.upper {
             self.touch();
         }
-        self.look(|view| read_in(view, request))
+        self.with_view(|view| read_in(view, request))
     }
 }
 
@@ -67,7 +67,7 @@ fn read_in(view: &View, request: &ReadRequest) -> Result<ReadResult, ReadError> 
             SegmentRead::Later => index += 1,
             SegmentRead::Nothing => break,
             SegmentRead::TooLarge => {
-                // Nothing wanted is no reason to hurry.
+                // A zero-byte read should not end the wait.
                 result.is_final = request.max_bytes > 0;
                 break;
             }
@@ -102,13 +102,13 @@ fn readable(view: &View, index: usize, upper: i64) -> Result<u64, ReadError> {
     Ok(found.map_or(size, |batch| batch.position))
 }
 
-/// What a segment has of what is wanted.
+/// The result of a read within one segment.
 enum SegmentRead {
     /// Every batch ends below the offset: it is in a later segment.
     Later,
-    /// There is none yet that may be read.
+    /// No batch is readable yet.
     Nothing,
-    /// The first is larger than what is wanted.
+    /// The first batch exceeds `max_bytes`.
     TooLarge,
     Range(FileRange),
 }

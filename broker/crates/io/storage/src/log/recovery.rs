@@ -1,4 +1,4 @@
-//! From files to a log: segments, end, leader epochs and producers.
+//! Recovers a log's segments, end offset, leader epochs and producer state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use crate::epoch::EpochCache;
 use crate::producer::Producers;
 use crate::segment::{Segment, Walk};
 
-/// What is needed to make a [`Log`] once its files were checked.
+/// The recovered state from which a [`Log`] is built.
 #[derive(Debug)]
-pub(super) struct Opened {
+pub(super) struct RecoveredLog {
     pub(super) segments: Vec<Arc<Segment>>,
     pub(super) start: i64,
     pub(super) end: i64,
@@ -25,7 +25,8 @@ pub(super) struct Opened {
     pub(super) epochs_dirty: bool,
     pub(super) producers: Producers,
     pub(super) snapshot: Option<i64>,
-    /// Above the recovery point is a gap that the next recovery would take for lost records.
+    /// There is a gap above the recovery point that the next recovery would mistake for lost
+    /// records.
     pub(super) has_unsynced_gap: bool,
 }
 
@@ -40,7 +41,7 @@ pub(super) struct Recovery<'a> {
     /// Apache Kafka had the log open, and did not stop cleanly.
     is_left_by_kafka: bool,
     has_unsynced_gap: bool,
-    /// From the file; `None`: to be rebuilt from the log.
+    /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
     pub(super) epochs_dirty: bool,
 }
@@ -80,19 +81,19 @@ impl<'a> Recovery<'a> {
         })
     }
 
-    pub(super) fn run(mut self) -> Result<Opened, LogError> {
+    pub(super) fn run(mut self) -> Result<RecoveredLog, LogError> {
         self.convert_messages()?;
         let rebuild_epochs = self.epochs.is_none();
         let mut epochs = self.epochs.take().unwrap_or_default();
         let recover_from = first_unsynced(self.options);
-        // The file may be from before a truncation: above the recovery point the batches count.
-        // Records in remote storage have none here.
+        // The file may predate a truncation, so above the recovery point the batches are
+        // authoritative. Records in remote storage have no local batches.
         let local_start = if self.options.config.is_tiered { self.segments[0].base() } else { 0 };
         self.epochs_dirty |= epochs.truncate_tail(recover_from.max(local_start));
         if rebuild_epochs {
             self.rebuild_epochs(&mut epochs, recover_from)?;
         }
-        self.index_aborted_again(recover_from)?;
+        self.rebuild_txn_indexes(recover_from)?;
         let mut end = self.recover_segments(recover_from, &mut epochs)?;
         let mut start = self.options.log_start_offset.max(self.segments[0].base());
         if end < start {
@@ -106,7 +107,7 @@ impl<'a> Recovery<'a> {
         let (producers, snapshot) = self.load_producers(start, end)?;
         let recovery_point =
             if self.options.clean_shutdown { end } else { self.options.recovery_point.min(end) };
-        Ok(Opened {
+        Ok(RecoveredLog {
             segments: self.segments,
             start,
             end,
@@ -119,8 +120,8 @@ impl<'a> Recovery<'a> {
         })
     }
 
-    /// Recovers segments from the recovery point on and returns the log's end. After a segment
-    /// with a torn end come no more.
+    /// Recovers segments from the recovery point on and returns the log end offset. Drops all
+    /// segments after a torn tail.
     fn recover_segments(
         &mut self,
         recover_from: i64,
@@ -135,7 +136,7 @@ impl<'a> Recovery<'a> {
             let intact_below = next_base.is_some_and(|next| next <= recover_from);
             if index > 0 && self.is_detached(&segment, end, recover_from) {
                 let (next, dir) = (segment.base(), self.partition_dir.dir());
-                tracing::warn!(end, next, dir = %dir.display(), "cut off segments behind a gap");
+                tracing::warn!(end, next, dir = %dir.display(), "removed segments after a gap");
                 self.drop_from(index)?;
                 break;
             }
@@ -165,7 +166,7 @@ impl<'a> Recovery<'a> {
             index += 1;
             if recovered.truncated > 0 {
                 let (bytes, dir) = (recovered.truncated, self.partition_dir.dir());
-                tracing::warn!(bytes, end, dir = %dir.display(), "cut off a torn end");
+                tracing::warn!(bytes, end, dir = %dir.display(), "truncated torn tail");
                 self.drop_from(index)?;
             } else if index < self.segments.len() {
                 segment.seal()?;
@@ -175,9 +176,9 @@ impl<'a> Recovery<'a> {
         Ok(end)
     }
 
-    /// A segment that does not start where its predecessor ends was left by a crash that took the
-    /// predecessor's end, or by an earlier roll. Apache Kafka leaves gaps in compacted logs, too:
-    /// below the recovery point, and anywhere if it was killed.
+    /// Whether a segment is not contiguous with its predecessor, because of a crash or an earlier
+    /// roll. Gaps in compacted logs are valid below the recovery point, or anywhere if Apache Kafka
+    /// was killed.
     fn is_detached(&self, segment: &Segment, end: i64, recover_from: i64) -> bool {
         let compacted = self.options.config.compact
             && (segment.base() <= recover_from || self.is_left_by_kafka);
@@ -192,7 +193,7 @@ impl<'a> Recovery<'a> {
             }
             let file = segment.file()?;
             let mut walk = Walk::new(file.as_ref(), 0, segment.size());
-            // Damage is for recovery to judge.
+            // Segment recovery handles corruption.
             while let Some(placed) = walk.next_valid()? {
                 let header = &placed.header;
                 let epoch = header.partition_leader_epoch;
@@ -229,9 +230,8 @@ impl<'a> Recovery<'a> {
         Ok(())
     }
 
-    /// Restores the newest usable snapshot and replays what follows it. After an unclean stop
-    /// snapshots above the recovery point do not count: everything from there on is replayed, so
-    /// that the aborted transactions are indexed again.
+    /// Restores the newest usable snapshot and replays later batches. After an unclean shutdown,
+    /// discards snapshots above the recovery point, so that aborted transactions are reindexed.
     fn load_producers(
         &mut self,
         start: i64,
@@ -247,7 +247,7 @@ impl<'a> Recovery<'a> {
             remove_snapshot(self.partition_dir, *offset)?;
         }
         if !above.is_empty() {
-            // One that came back later would pass for the state of other records.
+            // A snapshot that reappeared after a crash would describe different records.
             self.partition_dir.sync()?;
         }
         let mut producers = Producers::starting_at(start);

@@ -1,7 +1,7 @@
-//! A cleaned segment takes the place of those that it was made from (`LocalLog.replaceSegments`).
+//! Replaces segments with their cleaned version (`LocalLog.replaceSegments`).
 //!
-//! Its files end in `.cleaned` until they are whole and synced, then in `.swap`. When the last one
-//! has that name, the next start would complete the exchange; before, it would undo it.
+//! The new files end in `.cleaned` until they are complete and synced, then in `.swap`. After a
+//! crash, the replacement is completed if all were renamed to `.swap`, and rolled back otherwise.
 
 use std::sync::Arc;
 
@@ -11,17 +11,17 @@ use super::{CleanError, Log, Writer};
 use crate::disk::{DiskError, PartitionDir};
 use crate::segment::{Segment, Stage, Suffix, file_name, parse_file_name};
 
-/// The log first: without one of that name the others count for nothing.
+/// The log file is first, because indexes without it are ignored.
 const SUFFIXES: [Suffix; 4] =
     [Suffix::Log, Suffix::OffsetIndex, Suffix::TimeIndex, Suffix::TxnIndex];
 
-/// A segment in the making, beside those in use.
-pub(super) struct Staged {
+/// A replacement segment being written.
+pub(super) struct StagedSegment {
     partition_dir: Arc<PartitionDir>,
     pub(super) segment: Segment,
 }
 
-impl Staged {
+impl StagedSegment {
     pub(super) fn create(
         partition_dir: &Arc<PartitionDir>,
         base: i64,
@@ -32,22 +32,22 @@ impl Staged {
         Ok(Self { partition_dir: Arc::clone(partition_dir), segment })
     }
 
-    /// Makes it whole and durable.
+    /// Seals and syncs the segment.
     pub(super) fn finish(&self) -> Result<(), DiskError> {
         self.segment.seal()?;
         self.segment.sync()?;
         self.segment.release()
     }
 
-    /// Removes what there is of it.
+    /// Removes the staged files.
     pub(super) fn discard(&self) -> Result<(), DiskError> {
         self.segment.close();
-        sweep(&self.partition_dir)
+        remove_staged_files(&self.partition_dir)
     }
 
-    /// Puts it in the place of one segment of a log that is being opened. Durable on return; after
-    /// a crash the next start finishes it or begins anew.
-    pub(super) fn take_place_of(&self, old: &Segment) -> Result<(), DiskError> {
+    /// Durably replaces one segment of a log being opened. After a crash, the next start completes
+    /// or repeats the replacement.
+    pub(super) fn replace_segment(&self, old: &Segment) -> Result<(), DiskError> {
         self.rename(Stage::Cleaned, Stage::Swap)?;
         let retired = old.retire()?;
         self.rename(Stage::Swap, Stage::InUse)?;
@@ -74,13 +74,13 @@ impl Staged {
     }
 }
 
-/// Removes what cleanings left that did not end. No exchange may begin beside it: the next start
-/// would take that for one of them, and undo it.
-pub(super) fn sweep(partition_dir: &PartitionDir) -> Result<(), DiskError> {
+/// Removes leftovers of interrupted cleanings. Required before a replacement, which recovery would
+/// otherwise treat as incomplete and roll back.
+pub(super) fn remove_staged_files(partition_dir: &PartitionDir) -> Result<(), DiskError> {
     let mut left = Vec::new();
     for entry in partition_dir.disk().list(&partition_dir.dir())? {
         match parse_file_name(&entry.name).map(|file| file.stage) {
-            // These first: beside the others, they count for nothing.
+            // Remove `.swap` files first: recovery ignores them only while `.cleaned` files exist.
             Some(Stage::Swap) => {
                 partition_dir.disk().remove_file(&partition_dir.path(&entry.name))?;
             }
@@ -92,14 +92,13 @@ pub(super) fn sweep(partition_dir: &PartitionDir) -> Result<(), DiskError> {
 }
 
 impl Log {
-    /// Puts a finished segment in the place of neighbours, unless the log has changed since `cuts`
-    /// was read or has lost some of them. The exchange is durable on return. If it fails half way,
-    /// the log has failed, and what was staged may be all that there is: the next start goes on
-    /// with it.
+    /// Durably replaces `old` with `staged`, unless the log was truncated or any of `old` was
+    /// removed meanwhile. A partial failure fails the log. The staged files may then be the only
+    /// copy, and the next start completes the replacement.
     pub(super) fn replace(
         &self,
         old: &[Arc<Segment>],
-        staged: &Staged,
+        staged: &StagedSegment,
         cuts: u64,
         now_ms: i64,
     ) -> Result<bool, CleanError> {
@@ -133,7 +132,7 @@ impl Log {
         &self,
         writer: &mut Writer,
         old: &[Arc<Segment>],
-        staged: &Staged,
+        staged: &StagedSegment,
         now_ms: i64,
     ) -> Result<(), DiskError> {
         for segment in old {

@@ -1,4 +1,4 @@
-//! The state of producers, from the batches that a segment holds.
+//! Rebuilds producer state from a segment's batches.
 
 use barnabas_records::HEADER_LEN;
 
@@ -6,13 +6,12 @@ use super::producers::{ProducerUpdates, apply};
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::AbortedTxn;
 use crate::producer::{Origin, Producers};
-use crate::segment::{Placed, Segment, Walk, WalkError};
+use crate::segment::{PositionedBatch, Segment, Walk, WalkError};
 
-/// A control batch with an end-of-transaction marker is smaller; larger ones are not read.
+/// Maximum bytes read from a control batch; enough for a transaction marker.
 const MARKER_BYTES_MAX: usize = 4096;
 
-/// Accounts for the batches that `producers` do not know yet, and passes each transaction that is
-/// aborted in them to `on_abort`.
+/// Applies the batches past the end of `producers`, passing each aborted transaction to `on_abort`.
 pub(super) fn replay(
     producers: &mut Producers,
     segment: &Segment,
@@ -32,11 +31,11 @@ pub(super) fn replay(
     Ok(())
 }
 
-/// Accounts for a batch that is in the log; returns the aborted transactions that end in it.
+/// Applies a stored batch and returns the transactions that it aborts.
 fn replay_batch(
     producers: &mut Producers,
     file: &dyn DiskFile,
-    placed: &Placed,
+    placed: &PositionedBatch,
 ) -> Result<Vec<AbortedTxn>, DiskError> {
     let header = &placed.header;
     if !header.has_producer() {
@@ -49,10 +48,10 @@ fn replay_batch(
         payload.truncate(read);
     }
     let mut updates = ProducerUpdates::default();
-    // Whatever is in the log was accepted once.
+    // Stored batches were validated when they were appended.
     let added = updates.add(producers, header, &payload, Origin::Replication);
     if let Err(error) = added {
-        tracing::warn!(%error, "a stored batch breaks its producer's order");
+        tracing::warn!(%error, "a stored batch conflicts with its producer's state");
     }
     Ok(apply(producers, updates))
 }

@@ -10,7 +10,7 @@ use super::{Log, LogConfig, LogError, Writer};
 use crate::disk::{DiskError, Severity};
 use crate::segment::Segment;
 
-/// Why a segment goes.
+/// Numbers of deleted segments, by reason.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Retained {
     /// Segments below the log's start.
@@ -29,14 +29,12 @@ impl Retained {
     }
 }
 
-/// What retention says of one segment.
-enum Verdict {
-    Goes,
-    /// Compaction leaves segments without records. Such a segment has neither size nor age, so it
-    /// never holds back what follows it; and alone it stays, or the log's start would pass the
-    /// offsets of consumers for nothing.
-    GoesWithNext,
-    Stays,
+enum RetentionDecision {
+    Delete,
+    /// Delete only together with a later segment. A segment emptied by compaction must not block
+    /// retention, but deleting it alone would needlessly move the log start past consumer offsets.
+    DeleteWithNext,
+    Keep,
 }
 
 impl Log {
@@ -46,13 +44,14 @@ impl Log {
     /// `file.delete.delay.ms`.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn apply_retention(&self, now_ms: i64) -> Result<Retained, LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         let config = self.config();
         let below_start = self.delete_while(&mut writer, now_ms, |view, index| {
             let is_below = view.end_of(index) <= view.start && index + 1 < view.segments.len();
-            Ok(if is_below { Verdict::Goes } else { Verdict::Stays })
+            Ok(if is_below { RetentionDecision::Delete } else { RetentionDecision::Keep })
         })?;
         let mut result = Retained { below_start, ..Retained::default() };
         if config.delete {
@@ -66,9 +65,10 @@ impl Log {
     /// are left to remove.
     ///
     /// # Errors
-    /// If the disk fails; what was not removed is tried again next time.
+    ///
+    /// Fails on a disk error; what was not removed is tried again next time.
     pub fn remove_deleted(&self, now_ms: i64) -> Result<usize, DiskError> {
-        // To remove a large file takes a while: appends do not wait for it.
+        // Remove files outside the lock, since large files are slow to delete.
         let mut due: Vec<_> = self
             .writer
             .lock()
@@ -113,10 +113,10 @@ impl Log {
         self.delete_while(writer, now_ms, |view, index| {
             let segment = &view.segments[index];
             if segment.size() == 0 {
-                return Ok(Verdict::GoesWithNext);
+                return Ok(RetentionDecision::DeleteWithNext);
             }
             let is_old = now_ms.saturating_sub(segment.newest_ms()?) > config.retention_ms;
-            Ok(if is_old { Verdict::Goes } else { Verdict::Stays })
+            Ok(if is_old { RetentionDecision::Delete } else { RetentionDecision::Keep })
         })
     }
 
@@ -131,11 +131,11 @@ impl Log {
         self.delete_while(writer, now_ms, |view, index| {
             let size = view.segments[index].size();
             if size == 0 {
-                return Ok(Verdict::GoesWithNext);
+                return Ok(RetentionDecision::DeleteWithNext);
             }
-            let Some(left) = excess.checked_sub(size) else { return Ok(Verdict::Stays) };
+            let Some(left) = excess.checked_sub(size) else { return Ok(RetentionDecision::Keep) };
             excess = left;
-            Ok(Verdict::Goes)
+            Ok(RetentionDecision::Delete)
         })
     }
 
@@ -144,7 +144,7 @@ impl Log {
         &self,
         writer: &mut Writer,
         now_ms: i64,
-        mut judge: impl FnMut(&View, usize) -> Result<Verdict, DiskError>,
+        mut decide: impl FnMut(&View, usize) -> Result<RetentionDecision, DiskError>,
     ) -> Result<usize, LogError> {
         let view = self.view.lock().unpoisoned().clone();
         let high_watermark = self.high_watermark();
@@ -153,10 +153,10 @@ impl Log {
             if view.end_of(index) > high_watermark {
                 break;
             }
-            match judge(&view, index)? {
-                Verdict::Goes => count = index + 1,
-                Verdict::GoesWithNext => {}
-                Verdict::Stays => break,
+            match decide(&view, index)? {
+                RetentionDecision::Delete => count = index + 1,
+                RetentionDecision::DeleteWithNext => {}
+                RetentionDecision::Keep => break,
             }
         }
         if count == 0 {
@@ -177,8 +177,8 @@ impl Log {
             Ok(())
         };
         match snapshot.and_then(|()| self.sync_snapshot(writer)) {
-            // Deletion makes space. Should the process die before the next snapshot, producers
-            // are forgotten of which nothing else is left.
+            // Proceed, since deletion frees space. A crash before the next snapshot loses the state
+            // of producers with no remaining records.
             Err(error) if error.severity() == Severity::Full => {
                 tracing::warn!(%error, "deleting segments without a snapshot of the producers");
             }
@@ -195,7 +195,7 @@ impl Log {
             self.retire(writer, segment, now_ms)?;
             remove_snapshot(&self.partition_dir(), segment.base())?;
         }
-        self.forget_epochs_below(start)?;
+        self.truncate_epochs_below(start)?;
         self.producers.lock().unpoisoned().truncate_head(start);
         Ok(())
     }

@@ -13,7 +13,8 @@ impl Log {
     /// is not synced: a flush does that.
     ///
     /// # Errors
-    /// If the disk fails; the log is as before.
+    ///
+    /// Fails on a disk error; the log is as before.
     pub fn roll(&self, now_ms: i64) -> Result<bool, LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         if self.has_failed() {

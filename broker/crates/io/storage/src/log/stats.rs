@@ -1,4 +1,4 @@
-//! Figures for DescribeLogDirs and metrics; directory-level changes.
+//! Log statistics for DescribeLogDirs and metrics; renaming and deleting the directory.
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -8,7 +8,7 @@ use barnabas_bugs::Unpoisoned;
 use super::Log;
 use crate::disk::DiskError;
 
-/// Figures of a log at one moment.
+/// A snapshot of a log's size and offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogStats {
     /// Bytes of all segments, without indexes.
@@ -51,7 +51,8 @@ impl Log {
     /// Moves the directory, for a deletion or a stray partition; open ranges stay readable.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn rename_dir(&self, to: &Path) -> Result<(), DiskError> {
         let mut writer = self.writer.lock().unpoisoned();
         self.partition_dir().rename(to)?;
@@ -63,26 +64,28 @@ impl Log {
         Ok(())
     }
 
-    /// Gives the directory the name of one that is to be deleted. Whatever still uses the log may
-    /// fail from now on, which says nothing about the disk.
+    /// Marks the log as deleted and renames its directory. Later errors on this log do not indicate
+    /// a disk failure.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn set_aside(&self, to: &Path) -> Result<(), DiskError> {
         self.deleted.store(true, Ordering::Release);
         self.rename_dir(to)
     }
 
-    /// Whether the log is to be deleted, or was.
+    /// Whether the log is deleted or pending deletion.
     #[must_use]
     pub fn is_deleted(&self) -> bool {
         self.deleted.load(Ordering::Acquire)
     }
 
-    /// Removes the directory with everything in it. The log refuses appends from then on.
+    /// Removes the directory and its contents. The log then rejects appends.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn delete(&self) -> Result<(), DiskError> {
         self.deleted.store(true, Ordering::Release);
         let _cleaning = self.cleaning.lock().unpoisoned();

@@ -2,16 +2,16 @@
 
 use super::{Log, ReadError, View};
 use crate::index::TimeEntry;
-use crate::segment::{Segment, Stamped};
+use crate::segment::{Segment, TimestampMatch};
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimestampOffset {
-    /// Of the record, ms.
+    /// The record's timestamp, ms.
     pub timestamp: i64,
-    /// Of the record.
+    /// The record's offset.
     pub offset: i64,
-    /// Under which it was appended; -1 unknown.
+    /// The record's leader epoch; -1 if unknown.
     pub leader_epoch: i32,
 }
 
@@ -19,12 +19,13 @@ impl Log {
     /// The first record with at least this timestamp.
     ///
     /// # Errors
-    /// If the disk fails or the log is damaged.
+    ///
+    /// Fails on a disk error or if the log is corrupt.
     pub fn offset_for_timestamp(
         &self,
         timestamp: i64,
     ) -> Result<Option<TimestampOffset>, ReadError> {
-        self.look(|view| {
+        self.with_view(|view| {
             for segment in view.segments.iter() {
                 if segment.size() == 0 {
                     continue;
@@ -44,10 +45,11 @@ impl Log {
     /// The first record that has the largest timestamp.
     ///
     /// # Errors
-    /// If the disk fails or the log is damaged.
+    ///
+    /// Fails on a disk error or if the log is corrupt.
     pub fn max_timestamp(&self) -> Result<Option<TimestampOffset>, ReadError> {
         let is_compacted = self.config().compact;
-        self.look(|view| {
+        self.with_view(|view| {
             let indexed = |segment: &Segment| Ok(largest(segment)?.map(|entry| entry.timestamp));
             let found = find_newest(view, indexed)?;
             if found.is_some() || !is_compacted {
@@ -81,9 +83,9 @@ fn largest(segment: &Segment) -> Result<Option<TimeEntry>, ReadError> {
     }
 }
 
-impl From<Stamped> for TimestampOffset {
-    fn from(found: Stamped) -> Self {
-        let Stamped { timestamp, offset, leader_epoch } = found;
+impl From<TimestampMatch> for TimestampOffset {
+    fn from(found: TimestampMatch) -> Self {
+        let TimestampMatch { timestamp, offset, leader_epoch } = found;
         Self { timestamp, offset, leader_epoch }
     }
 }

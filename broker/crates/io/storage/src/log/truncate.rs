@@ -1,4 +1,4 @@
-//! Shortening a log at its end and moving its start.
+//! Log truncation and log start offset changes.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,23 +14,22 @@ use crate::producer::Producers;
 use crate::segment::{Segment, WalkError};
 
 impl Log {
-    /// Removes every record at or above `offset` (with the whole batch that holds it). The
-    /// recovery point is lowered: the caller writes its checkpoint before the next append. Epochs
-    /// that start at or above `offset` are forgotten even if they have no records.
-    /// Returns whether anything was removed.
+    /// Removes every batch with records at or above `offset`, and all epochs that start there or
+    /// later. Lowers the recovery point, which the caller must checkpoint before the next append.
+    /// Returns whether any records were removed.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn truncate_to(&self, offset: i64, now_ms: i64) -> Result<bool, LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         if offset >= view.end {
-            // A leader that appended nothing left an epoch that starts here; the next leader does
-            // not know it.
+            // Drop an empty epoch that starts here, which the next leader does not have.
             self.change_epochs(|epochs| epochs.truncate_tail(offset))?;
             return Ok(false);
         }
-        self.cut();
+        self.record_truncation();
         if offset <= view.segments[0].base() {
             self.start_at_locked(&mut writer, offset, now_ms)?;
             return Ok(true);
@@ -42,17 +41,16 @@ impl Log {
         *self.view.lock().unpoisoned() = View { segments: kept, start: view.start.min(end), end };
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
         self.high_watermark.fetch_min(end, Ordering::AcqRel);
-        self.shorten(&mut writer, &view.segments[keep..], &last, end, now_ms)
+        self.truncate_files(&mut writer, &view.segments[keep..], &last, end, now_ms)
             .and_then(|()| self.rebuild_producers(end, now_ms))
-            // Cut in part, or with producers that remember batches which are gone.
+            // The log is partly truncated, or its producer state refers to removed batches.
             .inspect_err(|_| self.fail())?;
         Ok(true)
     }
 
-    /// Removes what is above the new end, and makes that durable: bytes that came back after a
-    /// crash could fit behind new ones. The last segment goes first, so that no crash leaves a
-    /// gap.
-    fn shorten(
+    /// Durably removes everything above `end`, so that old bytes cannot reappear behind new ones
+    /// after a crash. Removes the last segment first, so that a crash leaves no gap.
+    fn truncate_files(
         &self,
         writer: &mut Writer,
         removed: &[Arc<Segment>],
@@ -78,7 +76,8 @@ impl Log {
     /// Removes everything; the next record gets `offset`.
     ///
     /// # Errors
-    /// If the disk fails.
+    ///
+    /// Fails on a disk error.
     pub fn truncate_fully_and_start_at(&self, offset: i64, now_ms: i64) -> Result<(), LogError> {
         self.start_at_locked(&mut self.writer.lock().unpoisoned(), offset, now_ms)?;
         Ok(())
@@ -89,7 +88,8 @@ impl Log {
     /// against the high watermark and writes the log-start checkpoint.
     ///
     /// # Errors
-    /// `OutOfRange` above the log's end.
+    ///
+    /// Fails with `OutOfRange` above the log's end.
     pub fn increment_start_offset(&self, offset: i64) -> Result<bool, LogError> {
         let _writer = self.writer.lock().unpoisoned();
         {
@@ -103,7 +103,7 @@ impl Log {
             view.start = offset;
         }
         self.high_watermark.fetch_max(offset, Ordering::AcqRel);
-        self.forget_epochs_below(offset)?;
+        self.truncate_epochs_below(offset)?;
         self.producers.lock().unpoisoned().truncate_head(offset);
         Ok(true)
     }
@@ -114,7 +114,7 @@ impl Log {
         offset: i64,
         now_ms: i64,
     ) -> Result<(), DiskError> {
-        self.cut();
+        self.record_truncation();
         let started = self.start_at_unchecked(writer, offset, now_ms);
         if started.is_err() {
             // Some of the old files are gone.

@@ -1,4 +1,4 @@
-//! What a reader sees of a log, cheap to copy.
+//! A cheap snapshot of a log for readers.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub(super) struct View {
 
 impl View {
     /// The segment that takes appends.
-    #[expect(clippy::expect_used, reason = "a log has a segment from open to the end")]
+    #[expect(clippy::expect_used, reason = "a log always has a segment")]
     pub(super) fn active(&self) -> &Arc<Segment> {
         self.segments.last().expect("a log has a segment")
     }
@@ -29,7 +29,7 @@ impl View {
         self.segments.partition_point(|segment| segment.base() <= offset).saturating_sub(1)
     }
 
-    /// Offset after the last one of the segment with this index.
+    /// The exclusive end offset of the segment at `index`.
     pub(super) fn end_of(&self, index: usize) -> i64 {
         self.segments.get(index + 1).map_or(self.end, |next| next.base())
     }
@@ -53,15 +53,15 @@ impl View {
 }
 
 impl Log {
-    /// Looks at the segments without a lock; again, if one of them was replaced, deleted or cut
-    /// meanwhile.
-    pub(super) fn look<T>(
+    /// Runs `read` on a snapshot without locking. Retries if a segment was concurrently replaced,
+    /// deleted or truncated.
+    pub(super) fn with_view<T>(
         &self,
-        look: impl Fn(&View) -> Result<T, ReadError>,
+        read: impl Fn(&View) -> Result<T, ReadError>,
     ) -> Result<T, ReadError> {
         let mut view = self.view.lock().unpoisoned().clone();
         loop {
-            let found = look(&view);
+            let found = read(&view);
             let may_be_gone = match &found {
                 Err(ReadError::Disk(error)) => error.is_not_found(),
                 Err(ReadError::Damaged { .. }) => true,
@@ -70,7 +70,7 @@ impl Log {
             if !may_be_gone || self.is_deleted() {
                 return found;
             }
-            // Whoever changes them has it.
+            // Wait for a concurrent mutation to finish.
             drop(self.writer.lock().unpoisoned());
             let now = self.view.lock().unpoisoned().clone();
             if Arc::ptr_eq(&now.segments, &view.segments) {

@@ -7,7 +7,7 @@ use super::entry::{BatchMeta, NONE, ProducerEntry};
 use super::error::ProducerError;
 use super::transaction::CompletedTxn;
 
-/// Where batches come from; decides what is checked.
+/// The source of an append, which determines its validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// A producer: epochs and sequences are checked.
@@ -17,13 +17,13 @@ pub enum Origin {
     /// A coordinator that ends a transaction of a producer with an epoch per transaction
     /// (KIP-890): the marker's epoch has to be later than that of the records.
     NextEpoch,
-    /// The metadata quorum's leader: as a coordinator.
+    /// The metadata quorum's leader: validated like `Coordinator`.
     Raft,
     /// The partition's leader has checked: only state is updated.
     Replication,
 }
 
-/// The end of a transaction, as the marker says it.
+/// A parsed transaction marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) kind: ControlType,
@@ -80,7 +80,7 @@ impl ProducerAppend {
         self.updated.coordinator_epoch = marker.coordinator_epoch;
         self.updated.last_timestamp = header.max_timestamp;
         let first_offset = self.updated.txn_first_offset.take();
-        // A marker without records before it does not hold anything back.
+        // A marker without preceding records does not affect the last stable offset.
         Ok(first_offset.map(|first_offset| CompletedTxn {
             producer_id: header.producer_id,
             first_offset,
@@ -102,8 +102,8 @@ impl ProducerAppend {
         Err(ProducerError::InvalidEpoch { producer_id, epoch, current })
     }
 
-    /// A marker with the epoch of the open transaction repeats the one that ended the transaction
-    /// before (KIP-1228). Only the last epoch cannot be followed by another.
+    /// Rejects a marker with the open transaction's epoch, which duplicates the previous
+    /// transaction's marker (KIP-1228). The maximum epoch is exempt because it cannot be bumped.
     fn check_next_epoch(&self, epoch: i16) -> Result<(), ProducerError> {
         let ProducerEntry { producer_id, producer_epoch: current, .. } = self.updated;
         let is_open = self.updated.txn_first_offset.is_some();

@@ -1,11 +1,11 @@
-//! What is remembered of one producer id (`ProducerStateEntry`).
+//! The state of one producer id (`ProducerStateEntry`).
 
 use barnabas_records::BatchHeader;
 
 /// Batches remembered per producer: a client may have this many requests in flight.
 const BATCHES_KEPT: usize = 5;
 
-/// "None" of producer epochs, sequences and coordinator epochs, as on the wire.
+/// The wire value for an absent producer epoch, sequence or coordinator epoch.
 pub(crate) const NONE: i32 = -1;
 
 /// A batch that was appended.
@@ -53,11 +53,11 @@ impl BatchMeta {
 pub struct ProducerEntry {
     /// The producer that this state belongs to.
     pub producer_id: i64,
-    /// Its latest epoch; -1 if unknown.
+    /// The latest producer epoch; -1 if unknown.
     pub producer_epoch: i16,
     /// Epoch of the coordinator that wrote its last marker; -1 none.
     pub coordinator_epoch: i32,
-    /// Timestamp of the last batch or marker, ms; what expiry counts from.
+    /// Timestamp of the last batch or marker, ms. Used for expiration.
     pub last_timestamp: i64,
     /// First offset of the open transaction.
     pub txn_first_offset: Option<i64>,
@@ -113,7 +113,7 @@ impl ProducerEntry {
         })
     }
 
-    /// Takes on a new epoch and forgets the batches of the old one.
+    /// Sets the epoch, clearing the cached batches if it changed.
     pub(crate) fn set_epoch(&mut self, epoch: i16) {
         if self.producer_epoch != epoch {
             self.producer_epoch = epoch;

@@ -1,6 +1,6 @@
-//! Why a batch or a marker of a producer is refused.
+//! Producer state validation errors.
 
-/// The producer (or transaction coordinator) is at fault; nothing was appended.
+/// The reason that a batch or marker was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProducerError {
@@ -9,7 +9,7 @@ pub enum ProducerError {
     CoordinatorFenced {
         /// Epoch of the marker.
         epoch: i32,
-        /// Last seen.
+        /// The current coordinator epoch.
         current: i32,
     },
     /// Kafka: `INVALID_PRODUCER_EPOCH`.
@@ -19,7 +19,7 @@ pub enum ProducerError {
         producer_id: i64,
         /// Epoch of the batch.
         epoch: i16,
-        /// Last seen.
+        /// The current producer epoch.
         current: i16,
     },
     /// Kafka: `INVALID_TXN_STATE`.

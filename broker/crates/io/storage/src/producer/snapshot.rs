@@ -7,34 +7,33 @@ use super::entry::{BatchMeta, ProducerEntry};
 const VERSION: i16 = 1;
 /// Version, checksum, count.
 const HEADER: usize = 10;
-/// Where the part that the checksum covers begins.
+/// Position of the first byte covered by the checksum.
 const COVERED_FROM: usize = 6;
 const ENTRY: usize = 46;
 
-/// Largest file that is read. Ours are smaller, but Apache Kafka has no limit on producers.
+/// Maximum snapshot size to read. Only Apache Kafka, which does not limit producers, can exceed it.
 pub(crate) const SNAPSHOT_BYTES_MAX: u64 = 64 << 20;
 
-/// Why a snapshot cannot be used; an older one or the log itself takes its place.
+/// An unusable snapshot. Recovery falls back to an older snapshot or the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SnapshotError {
     #[error("checksum does not match")]
     Crc,
     #[error("length does not match the count")]
     Length,
-    #[error("it has more than {SNAPSHOT_BYTES_MAX} bytes")]
+    #[error("size exceeds {SNAPSHOT_BYTES_MAX} bytes")]
     TooLarge,
     #[error("version {0} is not supported")]
     Version(i16),
 }
 
-/// One entry for each remembered batch, oldest first. Apache Kafka writes the newest only, and of
-/// several entries of one producer it keeps the last: it reads such a file as if it were its own.
-/// Without the others a producer that sends anew what it sent before a restart gets
-/// `OUT_OF_ORDER_SEQUENCE_NUMBER`.
+/// Encodes one entry per cached batch, oldest first, so that retries after a restart do not get
+/// `OUT_OF_ORDER_SEQUENCE_NUMBER`. Apache Kafka writes only the newest, but reads such a file
+/// correctly because it keeps each producer's last entry.
 ///
-/// Apache Kafka leaves out each entry whose timestamp has expired. Timestamps are what clients make
-/// them, so an older batch may have a later one. It is written with that of the newest batch: the
-/// newest entry is then the last to expire.
+/// Apache Kafka skips expired entries individually, and client timestamps need not increase. Older
+/// batches' timestamps are therefore capped at the newest batch's, so that the newest entry expires
+/// last.
 pub(crate) fn encode<'a>(entries: impl Iterator<Item = &'a ProducerEntry>) -> Vec<u8> {
     let mut out = vec![0; HEADER];
     let mut count: u32 = 0;
@@ -102,7 +101,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> 
     Ok(found)
 }
 
-/// Adds what an entry of the file says to what those before it said of the same producer.
+/// Merges a snapshot entry into its producer's state.
 fn decode_into(entry: &mut ProducerEntry, bytes: &[u8; ENTRY]) {
     entry.coordinator_epoch = i32::from_be_bytes(at(bytes, 34));
     let first = i64::from_be_bytes(at(bytes, 38));

@@ -6,8 +6,8 @@ use super::append::ProducerAppend;
 use super::entry::ProducerEntry;
 use super::transaction::CompletedTxn;
 
-/// Producer ids remembered per partition. Clients get a new id for the asking; beyond this the
-/// ones that were silent longest are forgotten, as if they had expired.
+/// Maximum producer ids per partition, since clients can allocate ids freely. The least recently
+/// active are evicted as if expired.
 const PRODUCERS_MAX: usize = 65_536;
 
 /// State up to (excluding) an offset.
@@ -64,7 +64,7 @@ impl Producers {
         self.end = end;
     }
 
-    /// Takes over what an append has checked, now that it is written.
+    /// Applies a validated append after it was written.
     pub(crate) fn update(&mut self, append: ProducerAppend) {
         let producer_id = append.updated.producer_id;
         for first in append.started {
@@ -73,7 +73,7 @@ impl Producers {
         self.entries.insert(producer_id, append.updated);
         self.active.insert(producer_id);
         if self.entries.len() > PRODUCERS_MAX {
-            self.forget_longest_silent();
+            self.evict_least_recent();
         }
     }
 
@@ -84,8 +84,8 @@ impl Producers {
         }
     }
 
-    /// Last stable offset once the marker of this transaction is replicated. Transactions that
-    /// begin behind the marker do not count: a follower may append them together with it.
+    /// The last stable offset once this transaction's marker is replicated. Ignores transactions
+    /// that start after the marker, which a follower may append together with it.
     pub(crate) fn last_stable_after(&self, txn: CompletedTxn) -> i64 {
         let mut earlier = self.ongoing.range(..txn.last_offset);
         let other = earlier.find(|(_, id)| **id != txn.producer_id);
@@ -108,9 +108,9 @@ impl Producers {
         self.unreplicated.retain(|_, last| *last >= high_watermark);
     }
 
-    /// Forgets producers that were silent for the time and have no transaction open. Whoever
-    /// appended since the last call was not silent, whatever the timestamps of the records say.
-    /// Apache Kafka goes by these alone: it takes a repeated batch of old records for a new one.
+    /// Removes expired producers without an open transaction. Keeps those that appended since the
+    /// last call, regardless of record timestamps. Apache Kafka uses only the timestamps and so
+    /// misses duplicates of old records.
     pub(crate) fn expire(&mut self, now_ms: i64, expiration_ms: i64) {
         let active = std::mem::take(&mut self.active);
         self.entries.retain(|id, entry| {
@@ -120,13 +120,12 @@ impl Producers {
         });
     }
 
-    /// Forgets ended transactions that lie below a new log start. The producers stay, and so do
-    /// open transactions: what follows in them is as undecided as before.
+    /// Drops completed transactions below a new log start. Keeps producers and open transactions.
     pub(crate) fn truncate_head(&mut self, log_start: i64) {
         self.unreplicated.retain(|_, last| *last >= log_start);
     }
 
-    fn forget_longest_silent(&mut self) {
+    fn evict_least_recent(&mut self) {
         let mut idle: Vec<(i64, i64)> = self
             .entries
             .values()
@@ -134,7 +133,7 @@ impl Producers {
             .map(|entry| (entry.last_timestamp, entry.producer_id))
             .collect();
         idle.sort_unstable();
-        // A snapshot of Apache Kafka can have many times as many.
+        // A snapshot written by Apache Kafka can far exceed the limit.
         let excess = self.entries.len() - PRODUCERS_MAX;
         for (_, producer_id) in idle.iter().take(excess.max(PRODUCERS_MAX / 8)) {
             self.entries.remove(producer_id);

@@ -55,7 +55,7 @@ fn sequences_wrap_to_zero() {
 }
 
 #[test]
-fn the_last_five_batches_are_known_again() {
+fn detects_duplicates_of_last_five_batches() {
     let mut state = Producers::default();
     for sequence in 0..7 {
         append(&mut state, &header(1, 0, sequence, 1, false)).unwrap();
@@ -130,7 +130,7 @@ fn a_late_marker_does_not_end_the_next_transaction() {
     assert_eq!(end(&mut state), Err(late));
 }
 
-/// No marker could have a later one.
+/// The maximum epoch cannot be bumped.
 #[test]
 fn only_in_the_last_epoch_a_marker_ends_the_transaction_of_its_own_epoch() {
     let end = |epoch: i16| -> Result<Option<bool>, ProducerError> {
@@ -147,7 +147,7 @@ fn only_in_the_last_epoch_a_marker_ends_the_transaction_of_its_own_epoch() {
 }
 
 #[test]
-fn replicated_batches_are_not_judged() {
+fn replicated_batches_are_not_validated() {
     let mut state = Producers::default();
     append(&mut state, &header(1, 3, 0, 1, false)).unwrap();
     let mut replicated = ProducerAppend::new(state.get(1), 1, Origin::Replication);
@@ -230,7 +230,7 @@ fn snapshots_are_as_kafka_writes_them() {
 }
 
 #[test]
-fn a_producer_that_sends_anew_is_known_again_after_a_snapshot() {
+fn detects_duplicates_after_snapshot_restore() {
     let mut state = Producers::default();
     for sequence in 0..7 {
         append(&mut state, &header(1, 0, sequence, 1, false)).unwrap();
@@ -248,7 +248,7 @@ fn a_producer_that_sends_anew_is_known_again_after_a_snapshot() {
 }
 
 #[test]
-fn damaged_snapshots_are_refused() {
+fn rejects_corrupt_snapshots() {
     let good = snapshot();
     for at in 2..good.len() {
         let mut bad = good.clone();

@@ -5,7 +5,7 @@
 pub(crate) struct CompletedTxn {
     pub(crate) producer_id: i64,
     pub(crate) first_offset: i64,
-    /// The marker's.
+    /// Offset of the marker.
     pub(crate) last_offset: i64,
     pub(crate) is_aborted: bool,
 }
@@ -19,9 +19,9 @@ pub struct OpenTransaction {
     pub producer_epoch: i16,
     /// Epoch of the coordinator that wrote the producer's last marker; -1 none.
     pub coordinator_epoch: i32,
-    /// Its first record.
+    /// Offset of the first record.
     pub first_offset: i64,
-    /// When it was last added to, at the latest, ms: by the age of the file that holds the records.
-    /// Their own timestamps are what clients make them.
+    /// Estimated time of the last append, ms. Taken from the segment file, because clients control
+    /// record timestamps.
     pub written_ms: i64,
 }

@@ -6,25 +6,24 @@ use std::sync::atomic::Ordering;
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::{BatchHeader, HEADER_LEN};
 
-use super::{Largest, Segment, SegmentState, warn_of_index};
+use super::{MaxTimestamp, Segment, SegmentState, warn_on_index_error};
 use crate::config::LogConfig;
 use crate::disk::{DiskError, Opened, PartitionDir};
 use crate::index::{AbortedTxn, IndexError, OffsetEntry, TimeEntry};
 
-/// A batch to append: the header to write and the bytes that follow it, which stay where the
-/// caller has them.
+/// A batch to append: its header and borrowed payload.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Appending<'a> {
+pub(crate) struct PendingBatch<'a> {
     pub(crate) header: BatchHeader,
     pub(crate) payload: &'a [u8],
 }
 
 impl Segment {
-    /// Writes the batches in one vectored write and indexes them. After a failure the file is as
-    /// long as before; if not even that can be arranged, `Err(.., false)`.
+    /// Writes the batches in one vectored write and indexes them. On failure, rolls back the write;
+    /// [`AppendFailure::clean`] is false if the rollback fails too.
     pub(crate) fn append(
         &self,
-        batches: &[Appending<'_>],
+        batches: &[PendingBatch<'_>],
         config: &LogConfig,
     ) -> Result<(), AppendFailure> {
         let Opened { file, handle } = self.opened()?;
@@ -37,14 +36,14 @@ impl Segment {
         }
         if let Err(error) = file.write_at(&slices, position) {
             let clean = file.truncate(position).is_ok();
-            self.state.lock().unpoisoned().unsynced.note(&self.partition_dir, handle);
+            self.state.lock().unpoisoned().unsynced.record(&self.partition_dir, handle);
             return Err(AppendFailure { error, clean });
         }
         let mut state = self.state.lock().unpoisoned();
-        state.unsynced.note(&self.partition_dir, handle);
+        state.unsynced.record(&self.partition_dir, handle);
         let mut end = position;
         for batch in batches {
-            state.note(&self.partition_dir, &batch.header, end, config.index_interval_bytes);
+            state.record(&self.partition_dir, &batch.header, end, config.index_interval_bytes);
             end += batch.header.size() as u64;
         }
         drop(state);
@@ -52,7 +51,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Prepares [`Segment::add_aborted`], which then needs no disk to keep an entry.
+    /// Loads the transaction index, so that [`Segment::add_aborted`] cannot lose an entry to a read
+    /// error.
     pub(crate) fn load_aborted(&self) -> Result<(), DiskError> {
         match self.state.lock().unpoisoned().txns.entries.load(&self.partition_dir) {
             Err(IndexError::Disk(error)) => Err(error),
@@ -64,7 +64,7 @@ impl Segment {
     /// Indexes an aborted transaction.
     pub(crate) fn add_aborted(&self, txn: AbortedTxn) {
         let pushed = self.state.lock().unpoisoned().txns.push(&self.partition_dir, txn);
-        warn_of_index(&pushed);
+        warn_on_index_error(&pushed);
     }
 
     /// Makes the aborted transactions durable.
@@ -72,8 +72,8 @@ impl Segment {
         self.state.lock().unpoisoned().txns.entries.sync(&self.partition_dir)
     }
 
-    /// Adds the aborted transactions with records in `start..upper`; whether later segments cannot
-    /// have any.
+    /// Collects the aborted transactions with records in `start..upper`. Returns whether later
+    /// segments can be skipped.
     pub(crate) fn aborted(
         &self,
         start: i64,
@@ -131,7 +131,7 @@ impl Segment {
 #[derive(Debug)]
 pub(crate) struct AppendFailure {
     pub(crate) error: DiskError,
-    /// Nothing of the write is left behind.
+    /// Whether the write was rolled back completely.
     pub(crate) clean: bool,
 }
 
@@ -142,8 +142,8 @@ impl From<DiskError> for AppendFailure {
 }
 
 impl SegmentState {
-    /// Accounts for a batch that is at `position`.
-    pub(super) fn note(
+    /// Updates the indexes and timestamps for a batch at `position`.
+    pub(super) fn record(
         &mut self,
         partition_dir: &PartitionDir,
         header: &BatchHeader,
@@ -155,8 +155,8 @@ impl SegmentState {
             self.first_timestamp = Some(header.max_timestamp).filter(|ms| *ms >= 0);
         }
         let known = match self.largest {
-            Largest::Known(known) => known,
-            Largest::Unread => self.times.last(),
+            MaxTimestamp::Known(known) => known,
+            MaxTimestamp::Unread => self.times.last(),
         };
         let grown = known.is_none_or(|known| header.max_timestamp > known.timestamp);
         let largest = if grown && header.max_timestamp >= 0 {
@@ -164,15 +164,15 @@ impl SegmentState {
         } else {
             known
         };
-        self.largest = Largest::Known(largest);
+        self.largest = MaxTimestamp::Known(largest);
         if self.since_entry > index_interval {
             let position = u32::try_from(position).unwrap_or(u32::MAX);
             let pushed =
                 self.offsets.push(partition_dir, OffsetEntry { offset: last_offset, position });
-            warn_of_index(&pushed);
+            warn_on_index_error(&pushed);
             if let Some(largest) = largest {
                 let pushed = self.times.push(partition_dir, largest);
-                warn_of_index(&pushed);
+                warn_on_index_error(&pushed);
             }
             self.since_entry = 0;
         }

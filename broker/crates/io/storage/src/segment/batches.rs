@@ -1,4 +1,4 @@
-//! Reads whole batches of a segment one after the other, many at a time.
+//! Buffered sequential reading of a segment's batches.
 
 use std::sync::Arc;
 
@@ -11,12 +11,12 @@ use crate::disk::{DiskFile, read_full};
 /// The batches in `position..end` of a file, each checked against its checksum.
 pub(crate) struct StoredBatches {
     file: Arc<dyn DiskFile>,
-    /// Of the next batch.
+    /// File position of the next batch.
     position: u64,
     end: u64,
     /// Bytes from `position` on.
     ahead: Bytes,
-    /// How many are read at a time; more for a batch that is larger.
+    /// Read size in bytes, exceeded only for larger batches.
     buffer_bytes: usize,
 }
 
@@ -30,7 +30,7 @@ impl StoredBatches {
         Self { file, position, end, ahead: Bytes::new(), buffer_bytes }
     }
 
-    /// Where the next batch begins.
+    /// File position of the next batch.
     pub(crate) fn position(&self) -> u64 {
         self.position
     }
@@ -62,7 +62,7 @@ impl StoredBatches {
         Ok(Some(batch))
     }
 
-    /// As many bytes from `position` on, or as there are.
+    /// Reads up to `bytes` bytes at `position`.
     fn read(&self, bytes: usize) -> Result<Bytes, WalkError> {
         let left = usize::try_from(self.end - self.position).unwrap_or(usize::MAX);
         let mut buffer = vec![0; bytes.max(barnabas_records::HEADER_LEN).min(left)];

@@ -1,28 +1,27 @@
-//! From an offset to the batch that holds it.
+//! Batch lookup by offset.
 
 use std::collections::VecDeque;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchHeader;
 
-use super::{Placed, Segment, SegmentState, Walk, WalkError};
+use super::{PositionedBatch, Segment, SegmentState, Walk, WalkError};
 use crate::disk::{DiskError, OpenMode, PartitionDir};
 use crate::index::IndexError;
 
-/// Batches remembered at the end of the active segment: consumers at the tail and the high
-/// watermark of the last appends are found without a look at a file.
+/// Number of batch locations cached at the end of the active segment, so that tail reads and high
+/// watermark lookups need no I/O.
 const RECENT: usize = 16;
 
-/// A batch's place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Located {
+pub(crate) struct BatchLocation {
     pub(crate) base_offset: i64,
     pub(crate) last_offset: i64,
     pub(crate) position: u64,
     pub(crate) size: u64,
 }
 
-impl Located {
+impl BatchLocation {
     fn new(header: &BatchHeader, position: u64) -> Self {
         Self {
             base_offset: header.base_offset,
@@ -35,21 +34,21 @@ impl Located {
 
 /// The last batches that were appended, oldest first, without a gap.
 #[derive(Debug, Default)]
-pub(super) struct Recent {
-    batches: VecDeque<Located>,
+pub(super) struct RecentBatches {
+    batches: VecDeque<BatchLocation>,
 }
 
-impl Recent {
+impl RecentBatches {
     pub(super) fn push(&mut self, header: &BatchHeader, position: u64) {
         if self.batches.len() == RECENT {
             self.batches.pop_front();
         }
-        self.batches.push_back(Located::new(header, position));
+        self.batches.push_back(BatchLocation::new(header, position));
     }
 
-    /// The first batch that ends at or above `offset`, `Some(None)` if there is none; `None` if
-    /// it may be one that is not remembered.
-    fn find(&self, offset: i64) -> Option<Option<Located>> {
+    /// The first batch that ends at or above `offset`. `Some(None)` if there is none, `None` on a
+    /// cache miss.
+    fn find(&self, offset: i64) -> Option<Option<BatchLocation>> {
         let oldest = self.batches.front()?;
         if offset < oldest.base_offset {
             return None;
@@ -61,7 +60,7 @@ impl Recent {
 
 impl Segment {
     /// The first batch that ends at or above `offset`; `None` if all end below.
-    pub(crate) fn find(&self, offset: i64) -> Result<Option<Located>, WalkError> {
+    pub(crate) fn find(&self, offset: i64) -> Result<Option<BatchLocation>, WalkError> {
         let from = {
             let mut state = self.state.lock().unpoisoned();
             if let Some(found) = state.recent.find(offset) {
@@ -75,7 +74,7 @@ impl Segment {
         let mut last = None;
         while let Some(placed) = walk.next()? {
             if placed.header.last_offset() >= offset {
-                return Ok(Some(Located::new(&placed.header, placed.position)));
+                return Ok(Some(BatchLocation::new(&placed.header, placed.position)));
             }
             last = Some(placed);
         }
@@ -85,8 +84,8 @@ impl Segment {
         Ok(None)
     }
 
-    /// Spares those who ask for the end of a segment that was idle the way there.
-    fn remember_last(&self, last: &Placed, size: u64) {
+    /// Caches the last batch, so that later lookups at the end of an idle segment need no scan.
+    fn remember_last(&self, last: &PositionedBatch, size: u64) {
         let mut state = self.state.lock().unpoisoned();
         if state.recent.batches.is_empty() && self.size() == size {
             state.recent.push(&last.header, last.position);
@@ -97,7 +96,7 @@ impl Segment {
     pub(crate) fn end_below(&self, offset: i64) -> Result<i64, WalkError> {
         match self.find(offset)? {
             None => self.end_offset(),
-            // Batches follow one another, but for gaps that compaction leaves.
+            // Batches are contiguous except for compaction gaps.
             Some(first) => Ok(first.base_offset.min(offset)),
         }
     }
@@ -122,7 +121,7 @@ impl Segment {
         Ok(end)
     }
 
-    /// Builds offset and time index anew from the log.
+    /// Rebuilds the offset and time indexes from the log.
     pub(crate) fn rebuild_indexes(&self) -> Result<(), WalkError> {
         self.state.lock().unpoisoned().rebuild(&self.partition_dir, self)
     }
@@ -157,8 +156,8 @@ impl SegmentState {
         if position < segment.size() { position } else { 0 }
     }
 
-    /// Loads both indexes; rebuilds what is corrupt. An index that cannot be read at all is left
-    /// alone: everything can be found by walking over the log.
+    /// Loads both indexes, rebuilding them if corrupt. If that fails, lookups fall back to scanning
+    /// the log.
     pub(super) fn load_indexes(&mut self, partition_dir: &PartitionDir, segment: &Segment) {
         if self.offsets.entries.is_loaded() && self.times.entries.is_loaded() {
             return;
@@ -169,7 +168,7 @@ impl SegmentState {
         {
             tracing::warn!(%error, "rebuilding the indexes of a segment");
             if let Err(error) = self.rebuild(partition_dir, segment) {
-                tracing::warn!(%error, "cannot rebuild the indexes of a segment");
+                tracing::warn!(%error, "failed to rebuild the indexes of a segment");
             }
         }
     }
@@ -183,7 +182,7 @@ impl SegmentState {
         self.times.entries.load(partition_dir)
     }
 
-    /// Builds offset and time index anew from the log.
+    /// Rebuilds the offset and time indexes from the log.
     fn rebuild(
         &mut self,
         partition_dir: &PartitionDir,
@@ -193,18 +192,18 @@ impl SegmentState {
         self.times.entries.reset(partition_dir)?;
         let name = super::file_name(segment.base, super::Suffix::Log);
         let file = partition_dir.disk().open(&partition_dir.path(&name), OpenMode::Read)?;
-        self.largest = super::Largest::Known(None);
+        self.largest = super::MaxTimestamp::Known(None);
         self.since_entry = 0;
         let mut walk = Walk::new(file.as_ref(), 0, segment.size());
         while let Some(placed) = walk.next()? {
             let interval = crate::config::INDEX_INTERVAL_BYTES;
-            self.note(partition_dir, &placed.header, placed.position, interval);
+            self.record(partition_dir, &placed.header, placed.position, interval);
         }
-        if let super::Largest::Known(Some(largest)) = self.largest {
+        if let super::MaxTimestamp::Known(Some(largest)) = self.largest {
             let pushed = self.times.push(partition_dir, largest);
-            super::warn_of_index(&pushed);
+            super::warn_on_index_error(&pushed);
         }
-        super::warn_of_index(&self.sync_rebuilt(partition_dir));
+        super::warn_on_index_error(&self.sync_rebuilt(partition_dir));
         Ok(())
     }
 

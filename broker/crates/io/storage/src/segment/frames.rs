@@ -10,19 +10,19 @@ use super::WalkError;
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::epoch::EpochCache;
 
-/// Read at a time; more for a batch or message that is larger.
+/// Read size, exceeded only for larger entries.
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// Read at a time to look at the beginnings of batches and messages only.
-const LOOK_BYTES: usize = 4096;
+/// Read size when scanning only headers.
+const SCAN_BYTES: usize = 4096;
 
-/// What a segment has one after the other.
+/// One entry of a segment.
 pub(crate) enum Stored {
     Batch(RecordBatch),
     Message(Message),
 }
 
-/// Everything in `position..end` of a file, each with its checksum compared.
+/// Iterates over the entries in `position..end` of a file and verifies their checksums.
 pub(crate) struct Frames {
     file: Arc<dyn DiskFile>,
     position: u64,
@@ -36,7 +36,7 @@ impl Frames {
         Self { file, position: 0, end, ahead: Bytes::new() }
     }
 
-    /// Where the next one begins.
+    /// File position of the next entry.
     pub(crate) fn position(&self) -> u64 {
         self.position
     }
@@ -68,15 +68,14 @@ impl Frames {
         WalkError::Invalid { position: self.position, reason }
     }
 
-    /// As many bytes from `position` on, or as there are.
+    /// Reads up to `bytes` bytes at `position`.
     fn read(&self, bytes: usize) -> Result<Bytes, DiskError> {
         read_some(self.file.as_ref(), self.position, self.end, bytes).map(Bytes::from)
     }
 }
 
-/// Looks at the first batch or message, and at the others below an offset, up to the first message:
-/// is there one? Notes the leader epochs of the batches before it. What cannot be read ends the
-/// search: that is for others to judge.
+/// Whether the first entry, or any entry below `until`, is a legacy message. Records the leader
+/// epochs of the batches before it. Stops silently at corrupt data.
 pub(crate) fn has_message(
     file: &dyn DiskFile,
     end: u64,
@@ -88,7 +87,7 @@ pub(crate) fn has_message(
         let from = usize::try_from(position - ahead_at).unwrap_or(usize::MAX);
         let mut first = ahead.get(from..).unwrap_or_default();
         if first.len() < Frame::BYTES {
-            ahead = read_some(file, position, end, LOOK_BYTES)?;
+            ahead = read_some(file, position, end, SCAN_BYTES)?;
             ahead_at = position;
             first = &ahead;
         }

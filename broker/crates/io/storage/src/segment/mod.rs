@@ -16,31 +16,31 @@ use std::sync::{Arc, Mutex};
 
 use barnabas_bugs::Unpoisoned;
 
-pub(crate) use self::append::{AppendFailure, Appending};
+pub(crate) use self::append::{AppendFailure, PendingBatch};
 pub(crate) use self::batches::StoredBatches;
-use self::find::Recent;
+use self::find::RecentBatches;
 pub(crate) use self::frames::{Frames, Stored, has_message};
 pub(crate) use self::name::{Stage, Suffix, file_name, parse_file_name};
 pub use self::range::FileRange;
 pub(crate) use self::recover::RecoverError;
-pub(crate) use self::time::Stamped;
-pub(crate) use self::walk::{Placed, Walk, WalkError, check_crc};
+pub(crate) use self::time::TimestampMatch;
+pub(crate) use self::walk::{PositionedBatch, Walk, WalkError, check_crc};
 use crate::disk::{
     DiskError, DiskFile, DueSync, FileSlot, OpenMode, Opened, PartitionDir, Unsynced,
 };
 use crate::index::{IndexError, OffsetIndex, TimeEntry, TimeIndex, TxnIndex};
 
-/// Handles, extent and indexes of a segment. Appends come from one thread at a time (the log's
-/// writer lock); everything else may run beside them.
+/// A segment's file handles, size and indexes. The log's writer lock serializes appends; other
+/// operations may run concurrently.
 #[derive(Debug)]
 pub(crate) struct Segment {
     base: i64,
     partition_dir: Arc<PartitionDir>,
     slot: FileSlot,
-    /// Bytes of whole batches: what readers may see.
+    /// Bytes of complete batches, visible to readers.
     size: AtomicU64,
     deleted: AtomicBool,
-    /// Its file was asked for since [`Segment::is_idle`] was.
+    /// Whether the file was used since the last [`Segment::is_idle`] call.
     touched: AtomicBool,
     state: Mutex<SegmentState>,
 }
@@ -52,18 +52,18 @@ struct SegmentState {
     txns: TxnIndex,
     /// Bytes appended since the last offset index entry.
     since_entry: u64,
-    largest: Largest,
-    /// Largest timestamp of the first batch; what `segment.ms` counts from.
+    largest: MaxTimestamp,
+    /// Largest timestamp of the first batch, the base for `segment.ms`.
     first_timestamp: Option<i64>,
     created_ms: i64,
-    recent: Recent,
-    /// Of the log file.
+    recent: RecentBatches,
+    /// Unsynced writes to the log file.
     unsynced: Unsynced,
 }
 
 /// The largest timestamp of a segment, read from its files when first needed.
 #[derive(Clone, Copy, Debug)]
-enum Largest {
+enum MaxTimestamp {
     Unread,
     Known(Option<TimeEntry>),
 }
@@ -81,10 +81,10 @@ impl Segment {
             times: TimeIndex::new(base, file_name(base, Suffix::TimeIndex)),
             txns: TxnIndex::new(file_name(base, Suffix::TxnIndex)),
             since_entry: 0,
-            largest: Largest::Unread,
+            largest: MaxTimestamp::Unread,
             first_timestamp: None,
             created_ms,
-            recent: Recent::default(),
+            recent: RecentBatches::default(),
             unsynced: Unsynced::default(),
         };
         Self {
@@ -114,8 +114,8 @@ impl Segment {
         }
         {
             let mut state = segment.state.lock().unpoisoned();
-            state.largest = Largest::Known(None);
-            state.unsynced.note(&segment.partition_dir, created.handle);
+            state.largest = MaxTimestamp::Known(None);
+            state.unsynced.record(&segment.partition_dir, created.handle);
         }
         Ok(segment)
     }
@@ -128,7 +128,7 @@ impl Segment {
         self.size.load(Ordering::Acquire)
     }
 
-    /// Its files are gone or about to go.
+    /// Whether the segment is deleted or pending deletion.
     pub(crate) fn is_deleted(&self) -> bool {
         self.deleted.load(Ordering::Acquire)
     }
@@ -137,17 +137,18 @@ impl Segment {
         self.state.lock().unpoisoned().created_ms
     }
 
-    /// Whether nobody needed its file since the last call.
+    /// Whether the file was unused since the last call.
     pub(crate) fn is_idle(&self) -> bool {
         !self.touched.swap(false, Ordering::Relaxed)
     }
 
-    /// The log's file; not found if the segment was deleted: another one may have its name.
+    /// Opens the log file. Fails with `NotFound` after deletion, since another segment may reuse
+    /// the name.
     pub(crate) fn file(&self) -> Result<Arc<dyn DiskFile>, DiskError> {
         self.opened().map(|opened| opened.file)
     }
 
-    /// The same, to be written to.
+    /// Like [`Segment::file`], with the handle id needed for writes.
     fn opened(&self) -> Result<Opened, DiskError> {
         self.touched.store(true, Ordering::Relaxed);
         let name = || file_name(self.base, Suffix::Log);
@@ -156,7 +157,8 @@ impl Segment {
         Ok(opened)
     }
 
-    /// To be asked after its files were looked at, which may have been another segment's.
+    /// Fails if the segment was deleted. Call after accessing its files, which may have been
+    /// replaced.
     fn check_in_use(&self) -> Result<(), DiskError> {
         if !self.is_deleted() {
             return Ok(());
@@ -166,7 +168,7 @@ impl Segment {
         Err(DiskError::new("open", &path, std::io::ErrorKind::NotFound.into()))
     }
 
-    /// Bytes of the larger one of offset and time index.
+    /// Size of the larger of the offset and time indexes, bytes.
     pub(crate) fn index_size(&self) -> u64 {
         let mut state = self.state.lock().unpoisoned();
         state.load_indexes(&self.partition_dir, self);
@@ -179,7 +181,7 @@ impl Segment {
             let mut state = self.state.lock().unpoisoned();
             let partition_dir = &self.partition_dir;
             state.write_indexes(partition_dir)?;
-            let log = if state.unsynced.is_any(partition_dir) {
+            let log = if state.unsynced.needs_sync(partition_dir) {
                 state.unsynced.due(partition_dir, self.opened()?)
             } else {
                 DueSync::None
@@ -192,7 +194,7 @@ impl Segment {
                 times.entries.due_sync(partition_dir)?,
                 txns.entries.due_sync(partition_dir)?,
             ];
-            // Whatever can fail for want of space or files comes before anything counts as synced.
+            // Mark as synced only after all steps that can run out of space or file descriptors.
             offsets.entries.synced();
             times.entries.synced();
             txns.entries.synced();
@@ -211,12 +213,12 @@ impl Segment {
     pub(crate) fn seal(&self) -> Result<(), DiskError> {
         let mut state = self.state.lock().unpoisoned();
         // Nothing was appended to a segment whose largest timestamp is unread.
-        if let Largest::Known(Some(largest)) = state.largest {
+        if let MaxTimestamp::Known(Some(largest)) = state.largest {
             let pushed = state.times.push(&self.partition_dir, largest);
-            warn_of_index(&pushed);
+            warn_on_index_error(&pushed);
         }
         state.write_indexes(&self.partition_dir)?;
-        state.recent = Recent::default();
+        state.recent = RecentBatches::default();
         Ok(())
     }
 
@@ -226,8 +228,8 @@ impl Segment {
         state.offsets.entries.release(&self.partition_dir)?;
         state.times.entries.release(&self.partition_dir)?;
         state.txns.entries.release(&self.partition_dir)?;
-        state.recent = Recent::default();
-        if !state.unsynced.is_any(&self.partition_dir) {
+        state.recent = RecentBatches::default();
+        if !state.unsynced.needs_sync(&self.partition_dir) {
             self.slot.close();
         }
         Ok(())
@@ -242,9 +244,9 @@ impl SegmentState {
     }
 }
 
-/// An index is a cache: what could not be written is rebuilt from the log.
-fn warn_of_index(result: &Result<(), IndexError>) {
+/// Index write failures are only logged, since indexes can be rebuilt from the log.
+fn warn_on_index_error(result: &Result<(), IndexError>) {
     if let Err(error) = result {
-        tracing::warn!(%error, "cannot add to an index");
+        tracing::warn!(%error, "failed to append to an index");
     }
 }

@@ -1,6 +1,6 @@
 //! Names of the files of a partition directory (`LogFileUtils`).
 
-/// What a file of a segment holds.
+/// The type of a segment file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Suffix {
     Log,
@@ -33,7 +33,7 @@ pub(crate) struct SegmentFile {
     pub(crate) stage: Stage,
 }
 
-/// A step in the life of a file, appended to its name.
+/// A file's lifecycle stage, encoded as an extra suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     InUse,
@@ -46,7 +46,7 @@ pub(crate) enum Stage {
 }
 
 impl Stage {
-    /// Ends the name of a file in this stage.
+    /// The file name suffix of this stage.
     pub(crate) fn ending(self) -> &'static str {
         match self {
             Self::InUse => "",

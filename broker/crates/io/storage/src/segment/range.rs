@@ -1,4 +1,4 @@
-//! A stretch of a segment that a fetch answers with.
+//! A byte range of a segment, returned by a fetch.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -7,11 +7,9 @@ use bytes::Bytes;
 
 use crate::disk::{DiskError, DiskFile, read_full};
 
-/// Bytes of a segment's file. They do not change, and the file stays open, while this exists,
-/// even if the segment is deleted meanwhile.
+/// An immutable byte range of a segment file. Keeps the file open even if the segment is deleted.
 ///
-/// As with Apache Kafka, the last batch may be cut off by the reader's byte limit; readers ignore
-/// an incomplete batch at the end.
+/// As in Apache Kafka, the byte limit may leave a partial trailing batch, which readers ignore.
 #[derive(Clone, Debug)]
 pub struct FileRange {
     source: Source,
@@ -60,7 +58,8 @@ impl FileRange {
     /// Reads the bytes into memory: blocks on the disk.
     ///
     /// # Errors
-    /// If the disk fails or the file is shorter than it was.
+    ///
+    /// Fails on a disk error or if the file is shorter than it was.
     pub fn read(&self) -> Result<Bytes, DiskError> {
         let file = match &self.source {
             Source::File(file) => file,
@@ -74,10 +73,11 @@ impl FileRange {
         Ok(buffer.into())
     }
 
-    /// Reads the bytes now and lets the file go, which need not stay open any longer.
+    /// Loads the bytes into memory and releases the file.
     ///
     /// # Errors
-    /// As [`FileRange::read`].
+    ///
+    /// See [`FileRange::read`].
     pub fn load(&mut self) -> Result<(), DiskError> {
         self.source = Source::Memory(self.read()?);
         Ok(())

@@ -1,44 +1,47 @@
-//! Re-validation after an unclean stop (`LogSegment.recover`).
+//! Re-validation after an unclean shutdown (`LogSegment.recover`).
 
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchError;
 
-use super::{Largest, Placed, Recent, Segment, SegmentState, Walk, WalkError, check_crc};
+use super::{
+    MaxTimestamp, PositionedBatch, RecentBatches, Segment, SegmentState, Walk, WalkError, check_crc,
+};
 use crate::disk::{DiskFile, Opened};
 use crate::index::{IndexError, TimeEntry};
 
 const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
 
-/// What a recovery found.
+/// The result of recovering a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Recovered {
     /// Offset after the last valid batch.
     pub(crate) end_offset: i64,
-    /// Bytes cut off the end.
+    /// Bytes truncated.
     pub(crate) truncated: u64,
 }
 
-/// Sees every batch of the recovered stretch in order.
-pub(crate) type Visitor<'a> = dyn FnMut(&dyn DiskFile, &Placed) -> Result<(), WalkError> + 'a;
+/// Called for every recovered batch, in order.
+pub(crate) type Visitor<'a> =
+    dyn FnMut(&dyn DiskFile, &PositionedBatch) -> Result<(), WalkError> + 'a;
 
 /// Why a segment cannot be recovered.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RecoverError {
     #[error(transparent)]
     Walk(#[from] WalkError),
-    /// Not a torn tail: the damaged part was synced once, and cutting it off would lose more.
-    #[error("damage below the recovery point, after offset {offset}: {reason} at {position}")]
+    /// Synced data is corrupt. Truncating it like a torn tail would lose more records.
+    #[error("corruption below the recovery point, after offset {offset}: {reason} at {position}")]
     Damaged { offset: i64, position: u64, reason: BatchError },
 }
 
 impl Segment {
-    /// Checks every batch that ends at or above the recovery point, rebuilds the indexes from
-    /// there and cuts the file at the first batch that is not whole and valid.
+    /// Validates and reindexes the batches from the recovery point on, and truncates at the first
+    /// incomplete or invalid batch.
     ///
-    /// What is below the recovery point was synced. It is trusted, so that a bad sector in the
-    /// middle of a log is never taken for its torn end.
+    /// Data below the recovery point is trusted, so that a bad sector is never mistaken for a torn
+    /// tail.
     pub(crate) fn recover(
         &self,
         recovery_point: i64,
@@ -49,7 +52,7 @@ impl Segment {
         let file_size = file.size().map_err(WalkError::from)?;
         self.size.store(file_size, Ordering::Release);
         let mut state = self.state.lock().unpoisoned();
-        let mut position = state.forget_from(self, recovery_point)?;
+        let mut position = state.truncate_indexes(self, recovery_point)?;
         let mut next = self.base;
         // Where the last batch was expected to start.
         let mut before = next;
@@ -58,7 +61,7 @@ impl Segment {
             match step {
                 Ok(Some(placed)) => {
                     visitor(file.as_ref(), &placed)?;
-                    state.note(&self.partition_dir, &placed.header, position, index_interval);
+                    state.record(&self.partition_dir, &placed.header, position, index_interval);
                     position = placed.end();
                     before = next;
                     next = placed.header.next_offset();
@@ -77,10 +80,10 @@ impl Segment {
         }
         let truncated = file_size - position;
         if truncated > 0 {
-            // Durable at once: bytes that came back after another crash could fit behind new ones.
+            // Sync now, or old bytes could reappear behind new ones after another crash.
             file.truncate(position).and_then(|()| file.sync()).map_err(WalkError::from)?;
         }
-        state.unsynced.note(&self.partition_dir, handle);
+        state.unsynced.record(&self.partition_dir, handle);
         self.size.store(position, Ordering::Release);
         Ok(Recovered { end_offset: next, truncated })
     }
@@ -91,7 +94,7 @@ impl Segment {
         position: u64,
         next: i64,
         recovery_point: i64,
-    ) -> Result<Option<Placed>, WalkError> {
+    ) -> Result<Option<PositionedBatch>, WalkError> {
         let Some(placed) = Walk::new(file, position, self.size()).next()? else {
             return Ok(None);
         };
@@ -104,7 +107,7 @@ impl Segment {
         if header.base_offset < next {
             return Err(WalkError::Invalid { position, reason: OUT_OF_ORDER });
         }
-        // The last one below is checked, too: a wrong length would end it in the wrong place.
+        // Also check the last batch below the recovery point, whose length locates the next batch.
         if header.next_offset() >= recovery_point {
             check_crc(file, &placed)?;
         }
@@ -113,9 +116,9 @@ impl Segment {
 }
 
 impl SegmentState {
-    /// Drops index entries at or above the offset, and everything after the first entry that
-    /// cannot be right. Returns the position of the last batch that still has one.
-    fn forget_from(&mut self, segment: &Segment, offset: i64) -> Result<u64, WalkError> {
+    /// Drops index entries from `offset` or the first invalid entry on. Returns the position of the
+    /// last indexed batch.
+    fn truncate_indexes(&mut self, segment: &Segment, offset: i64) -> Result<u64, WalkError> {
         let partition_dir = &segment.partition_dir;
         let kept = self
             .offsets
@@ -126,19 +129,19 @@ impl SegmentState {
             return Err(error.into());
         }
         self.since_entry = 0;
-        self.recent = Recent::default();
+        self.recent = RecentBatches::default();
         let last = self.offsets.last();
         let position = last.map_or(0, |last| u64::from(last.position));
-        // Apache Kafka fills the index of its active segment with zeros. Only the batches tell
-        // whether one of them is from 1970.
+        // Apache Kafka zero-fills its active index. Only the batches distinguish that from a real
+        // timestamp of 0.
         let zeros = TimeEntry { timestamp: 0, offset: segment.base };
         if position >= segment.size() || self.times.last() == Some(zeros) {
             self.offsets.entries.reset(partition_dir)?;
             self.times.entries.reset(partition_dir)?;
-            self.largest = Largest::Known(None);
+            self.largest = MaxTimestamp::Known(None);
             return Ok(0);
         }
-        self.largest = Largest::Known(self.times.last());
+        self.largest = MaxTimestamp::Known(self.times.last());
         Ok(position)
     }
 }

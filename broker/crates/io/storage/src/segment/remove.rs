@@ -1,16 +1,16 @@
-//! Shortening and deleting.
+//! Segment truncation and deletion.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Largest, Recent, Segment, Suffix, WalkError, file_name};
+use super::{MaxTimestamp, RecentBatches, Segment, Suffix, WalkError, file_name};
 use crate::disk::{DiskError, Opened};
 use crate::index::IndexError;
 
 impl Segment {
-    /// Cuts off every batch that ends at or above `offset`. Returns the bytes removed.
+    /// Removes every batch that ends at or above `offset`. Returns the bytes removed.
     pub(crate) fn truncate_to(&self, offset: i64) -> Result<u64, WalkError> {
         let Some(first) = self.find(offset)? else { return Ok(0) };
         let mut state = self.state.lock().unpoisoned();
@@ -27,19 +27,19 @@ impl Segment {
         }
         let old = self.size();
         let Opened { file, handle } = self.opened()?;
-        let cut = file.truncate(first.position);
-        state.unsynced.note(&self.partition_dir, handle);
-        cut?;
+        let truncated = file.truncate(first.position);
+        state.unsynced.record(&self.partition_dir, handle);
+        truncated?;
         self.size.store(first.position, Ordering::Release);
         state.since_entry = 0;
-        state.recent = Recent::default();
+        state.recent = RecentBatches::default();
         if first.position == 0 {
             state.first_timestamp = None;
         }
         match self.read_largest(&mut state) {
-            Ok(largest) => state.largest = Largest::Known(largest),
+            Ok(largest) => state.largest = MaxTimestamp::Known(largest),
             Err(IndexError::Disk(error)) => return Err(error.into()),
-            Err(IndexError::Corrupt { .. }) => state.largest = Largest::Unread,
+            Err(IndexError::Corrupt { .. }) => state.largest = MaxTimestamp::Unread,
         }
         Ok(old - first.position)
     }

@@ -1,17 +1,19 @@
-//! From a timestamp to the first record at or after it.
+//! Record lookup by timestamp.
 
 use std::ops::ControlFlow;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::{HEADER_LEN, TimestampType, scan::scan};
 
-use super::{Largest, Placed, Segment, SegmentState, Suffix, Walk, WalkError, file_name};
+use super::{
+    MaxTimestamp, PositionedBatch, Segment, SegmentState, Suffix, Walk, WalkError, file_name,
+};
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::{IndexError, TimeEntry};
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Stamped {
+pub(crate) struct TimestampMatch {
     pub(crate) timestamp: i64,
     pub(crate) offset: i64,
     pub(crate) leader_epoch: i32,
@@ -22,18 +24,18 @@ impl Segment {
     pub(crate) fn largest_timestamp(&self) -> Result<Option<TimeEntry>, IndexError> {
         let mut state = self.state.lock().unpoisoned();
         let largest = match state.largest {
-            Largest::Known(known) => known,
-            Largest::Unread => self.read_largest(&mut state)?,
+            MaxTimestamp::Known(known) => known,
+            MaxTimestamp::Unread => self.read_largest(&mut state)?,
         };
-        state.largest = Largest::Known(largest);
+        state.largest = MaxTimestamp::Known(largest);
         drop(state);
         self.check_in_use()?;
         Ok(largest)
     }
 
-    /// The last entry of the time index, unless a batch behind it is newer. A roll adds that entry
-    /// when the records may be durable already. A loss of power can then remove the entry or leave
-    /// zeros in its place, and no recovery looks at the segment.
+    /// The last time index entry, unless a later batch is newer. A roll may add that entry after
+    /// the records were synced, so a power failure can lose or zero it in a segment that recovery
+    /// skips.
     pub(super) fn read_largest(
         &self,
         state: &mut SegmentState,
@@ -50,7 +52,7 @@ impl Segment {
         loop {
             let header = match walk.next() {
                 Ok(Some(placed)) => placed.header,
-                // Readers of the records report damage.
+                // Corruption is reported when the records are read.
                 Ok(None) | Err(WalkError::Invalid { .. }) => return Ok(largest),
                 Err(WalkError::Disk(error)) => return Err(error.into()),
             };
@@ -67,7 +69,7 @@ impl Segment {
         let file = self.file()?;
         let mut walk = Walk::new(file.as_ref(), self.scan_from(start), self.size());
         let mut newest = None;
-        while let Some(Placed { header, .. }) = walk.next()? {
+        while let Some(PositionedBatch { header, .. }) = walk.next()? {
             if header.records_count > 0 && header.last_offset() >= start {
                 newest = newest.max(Some(header.max_timestamp));
             }
@@ -93,7 +95,7 @@ impl Segment {
         &self,
         timestamp: i64,
         start: i64,
-    ) -> Result<Option<Stamped>, WalkError> {
+    ) -> Result<Option<TimestampMatch>, WalkError> {
         let below = {
             let mut state = self.state.lock().unpoisoned();
             state.load_indexes(&self.partition_dir, self);
@@ -117,12 +119,12 @@ impl Segment {
 
 fn find_in_batch(
     file: &dyn DiskFile,
-    placed: &Placed,
+    placed: &PositionedBatch,
     timestamp: i64,
     start: i64,
-) -> Result<Option<Stamped>, WalkError> {
+) -> Result<Option<TimestampMatch>, WalkError> {
     let header = &placed.header;
-    let stamped = |offset, timestamp| Stamped {
+    let stamped = |offset, timestamp| TimestampMatch {
         timestamp,
         offset,
         leader_epoch: header.partition_leader_epoch,

@@ -1,4 +1,4 @@
-//! Steps over the batches of a file, reading little more than their headers.
+//! Iterates over the batch headers of a file.
 
 use barnabas_records::crc::Crc32c;
 use barnabas_records::header::CRC_COVERED_FROM;
@@ -6,8 +6,7 @@ use barnabas_records::{BatchError, BatchHeader, HEADER_LEN};
 
 use crate::disk::{DiskError, DiskFile, read_full};
 
-/// Read-ahead, in bytes: finds the headers of several small batches at once and reads little too
-/// much before a large one.
+/// Read-ahead, bytes. Covers several small batches and wastes little on large ones.
 const READ_AHEAD: usize = 4096;
 
 /// Bytes held while a checksum is computed.
@@ -22,20 +21,20 @@ pub(crate) enum WalkError {
     Invalid { position: u64, reason: BatchError },
 }
 
-/// A batch's place in a file.
+/// A batch header and its file position.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Placed {
+pub(crate) struct PositionedBatch {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
 }
 
-impl Placed {
+impl PositionedBatch {
     pub(crate) fn end(&self) -> u64 {
         self.position + self.header.size() as u64
     }
 }
 
-/// Walks over `position..end` of a file. Batches must fit whole.
+/// Iterates over `position..end` of a file. A partial batch is an error.
 pub(crate) struct Walk<'a> {
     file: &'a dyn DiskFile,
     position: u64,
@@ -50,7 +49,7 @@ impl<'a> Walk<'a> {
     }
 
     /// The next batch, `None` at the end.
-    pub(crate) fn next(&mut self) -> Result<Option<Placed>, WalkError> {
+    pub(crate) fn next(&mut self) -> Result<Option<PositionedBatch>, WalkError> {
         if self.position >= self.end {
             return Ok(None);
         }
@@ -60,7 +59,7 @@ impl<'a> Walk<'a> {
         if header.last_offset_delta < 0 || header.base_offset < 0 {
             return Err(invalid(BatchError::MalformedRecord("negative offset")));
         }
-        let placed = Placed { position, header };
+        let placed = PositionedBatch { position, header };
         if placed.end() > self.end {
             return Err(invalid(BatchError::Truncated));
         }
@@ -68,8 +67,8 @@ impl<'a> Walk<'a> {
         Ok(Some(placed))
     }
 
-    /// The next batch, `None` at the end and at damage. A failed read is no end.
-    pub(crate) fn next_valid(&mut self) -> Result<Option<Placed>, DiskError> {
+    /// The next batch; `None` at the end or at corrupt data. Disk errors are returned.
+    pub(crate) fn next_valid(&mut self) -> Result<Option<PositionedBatch>, DiskError> {
         match self.next() {
             Ok(placed) => Ok(placed),
             Err(WalkError::Invalid { .. }) => Ok(None),
@@ -94,7 +93,7 @@ impl<'a> Walk<'a> {
 }
 
 /// Compares a batch's checksum with its content, reading it in chunks.
-pub(crate) fn check_crc(file: &dyn DiskFile, placed: &Placed) -> Result<(), WalkError> {
+pub(crate) fn check_crc(file: &dyn DiskFile, placed: &PositionedBatch) -> Result<(), WalkError> {
     let mut position = placed.position + CRC_COVERED_FROM as u64;
     let mut chunk = Vec::new();
     let mut crc = Crc32c::default();

@@ -7,10 +7,10 @@ use crate::disk::{
 };
 
 const DIR: &str = "/d";
-/// A seed of which the disk keeps few files open.
+/// A seed that gives the disk a low open file limit.
 const FEW: u64 = 3;
 
-/// A disk of which each file has to be synced by itself.
+/// A disk without volume-wide sync.
 #[derive(Debug)]
 struct PlainDisk(SimDisk);
 
@@ -69,7 +69,7 @@ impl File {
     fn write(&mut self, partition_dir: &PartitionDir, byte: u8) {
         let Opened { file, handle } = self.open(partition_dir).unwrap();
         file.write_at(&[IoSlice::new(&[byte])], file.size().unwrap()).unwrap();
-        self.unsynced.note(partition_dir, handle);
+        self.unsynced.record(partition_dir, handle);
     }
 
     fn sync(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
@@ -83,7 +83,7 @@ impl File {
     }
 }
 
-/// A directory with a file for each of many logs, written one after the other, all of them twice.
+/// Creates many files and writes to each in turn, twice.
 fn written(disk: Arc<dyn Disk>) -> (PartitionDir, Vec<File>) {
     disk.create_dir(Path::new(DIR)).unwrap();
     let partition_dir = PartitionDir::new(disk, PathBuf::from(DIR));
@@ -122,7 +122,7 @@ fn a_file_that_is_used_all_the_time_stays_open() {
 }
 
 #[test]
-fn what_was_closed_unsynced_is_synced_with_all_others() {
+fn volume_sync_covers_files_closed_unsynced() {
     let disk = SimDisk::new(FEW);
     let (partition_dir, mut files) = written(Arc::new(disk.clone()));
     assert!(!disk.is_synced(&files[0].path()));
@@ -134,7 +134,7 @@ fn what_was_closed_unsynced_is_synced_with_all_others() {
 }
 
 #[test]
-fn a_write_that_was_lost_while_the_file_was_closed_is_reported_for_ever() {
+fn failed_volume_sync_is_reported_permanently() {
     let disk = SimDisk::new(FEW);
     let (partition_dir, mut files) = written(Arc::new(disk.clone()));
     disk.inject(Fault { operation: "sync", path: "", after: 0, times: 1, kind: FaultKind::Io });
@@ -143,15 +143,15 @@ fn a_write_that_was_lost_while_the_file_was_closed_is_reported_for_ever() {
 }
 
 #[test]
-fn where_files_are_synced_one_by_one_that_comes_before_they_are_closed() {
+fn syncs_before_close_without_volume_sync() {
     let disk = SimDisk::new(FEW);
-    let (_home, files) = written(Arc::new(PlainDisk(disk.clone())));
+    let (_partition_dir, files) = written(Arc::new(PlainDisk(disk.clone())));
     let open = files.iter().filter(|file| !disk.is_synced(&file.path())).count();
     assert!(open <= disk.open_files().limit(), "{open} closed files are not synced");
 }
 
 #[test]
-fn a_file_that_could_not_be_synced_before_it_was_closed_is_not_used_any_more() {
+fn file_is_unusable_after_failed_sync_on_close() {
     let disk = SimDisk::new(FEW);
     let (partition_dir, files) = written(Arc::new(PlainDisk(disk.clone())));
     let failing = File::new(100);

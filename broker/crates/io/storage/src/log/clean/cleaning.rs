@@ -1,4 +1,4 @@
-//! One cleaning: two walks over the closed segments.
+//! One cleaning: two scans of the closed segments.
 
 use std::cell::Cell;
 use std::ops::ControlFlow;
@@ -10,15 +10,16 @@ use barnabas_records::{BatchError, EncodedBatch, MAX_COMPACTED_BYTES, RecordBatc
 
 use super::{CleanError, CleanOptions, Cleaned, Pace};
 use crate::cleaner::{
-    Cleanable, Grouped, Lasting, OffsetMap, Sieve, Transactions, control_type, group,
+    BatchFilter, Cleanable, OffsetMap, ProducerBatches, SegmentExtent, Transactions, control_type,
+    group,
 };
 use crate::disk::PartitionDir;
-use crate::log::replace::{Staged, sweep};
+use crate::log::replace::{StagedSegment, remove_staged_files};
 use crate::log::view::View;
 use crate::log::{Log, LogConfig, LogError};
-use crate::segment::{Appending, Segment, StoredBatches, WalkError};
+use crate::segment::{PendingBatch, Segment, StoredBatches, WalkError};
 
-/// The log as it was when the cleaning began, and what the caller permits.
+/// A snapshot of the log at the start of a cleaning, and the cleaning's options.
 pub(super) struct Cleaning<'a> {
     pub(super) log: &'a Log,
     pub(super) options: &'a CleanOptions<'a>,
@@ -26,7 +27,7 @@ pub(super) struct Cleaning<'a> {
     pub(super) partition_dir: Arc<PartitionDir>,
     pub(super) config: Arc<LogConfig>,
     pub(super) view: View,
-    /// Read and written since the caller was last asked.
+    /// Bytes read and written since the last `pace` call.
     pub(super) bytes: Cell<u64>,
 }
 
@@ -42,44 +43,46 @@ impl Cleaning<'_> {
                 return Ok(done);
             }
         }
-        sweep(&self.partition_dir)?;
-        // An old value may go only when the new one is durable.
+        remove_staged_files(&self.partition_dir)?;
+        // An old value may be removed only once the new value is durable.
         self.log.flush(upto)?;
         let (newest, covered) = self.newest_offsets(from, upto)?;
         done.upto = covered.max(cleanable.from);
         let segments = &self.view.segments[..=self.view.floor(covered - 1)];
         let start = segments[0].base();
-        let mut sieve = Sieve {
+        let mut batch_filter = BatchFilter {
             newest: Arc::new(newest),
             covered,
             transactions: Transactions::new(self.view.aborted(start, upto)?),
-            lasting: Arc::new(Lasting::new(self.log.producers.lock().unpoisoned().entries())),
+            producer_batches: Arc::new(ProducerBatches::new(
+                self.log.producers.lock().unpoisoned().entries(),
+            )),
             now_ms: self.options.now_ms,
             delete_retention_ms: self.config.delete_retention_ms,
             removal_bound: self.options.removal_bound,
             held: None,
             epoch: -1,
         };
-        let grouped = |(index, segment): (usize, &Arc<Segment>)| Grouped {
+        let grouped = |(index, segment): (usize, &Arc<Segment>)| SegmentExtent {
             base: segment.base(),
             end: self.view.end_of(index),
             size: segment.size(),
             index_size: segment.index_size(),
         };
-        let grouped: Vec<Grouped> = segments.iter().enumerate().map(grouped).collect();
+        let grouped: Vec<SegmentExtent> = segments.iter().enumerate().map(grouped).collect();
         let (max_size, max_index) = (self.config.segment_bytes, self.config.segment_index_bytes);
         for range in group(&grouped, max_size, max_index.into()) {
             let old = &segments[range];
             let before: u64 = old.iter().map(|segment| segment.size()).sum();
-            let after = self.rewrite(old, &mut sieve)?;
+            let after = self.rewrite(old, &mut batch_filter)?;
             done.bytes_before += before;
             done.bytes_after += after.unwrap_or(before);
         }
-        Ok(Cleaned { held: sieve.held, ..done })
+        Ok(Cleaned { held: batch_filter.held, ..done })
     }
 
-    /// The newest offset of each key in `from..upto`, or up to where there was no memory for more
-    /// keys. Returns where that is.
+    /// Builds the offset map for `from..upto`, stopping early when it is full. Also returns the
+    /// offset reached.
     fn newest_offsets(&self, from: i64, upto: i64) -> Result<(OffsetMap, i64), CleanError> {
         let keys = (upto - from).unsigned_abs();
         let mut newest = OffsetMap::new(keys, self.options.key_bytes, self.options.key_load);
@@ -115,24 +118,29 @@ impl Cleaning<'_> {
         Ok((newest, upto))
     }
 
-    /// Writes what is left of neighbours as one segment, and puts that in their place. Returns its
-    /// size; none if they stay, because nothing of them goes.
-    fn rewrite(&self, old: &[Arc<Segment>], sieve: &mut Sieve) -> Result<Option<u64>, CleanError> {
+    /// Replaces adjacent segments with one cleaned segment. Returns its size, or `None` if nothing
+    /// changed.
+    fn rewrite(
+        &self,
+        old: &[Arc<Segment>],
+        batch_filter: &mut BatchFilter,
+    ) -> Result<Option<u64>, CleanError> {
         if old.iter().all(|segment| segment.size() == 0) {
             return Ok(None);
         }
         if let [segment] = old
-            && !self.loses_any(segment, sieve)?
+            && !self.would_change(segment, batch_filter)?
         {
             return Ok(None);
         }
-        let staged = Staged::create(&self.partition_dir, old[0].base(), self.options.now_ms)?;
-        let written = self.sift(old, sieve, &staged.segment).and_then(|changed| {
+        let staged =
+            StagedSegment::create(&self.partition_dir, old[0].base(), self.options.now_ms)?;
+        let written = self.clean_into(old, batch_filter, &staged.segment).and_then(|changed| {
             if !changed {
                 return Ok(false);
             }
             staged.finish()?;
-            self.go_on()?;
+            self.check_interrupt()?;
             self.log.replace(old, &staged, self.cuts, self.options.now_ms)
         });
         if !matches!(written, Ok(true)) && !self.log.has_failed() {
@@ -141,24 +149,28 @@ impl Cleaning<'_> {
         Ok(written?.then(|| staged.segment.size()))
     }
 
-    /// Whether anything goes from a segment. If not, the sieve is behind it.
-    fn loses_any(&self, segment: &Segment, sieve: &mut Sieve) -> Result<bool, CleanError> {
-        let mut ahead = sieve.clone();
+    /// Whether cleaning would change a segment. If not, advances the filter past it.
+    fn would_change(
+        &self,
+        segment: &Segment,
+        batch_filter: &mut BatchFilter,
+    ) -> Result<bool, CleanError> {
+        let mut ahead = batch_filter.clone();
         let flow = self.read(segment, 0, |batch, is_last| {
-            let unchanged = ahead.sift(&batch, is_last)?.unchanged;
+            let unchanged = ahead.filter_batch(&batch, is_last)?.unchanged;
             Ok(if unchanged { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
         if flow.is_continue() {
-            *sieve = ahead;
+            *batch_filter = ahead;
         }
         Ok(flow.is_break())
     }
 
-    /// Whether anything goes.
-    fn sift(
+    /// Writes the retained batches to `output`. Returns whether anything changed.
+    fn clean_into(
         &self,
         old: &[Arc<Segment>],
-        sieve: &mut Sieve,
+        batch_filter: &mut BatchFilter,
         output: &Segment,
     ) -> Result<bool, CleanError> {
         let last = old.iter().rposition(|segment| segment.size() > 0);
@@ -166,12 +178,13 @@ impl Cleaning<'_> {
         let (mut pending, mut pending_bytes) = (Vec::new(), 0);
         for (index, segment) in old.iter().enumerate() {
             let flow: ControlFlow<()> = self.read(segment, 0, |batch, ends_segment| {
-                let sifted = sieve.sift(&batch, ends_segment && last == Some(index))?;
-                changed |= !sifted.unchanged;
-                if let Some(aborted) = sifted.aborted {
+                let filtered =
+                    batch_filter.filter_batch(&batch, ends_segment && last == Some(index))?;
+                changed |= !filtered.unchanged;
+                if let Some(aborted) = filtered.aborted {
                     output.add_aborted(aborted);
                 }
-                if let Some(batch) = sifted.batch {
+                if let Some(batch) = filtered.batch {
                     pending_bytes += batch.size();
                     pending.push(batch);
                 }
@@ -190,9 +203,9 @@ impl Cleaning<'_> {
     fn write(&self, output: &Segment, batches: &mut Vec<EncodedBatch>) -> Result<(), CleanError> {
         let appending = |batch| {
             let [_, payload] = EncodedBatch::parts(batch);
-            Appending { header: batch.header(), payload }
+            PendingBatch { header: batch.header(), payload }
         };
-        let appending: Vec<Appending<'_>> = batches.iter().map(appending).collect();
+        let appending: Vec<PendingBatch<'_>> = batches.iter().map(appending).collect();
         let bytes: u64 = batches.iter().map(|batch| batch.size() as u64).sum();
         self.bytes.set(self.bytes.get() + bytes);
         output.append(&appending, &self.config).map_err(|failure| failure.error)?;
@@ -205,7 +218,7 @@ impl Cleaning<'_> {
         &self,
         segment: &Segment,
         position: u64,
-        mut visit: impl FnMut(RecordBatch, bool) -> Result<ControlFlow<T>, SiftError>,
+        mut visit: impl FnMut(RecordBatch, bool) -> Result<ControlFlow<T>, FilterError>,
     ) -> Result<ControlFlow<T>, CleanError> {
         let size = segment.size();
         let buffer_bytes = self.options.buffer_bytes;
@@ -215,21 +228,21 @@ impl Cleaning<'_> {
             let next = batches.next().map_err(|error| self.walk_error(error))?;
             let Some(batch) = next else { return Ok(ControlFlow::Continue(())) };
             self.bytes.set(self.bytes.get() + batch.header.size() as u64);
-            self.go_on()?;
+            self.check_interrupt()?;
             match visit(batch, batches.position() == size) {
                 Ok(ControlFlow::Continue(())) => {}
                 Ok(flow) => return Ok(flow),
-                Err(SiftError::Clean(error)) => return Err(error),
-                Err(SiftError::Batch(reason)) => {
+                Err(FilterError::Clean(error)) => return Err(error),
+                Err(FilterError::Batch(reason)) => {
                     return Err(self.walk_error(WalkError::Invalid { position, reason }));
                 }
             }
         }
     }
 
-    /// Asks the caller, when that is due, and looks whether the log is still the same.
-    fn go_on(&self) -> Result<(), CleanError> {
-        if self.is_over() {
+    /// Applies the throttle when due, and fails if the cleaning must stop.
+    fn check_interrupt(&self) -> Result<(), CleanError> {
+        if self.is_interrupted() {
             return Err(CleanError::Interrupted);
         }
         if self.bytes.get() < self.options.buffer_bytes as u64 {
@@ -237,7 +250,7 @@ impl Cleaning<'_> {
         }
         loop {
             match (self.options.pace)(self.bytes.take()) {
-                _ if self.is_over() => return Err(CleanError::Interrupted),
+                _ if self.is_interrupted() => return Err(CleanError::Interrupted),
                 Pace::Go => return Ok(()),
                 Pace::Wait => {}
                 Pace::Stop => return Err(CleanError::Interrupted),
@@ -245,20 +258,24 @@ impl Cleaning<'_> {
         }
     }
 
-    fn is_over(&self) -> bool {
+    fn is_interrupted(&self) -> bool {
         self.log.is_deleted()
-            || self.log.is_kept_from_cleaning.load(Ordering::Acquire)
+            || self.log.is_cleaning_paused.load(Ordering::Acquire)
             || self.log.cuts() != self.cuts
     }
 
-    /// A failure for want of files that somebody has removed is none.
-    pub(super) fn blame(&self, error: CleanError) -> CleanError {
+    /// Maps errors caused by concurrent changes to the log to `Interrupted`.
+    pub(super) fn classify_error(&self, error: CleanError) -> CleanError {
         let is_missing = matches!(
             &error,
             CleanError::Log(LogError::Disk(error)) if error.is_not_found()
         );
         let was_removed = self.view.segments.iter().any(|segment| segment.is_deleted());
-        if self.is_over() || is_missing && was_removed { CleanError::Interrupted } else { error }
+        if self.is_interrupted() || is_missing && was_removed {
+            CleanError::Interrupted
+        } else {
+            error
+        }
     }
 
     fn walk_error(&self, error: WalkError) -> CleanError {
@@ -267,18 +284,18 @@ impl Cleaning<'_> {
 }
 
 /// Why a batch cannot be cleaned.
-enum SiftError {
+enum FilterError {
     Batch(BatchError),
     Clean(CleanError),
 }
 
-impl From<BatchError> for SiftError {
+impl From<BatchError> for FilterError {
     fn from(error: BatchError) -> Self {
         Self::Batch(error)
     }
 }
 
-impl From<CleanError> for SiftError {
+impl From<CleanError> for FilterError {
     fn from(error: CleanError) -> Self {
         Self::Clean(error)
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cleaning::{Pair, batches, clean_options, compacted, records};
-use super::workload::Dice;
+use super::workload::Rng;
 use super::*;
 use crate::disk::{CrashKind, Fault, FaultKind};
 
@@ -16,9 +16,9 @@ struct Model {
     /// Every record that was ever appended, the newest last.
     appended: Vec<(i64, Pair)>,
     end: i64,
-    /// Below it everything was flushed.
+    /// Everything below this offset was flushed.
     durable: i64,
-    /// Number of records whose append is under way.
+    /// Number of records whose append is in progress.
     in_flight: i64,
 }
 
@@ -32,18 +32,18 @@ fn open(disk: &SimDisk) -> Result<Log, LogError> {
     Log::open(&disk, options)
 }
 
-/// Does what a seed says until the disk crashes.
+/// Runs a seeded workload until the disk crashes.
 fn run(seed: u64, crash_at: u64) -> (SimDisk, Model) {
     let disk = SimDisk::new(seed);
     disk.crash_at(crash_at);
     let mut model = Model::default();
     let Ok(log) = open(&disk) else { return (disk, model) };
-    let mut dice = Dice(seed);
+    let mut rng = Rng(seed);
     let mut cleaned = None;
     for step in 0..STEPS as i64 {
         let now_ms = 1_000 + 800 * step;
-        let done = match dice.roll(20) {
-            0..=12 => append_some(&log, &mut dice, &mut model, now_ms),
+        let done = match rng.below(20) {
+            0..=12 => append_some(&log, &mut rng, &mut model, now_ms),
             13 | 14 => log.flush_all().map(|()| model.durable = model.end).is_ok(),
             15 => log.roll(now_ms).is_ok(),
             16 => log.remove_deleted(now_ms).is_ok(),
@@ -64,12 +64,12 @@ fn run(seed: u64, crash_at: u64) -> (SimDisk, Model) {
     (disk, model)
 }
 
-fn append_some(log: &Log, dice: &mut Dice, model: &mut Model, now_ms: i64) -> bool {
+fn append_some(log: &Log, rng: &mut Rng, model: &mut Model, now_ms: i64) -> bool {
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    model.in_flight = 1 + dice.roll(4) as i64;
+    model.in_flight = 1 + rng.below(4) as i64;
     for offset in model.end..model.end + model.in_flight {
-        let key = format!("key {}", dice.roll(6));
-        let value = (dice.roll(4) > 0).then(|| format!("value {offset}"));
+        let key = format!("key {}", rng.below(6));
+        let value = (rng.below(4) > 0).then(|| format!("value {offset}"));
         builder.append(now_ms, Some(key.as_bytes()), value.as_ref().map(String::as_bytes));
         model.appended.push((offset, (Some(key), value)));
     }
@@ -96,24 +96,24 @@ fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
         };
         below.map(of).collect()
     };
-    let there = newest(&found, end);
+    let present = newest(&found, end);
     for (key, (offset, has_value)) in newest(&model.appended, at_least) {
-        match there.get(&key) {
+        match present.get(&key) {
             Some((newer, _)) => assert!(*newer >= offset, "{context}: {key} went back to {newer}"),
             None => assert!(!has_value, "{context}: {key} at {offset} is lost"),
         }
     }
-    goes_on(&log, &there, context);
+    check_usable(&log, &present, context);
 }
 
-/// It can be appended to and cleaned, and closed and opened.
-fn goes_on(log: &Log, there: &BTreeMap<String, (i64, bool)>, context: &str) {
+/// Checks that the log can still be appended to, cleaned and closed.
+fn check_usable(log: &Log, present: &BTreeMap<String, (i64, bool)>, context: &str) {
     let mut model = Model { end: log.end_offset(), ..Model::default() };
-    assert!(append_some(log, &mut Dice(1), &mut model, 100_000), "{context}");
+    assert!(append_some(log, &mut Rng(1), &mut model, 100_000), "{context}");
     log.roll(100_000).unwrap();
     log.clean(None, &clean_options(100_000)).unwrap();
     let left = records(&batches(log));
-    for (key, (offset, has_value)) in there {
+    for (key, (offset, has_value)) in present {
         let mut of_key = left.iter().filter(|(_, (found, _))| found.as_ref() == Some(key));
         let last = of_key.next_back().map(|(offset, _)| *offset);
         assert!(last >= Some(*offset) || !has_value, "{context}: {key} at {offset} is lost");
@@ -163,14 +163,14 @@ fn completing_a_cleaning_can_be_interrupted() {
 
 /// A disk that fails at any step of an exchange leaves the old segments or the new one.
 #[test]
-fn a_cleaning_that_the_disk_ends_loses_nothing() {
+fn disk_error_during_cleaning_loses_nothing() {
     for operation in ["create", "write", "rename", "remove", "sync"] {
         for after in 0.. {
             let disk = SimDisk::new(1);
             let log = open(&disk).unwrap();
             let mut model = Model::default();
             for at_ms in 0..60 {
-                assert!(append_some(&log, &mut Dice(at_ms as u64), &mut model, at_ms));
+                assert!(append_some(&log, &mut Rng(at_ms as u64), &mut model, at_ms));
             }
             log.roll(1_000).unwrap();
             disk.inject(Fault { operation, path: "", after, times: 2, kind: FaultKind::Io });

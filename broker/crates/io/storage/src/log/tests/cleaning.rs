@@ -1,10 +1,10 @@
-//! Compaction against a model that says of each record whether it should be there.
+//! Tests compaction against a model of the expected records.
 
 use std::collections::BTreeMap;
 
 use barnabas_records::{Batches, Codec, RecordBatch};
 
-use super::workload::{Dice, end_marker};
+use super::workload::{Rng, end_marker};
 use super::*;
 use crate::disk::CrashKind;
 use crate::producer::BatchMeta;
@@ -24,11 +24,11 @@ struct ModelBatch {
     aborted: bool,
 }
 
-/// A log and what it should hold.
-struct Bench {
+/// A log and its model.
+struct Fixture {
     disk: SimDisk,
     log: Log,
-    dice: Dice,
+    rng: Rng,
     batches: Vec<ModelBatch>,
     /// Epoch and next sequence by producer.
     sequences: BTreeMap<i64, (i16, i32)>,
@@ -66,13 +66,13 @@ fn open_options() -> OpenOptions {
     options
 }
 
-impl Bench {
+impl Fixture {
     fn new(seed: u64) -> Self {
         let disk = SimDisk::new(seed);
         Self {
             log: open_sim(&disk, open_options()),
             disk,
-            dice: Dice(seed),
+            rng: Rng(seed),
             batches: Vec::new(),
             sequences: BTreeMap::new(),
             open: BTreeMap::new(),
@@ -84,19 +84,19 @@ impl Bench {
     fn fill(&mut self, steps: usize) {
         for _ in 0..steps {
             self.now_ms += 10;
-            match self.dice.roll(40) {
+            match self.rng.below(40) {
                 0..=9 => self.produce(-1, false),
                 10..=24 => {
-                    let producer = 1 + self.dice.roll(3) as i64;
+                    let producer = 1 + self.rng.below(3) as i64;
                     self.produce(producer, false);
                 }
                 25..=32 => {
-                    let producer = 11 + self.dice.roll(2) as i64;
+                    let producer = 11 + self.rng.below(2) as i64;
                     self.produce(producer, true);
                 }
                 33..=35 => self.end_txn(),
                 36 => {
-                    let producer = 1 + self.dice.roll(3) as i64;
+                    let producer = 1 + self.rng.below(3) as i64;
                     if let Some(sequence) = self.sequences.get_mut(&producer) {
                         *sequence = (sequence.0 + 1, 0);
                     }
@@ -113,14 +113,14 @@ impl Bench {
         let mut builder = BatchBuilder::new(BatchOptions {
             producer: if producer < 0 { ProducerFields::NONE } else { fields },
             transactional,
-            codec: CODECS[self.dice.roll(5) as usize],
+            codec: CODECS[self.rng.below(5) as usize],
             ..BatchOptions::default()
         });
         let mut records = Vec::new();
         let end = self.log.end_offset();
-        for offset in end..=end + self.dice.roll(5) as i64 {
-            let key = (self.dice.roll(12) > 0).then(|| format!("key {}", self.dice.roll(15)));
-            let value = (self.dice.roll(4) > 0).then(|| format!("value {offset}"));
+        for offset in end..=end + self.rng.below(5) as i64 {
+            let key = (self.rng.below(12) > 0).then(|| format!("key {}", self.rng.below(15)));
+            let value = (self.rng.below(4) > 0).then(|| format!("value {offset}"));
             let bytes = |text: &Option<String>| text.clone().map(String::into_bytes);
             builder.append(self.now_ms, bytes(&key).as_deref(), bytes(&value).as_deref());
             records.push((offset, (key, value)));
@@ -137,7 +137,7 @@ impl Bench {
 
     fn end_txn(&mut self) {
         let Some((producer, first)) = self.open.pop_first() else { return };
-        let abort = self.dice.roll(2) == 0;
+        let abort = self.rng.below(2) == 0;
         for batch in &mut self.batches[first..] {
             let header = &batch.header;
             batch.aborted |= abort && header.producer_id == producer && !header.is_control();
@@ -169,10 +169,11 @@ impl Bench {
         }
         let now_ms = options.now_ms;
         for batch in self.batches.iter_mut().filter(|b| b.header.base_offset < done.upto) {
-            let forgets = batch.horizon_ms.is_some_and(|horizon| now_ms >= horizon);
+            let horizon_passed = batch.horizon_ms.is_some_and(|horizon| now_ms >= horizon);
             batch.records.retain(|(offset, (key, value))| {
                 let is_newest = |key| newest.get(key).is_none_or(|newest| offset >= newest);
-                let stays = key.as_ref().is_some_and(is_newest) && (value.is_some() || !forgets);
+                let stays =
+                    key.as_ref().is_some_and(is_newest) && (value.is_some() || !horizon_passed);
                 !batch.aborted && (stays || *offset >= done.upto)
             });
             if batch.records.iter().any(|(_, (_, value))| value.is_none()) {
@@ -214,7 +215,7 @@ pub(super) fn batches(log: &Log) -> Vec<RecordBatch> {
         for batch in Batches::new(bytes) {
             let batch = batch.unwrap();
             batch.verify().unwrap();
-            assert!(batch.header.next_offset() > offset, "it goes on at {offset}");
+            assert!(batch.header.next_offset() > offset, "no progress at {offset}");
             offset = batch.header.next_offset();
             found.push(batch);
         }
@@ -239,28 +240,28 @@ pub(super) fn records(batches: &[RecordBatch]) -> Vec<(i64, Pair)> {
 #[test]
 fn the_newest_value_of_each_key_stays_and_nothing_else() {
     for seed in 0..40 {
-        let mut bench = Bench::new(seed);
-        bench.fill(150);
-        let first = bench.clean(None, &clean_options(20_000));
+        let mut fixture = Fixture::new(seed);
+        fixture.fill(150);
+        let first = fixture.clean(None, &clean_options(20_000));
         assert!(first.bytes_after <= first.bytes_before, "seed {seed}: {first:?}");
-        bench.check(&format!("seed {seed}: first"));
-        // Headers that were kept for a segment's end go when segments become one.
+        fixture.check(&format!("seed {seed}: first"));
+        // Empty batches kept at segment ends are removed when segments merge.
         for _ in 0..3 {
-            bench.clean(None, &clean_options(20_001));
-            bench.check(&format!("seed {seed}: again"));
+            fixture.clean(None, &clean_options(20_001));
+            fixture.check(&format!("seed {seed}: again"));
         }
-        let before = batches(&bench.log);
-        let again = bench.clean(None, &clean_options(20_001));
-        assert!(batches(&bench.log) == before, "seed {seed}: nothing more goes");
+        let before = batches(&fixture.log);
+        let again = fixture.clean(None, &clean_options(20_001));
+        assert!(batches(&fixture.log) == before, "seed {seed}: cleaning has converged");
         assert_eq!(again.bytes_before, again.bytes_after, "seed {seed}");
-        bench.fill(80);
-        let second = bench.clean(Some(first.upto), &clean_options(25_000));
+        fixture.fill(80);
+        let second = fixture.clean(Some(first.upto), &clean_options(25_000));
         assert!(second.upto >= first.upto);
-        bench.check(&format!("seed {seed}: second"));
+        fixture.check(&format!("seed {seed}: second"));
         // The horizons of the first cleaning have passed, then all.
         for later_ms in [30_000, 100_000, 200_000] {
-            bench.clean(None, &clean_options(later_ms));
-            bench.check(&format!("seed {seed}: at {later_ms}"));
+            fixture.clean(None, &clean_options(later_ms));
+            fixture.check(&format!("seed {seed}: at {later_ms}"));
         }
     }
 }
@@ -268,31 +269,31 @@ fn the_newest_value_of_each_key_stays_and_nothing_else() {
 #[test]
 fn with_little_memory_for_keys_a_log_is_cleaned_step_by_step() {
     for (seed, key_bytes) in [(0, 0), (1, 24 * 4), (2, 24 * 9)] {
-        let mut bench = Bench::new(seed);
-        bench.fill(120);
+        let mut fixture = Fixture::new(seed);
+        fixture.fill(120);
         let mut cleaned = 0;
-        let upto = bench.log.cleanable(None, 0).unwrap().upto;
+        let upto = fixture.log.cleanable(None, 0).unwrap().upto;
         while cleaned < upto {
             let options = CleanOptions { key_bytes, ..clean_options(20_000) };
-            let done = bench.clean(Some(cleaned), &options);
+            let done = fixture.clean(Some(cleaned), &options);
             assert!(done.upto > cleaned, "{key_bytes} bytes: no progress at {cleaned}");
             cleaned = done.upto;
-            bench.check(&format!("{key_bytes} bytes, up to {cleaned}"));
+            fixture.check(&format!("{key_bytes} bytes, up to {cleaned}"));
         }
-        let before = batches(&bench.log);
-        bench.clean(None, &clean_options(20_000));
-        assert_eq!(records(&batches(&bench.log)), records(&before), "nothing was missed");
+        let before = batches(&fixture.log);
+        fixture.clean(None, &clean_options(20_000));
+        assert_eq!(records(&batches(&fixture.log)), records(&before), "nothing was missed");
     }
 }
 
 #[test]
-fn what_a_cleaned_log_is_recovered_from_still_distinguishes_producers_from_their_retries() {
+fn producer_state_is_recoverable_from_cleaned_log() {
     for seed in 0..20 {
-        let mut bench = Bench::new(seed);
-        bench.fill(200);
-        bench.log.roll(0).unwrap();
+        let mut fixture = Fixture::new(seed);
+        fixture.fill(200);
+        fixture.log.roll(0).unwrap();
         for later_ms in [20_000, 40_000] {
-            bench.clean(None, &clean_options(later_ms));
+            fixture.clean(None, &clean_options(later_ms));
         }
         let remember = |log: &Log| {
             let producers = log.producers().into_iter();
@@ -302,30 +303,31 @@ fn what_a_cleaned_log_is_recovered_from_still_distinguishes_producers_from_their
             });
             known.collect::<Vec<_>>()
         };
-        let (known, epochs) = (remember(&bench.log), bench.log.epochs());
+        let (known, epochs) = (remember(&fixture.log), fixture.log.epochs());
         let mut unclean = open_options();
         unclean.clean_shutdown = false;
-        let disk = bench.disk.restart(CrashKind::Kill, seed);
-        // Without it the epochs have to come from the log itself.
+        let disk = fixture.disk.restart(CrashKind::Kill, seed);
+        // Force the epochs to be rebuilt from the log.
         disk.remove_file(std::path::Path::new("/d/topic-0/leader-epoch-checkpoint")).unwrap();
         let log = open_sim(&disk, unclean);
         assert_eq!(remember(&log), known, "seed {seed}");
         assert_eq!(log.epochs(), epochs, "seed {seed}");
-        assert_eq!(log.end_offset(), bench.log.end_offset(), "seed {seed}");
+        assert_eq!(log.end_offset(), fixture.log.end_offset(), "seed {seed}");
     }
 }
 
 #[test]
-fn readers_of_committed_records_learn_what_was_aborted_as_long_as_it_is_there() {
+fn retained_aborted_records_stay_indexed() {
     let (mut written, mut left) = (0, 0);
     for seed in 0..20 {
-        let mut bench = Bench::new(seed);
-        bench.fill(150);
-        bench.clean(None, &clean_options(20_000));
-        bench.clean(None, &clean_options(20_000));
-        bench.clean(None, &clean_options(40_000));
+        let mut fixture = Fixture::new(seed);
+        fixture.fill(150);
+        fixture.clean(None, &clean_options(20_000));
+        fixture.clean(None, &clean_options(20_000));
+        fixture.clean(None, &clean_options(40_000));
         let visible = |batches: &[RecordBatch]| {
-            let mut aborted = bench.log.aborted_transactions(0, bench.log.end_offset()).unwrap();
+            let mut aborted =
+                fixture.log.aborted_transactions(0, fixture.log.end_offset()).unwrap();
             aborted.sort_by_key(|txn| txn.first_offset);
             let is_aborted = |batch: &&RecordBatch| {
                 let header = &batch.header;
@@ -337,11 +339,11 @@ fn readers_of_committed_records_learn_what_was_aborted_as_long_as_it_is_there() 
             let visible: Vec<_> = batches.iter().filter(|b| !is_aborted(b)).cloned().collect();
             records(&visible)
         };
-        let committed = bench.batches.iter().filter(|batch| !batch.aborted);
+        let committed = fixture.batches.iter().filter(|batch| !batch.aborted);
         let expected: Vec<_> = committed.flat_map(|batch| batch.records.clone()).collect();
-        let found = batches(&bench.log);
+        let found = batches(&fixture.log);
         assert_eq!(visible(&found), expected, "seed {seed}");
-        written += bench.batches.iter().filter(|batch| batch.header.is_control()).count();
+        written += fixture.batches.iter().filter(|batch| batch.header.is_control()).count();
         left += found.iter().filter(|batch| batch.header.is_control()).count();
     }
     assert!(left < written, "markers go after their records: {left} of {written} are left");
@@ -351,12 +353,12 @@ fn readers_of_committed_records_learn_what_was_aborted_as_long_as_it_is_there() 
 fn the_removal_bound_keeps_tombstones_and_markers_until_a_later_cleaning() {
     let mut holds = 0;
     for seed in 0..10 {
-        let (mut free, mut bound) = (Bench::new(seed), Bench::new(seed));
+        let (mut free, mut bound) = (Fixture::new(seed), Fixture::new(seed));
         let mut cleaned = None;
-        for bench in [&mut free, &mut bound] {
-            bench.fill(150);
-            bench.log.roll(0).unwrap();
-            cleaned = Some(bench.log.clean(None, &clean_options(20_000)).unwrap().upto);
+        for fixture in [&mut free, &mut bound] {
+            fixture.fill(150);
+            fixture.log.roll(0).unwrap();
+            cleaned = Some(fixture.log.clean(None, &clean_options(20_000)).unwrap().upto);
         }
         let (removal_bound, before) = (bound.log.end_offset() / 2, batches(&bound.log));
         let revisit = CleanOptions { revisits: true, ..clean_options(40_000) };
@@ -401,7 +403,7 @@ fn add(log: &Log, count: i64) {
     log.set_high_watermark(log.end_offset());
 }
 
-/// Runs a cleaning during which something happens once, at its `at`-th pause.
+/// Runs a cleaning and calls `event` at its `at`-th pause.
 fn clean_during(log: &Log, at: usize, event: &dyn Fn()) -> (Result<Cleaned, CleanError>, bool) {
     let pauses = std::cell::Cell::new(0);
     let pace = |_| {
@@ -432,7 +434,7 @@ fn a_log_can_be_used_while_it_is_cleaned() {
             add(&log, 20);
             range(5).read().unwrap();
             log.increment_start_offset(4).unwrap();
-            // With `compact,delete` whole segments go as well.
+            // With `compact,delete`, retention also deletes segments.
             let retention_bytes = if at % 2 == 0 { -1 } else { 2_500 };
             log.set_config(LogConfig { delete: true, retention_bytes, ..(*log.config()).clone() });
             log.apply_retention(20_000).unwrap();
@@ -452,10 +454,10 @@ fn a_log_can_be_used_while_it_is_cleaned() {
 }
 
 #[test]
-fn a_cut_ends_a_cleaning_and_loses_nothing_below_it() {
+fn truncation_aborts_cleaning() {
     for at in 1.. {
         let (disk, log) = filled(40);
-        // An unclean leader took over: what is cut was below the high watermark.
+        // An unclean election truncates below the high watermark.
         let (done, happened) = clean_during(&log, at, &|| {
             log.truncate_to(21, 20_000).unwrap();
             add(&log, 2);
@@ -474,7 +476,7 @@ fn a_cut_ends_a_cleaning_and_loses_nothing_below_it() {
 }
 
 #[test]
-fn a_log_that_goes_away_is_not_cleaned_to_the_end() {
+fn deletion_or_stop_aborts_cleaning() {
     let (disk, log) = filled(40);
     let (done, _) = clean_during(&log, 20, &|| {
         log.set_aside(std::path::Path::new("/d/topic-0.1-delete")).unwrap();
@@ -488,7 +490,7 @@ fn a_log_that_goes_away_is_not_cleaned_to_the_end() {
 }
 
 #[test]
-fn whoever_moves_or_deletes_a_log_waits_for_its_cleaning_to_give_up() {
+fn move_and_delete_wait_for_cleaning_to_abort() {
     for moves in [true, false] {
         let (disk, log) = filled(40);
         let copy = open_sim(&disk, options("/e/topic-0"));
@@ -496,7 +498,7 @@ fn whoever_moves_or_deletes_a_log_waits_for_its_cleaning_to_give_up() {
         let (begun, begins) = std::sync::mpsc::channel();
         std::thread::scope(|scope| {
             let cleaning = scope.spawn(|| {
-                // Throttled for ever, unless the log itself ends it.
+                // Stay throttled until the log aborts the cleaning.
                 let pace = |_| {
                     begun.send(()).unwrap();
                     std::thread::yield_now();
@@ -526,13 +528,13 @@ fn whoever_moves_or_deletes_a_log_waits_for_its_cleaning_to_give_up() {
 }
 
 #[test]
-fn a_stale_reader_finds_what_took_the_place_of_its_segments() {
+fn stale_reader_finds_replacement_segments() {
     let (_, log) = filled(40);
     let stale = log.view.lock().unpoisoned().clone();
     log.release().unwrap();
     log.clean(None, &clean_options(20_000)).unwrap();
     let segment = &stale.segments[0];
-    assert!(segment.file().unwrap_err().is_not_found(), "another one has its name");
+    assert!(segment.file().unwrap_err().is_not_found(), "the file name was reused");
     assert!(segment.largest_timestamp().is_err() && segment.aborted(0, 9, &mut vec![]).is_err());
     let found = log.offset_for_timestamp(1_000).unwrap().unwrap();
     assert_eq!(records(&batches(&log))[0].0, found.offset);
@@ -557,34 +559,34 @@ fn a_full_disk_leaves_the_log_as_it_is() {
 }
 
 #[test]
-fn a_damaged_log_is_not_cleaned() {
+fn corrupt_log_is_not_cleaned() {
     let (disk, log) = filled(40);
     log.release().unwrap();
     disk.flip_bit(std::path::Path::new("/d/topic-0/00000000000000000000.log"), 200, 3);
-    let damaged = log.clean(None, &clean_options(20_000));
-    assert!(matches!(damaged, Err(CleanError::Log(LogError::Damaged { .. }))), "{damaged:?}");
+    let corrupt = log.clean(None, &clean_options(20_000));
+    assert!(matches!(corrupt, Err(CleanError::Log(LogError::Damaged { .. }))), "{corrupt:?}");
 }
 
 #[test]
 fn a_copy_of_a_cleaned_log_is_the_same_log() {
     for seed in 0..10 {
-        let mut bench = Bench::new(seed);
-        bench.fill(150);
-        bench.clean(None, &clean_options(20_000));
-        bench.clean(None, &clean_options(40_000));
+        let mut fixture = Fixture::new(seed);
+        fixture.fill(150);
+        fixture.clean(None, &clean_options(20_000));
+        fixture.clean(None, &clean_options(40_000));
         let future = OpenOptions { dir: "/e/topic-0.x-future".into(), ..open_options() };
-        let copy = open_sim(&bench.disk, future.clone());
-        while !copy.copy_from(&bench.log, 300, 40_000).unwrap().caught_up {}
-        let expected = batches(&bench.log);
+        let copy = open_sim(&fixture.disk, future.clone());
+        while !copy.copy_from(&fixture.log, 300, 40_000).unwrap().caught_up {}
+        let expected = batches(&fixture.log);
         assert!(batches(&copy) == expected, "seed {seed}");
-        assert_eq!(copy.epochs(), bench.log.epochs(), "seed {seed}");
-        // Recovery must not take the gaps for something that a crash took.
+        assert_eq!(copy.epochs(), fixture.log.epochs(), "seed {seed}");
+        // Recovery must not mistake compaction gaps for lost records.
         copy.flush_all().unwrap();
-        let disk = bench.disk.restart(CrashKind::Power, seed);
+        let disk = fixture.disk.restart(CrashKind::Power, seed);
         let unclean = OpenOptions { clean_shutdown: false, ..future };
         let copy = open_sim(&disk, unclean);
         assert!(batches(&copy) == expected, "seed {seed}");
-        // One that is cut in a gap does not end behind it.
+        // Truncating inside a gap must not leave a higher end offset.
         let at = copy.end_offset() / 2;
         copy.truncate_to(at, 0).unwrap();
         assert!(copy.end_offset() <= at, "seed {seed}");
@@ -592,7 +594,7 @@ fn a_copy_of_a_cleaned_log_is_the_same_log() {
 }
 
 #[test]
-fn the_newest_record_is_found_though_newer_ones_are_gone() {
+fn max_timestamp_ignores_compacted_records() {
     let (_, log) = filled(0);
     let put = |timestamp, key: &str, value: Option<&[u8]>| {
         let mut builder = BatchBuilder::new(BatchOptions::default());

@@ -169,7 +169,7 @@ fn a_crash_at_any_step_loses_nothing() {
 }
 
 #[test]
-fn a_torn_end_is_cut_off_and_damage_is_not() {
+fn truncates_torn_tail_but_rejects_corruption() {
     let disk = taken_over();
     let torn = [message(20), message(21), message(22)[..30].to_vec()].concat();
     write(&disk, "00000000000000000020.log", &torn);
@@ -178,14 +178,14 @@ fn a_torn_end_is_cut_off_and_damage_is_not() {
     assert_eq!(records(&open_sim(&disk, options)), expected(22));
 
     let disk = taken_over();
-    let mut damaged = message(0);
-    damaged[30] ^= 1;
-    write(&disk, "00000000000000000000.log", &[damaged, message(1)].concat());
+    let mut corrupt = message(0);
+    corrupt[30] ^= 1;
+    write(&disk, "00000000000000000000.log", &[corrupt, message(1)].concat());
     for clean in [true, false] {
-        let refused = open(&disk, clean).map(drop);
-        let Err(LogError::Damaged { position: 0, reason: BatchError::Crc { .. }, .. }) = refused
+        let rejected = open(&disk, clean).map(drop);
+        let Err(LogError::Damaged { position: 0, reason: BatchError::Crc { .. }, .. }) = rejected
         else {
-            panic!("{refused:?}");
+            panic!("{rejected:?}");
         };
     }
 }

@@ -1,6 +1,8 @@
 //! Crashes at every step of recorded workloads.
 
-use super::workload::{LOG_DIR, Model, Run, Step, Stored, content, reopen, small_segments, steps};
+use super::workload::{
+    LOG_DIR, Model, Run, Stored, WorkloadStep, content, reopen, small_segments, steps,
+};
 use super::*;
 use crate::disk::CrashKind;
 
@@ -12,9 +14,9 @@ fn seeds() -> u64 {
     std::env::var("CRASH_SEEDS").map_or(SEEDS, |count| count.parse().unwrap())
 }
 
-/// At every operation of a workload, in the way the crash is: the log opens; what was flushed (or,
-/// if only the process died, everything that was acknowledged) is there; what is there is what was
-/// appended, up to some point; and the log goes on working.
+/// After either kind of crash at any operation, the log opens, is a prefix of the appended records,
+/// and remains usable. All flushed records survive, and all acknowledged records if only the
+/// process died.
 #[test]
 fn every_crash_point_is_survived() {
     for seed in 0..seeds() {
@@ -54,7 +56,7 @@ fn recovery_can_be_interrupted() {
 }
 
 #[test]
-fn the_same_seed_does_the_same() {
+fn workload_is_deterministic() {
     let trace = |seed| {
         let (disk, _) = crash(seed, u64::MAX);
         disk.trace()
@@ -99,10 +101,10 @@ fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
     check_producers(&log, model, context);
     check_transactions(&log, model, context);
     check_epochs(&log, &expected, model.start_max, context);
-    check_goes_on(disk, &log, context);
+    check_usable(disk, &log, context);
 }
 
-/// A truncation that was under way may have removed the end already.
+/// A truncation that was in progress may have removed the end already.
 fn acknowledged(model: &Model) -> i64 {
     if model.truncating { model.durable } else { model.end }
 }
@@ -126,7 +128,7 @@ fn check_transactions(log: &Log, model: &Model, context: &str) {
         return;
     }
     let mut found: Vec<_> = log.aborted_transactions(start, end).unwrap();
-    // Of a transaction that began below the start, recovery may have seen the rest only.
+    // Recovery may see only part of a transaction that started below the log start.
     let whole = |marker| !model.ended.iter().any(|txn| txn.marker == marker && txn.first < start);
     found.retain(|txn| txn.first_offset >= start && whole(txn.last_offset));
     let found: Vec<_> =
@@ -142,7 +144,8 @@ fn check_transactions(log: &Log, model: &Model, context: &str) {
     assert!(found.len() <= expected.len() + 1, "{context}: {found:?}, not {expected:?}");
 }
 
-/// A start that was moved up and lost again leaves its epochs forgotten.
+/// Skips batches below `start_max`, whose epochs may be gone even if the crash reverted the log
+/// start.
 fn check_epochs(log: &Log, batches: &[Stored], start_max: i64, context: &str) {
     for batch in batches.iter().filter(|batch| batch.base >= start_max) {
         let epoch = log.epoch_of(batch.base);
@@ -150,7 +153,7 @@ fn check_epochs(log: &Log, batches: &[Stored], start_max: i64, context: &str) {
     }
 }
 
-fn check_goes_on(disk: &SimDisk, log: &Log, context: &str) {
+fn check_usable(disk: &SimDisk, log: &Log, context: &str) {
     let before = content(log);
     let epoch = log.latest_epoch().map_or(0, |entry| entry.epoch);
     let appended = log.append_as_leader(&[batch(2, 9_000)], epoch, Origin::Client, 9_000);
@@ -173,7 +176,7 @@ fn the_workload_reaches_every_step() {
     for name in names {
         assert!(all.contains(name), "{name}");
     }
-    let rare = [Step::RemoveDeleted, Step::Release, Step::NewEpoch];
+    let rare = [WorkloadStep::RemoveDeleted, WorkloadStep::Release, WorkloadStep::NewEpoch];
     assert!(rare.iter().all(|step| all.contains(&format!("{step:?}"))));
     assert!(all.contains("Truncate") && all.contains("DeleteRecords"));
 }

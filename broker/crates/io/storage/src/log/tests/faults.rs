@@ -1,4 +1,4 @@
-//! A disk that is full, fails or rots.
+//! Tests with full, failing and corrupt disks.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ fn try_append(log: &Log) -> Result<AppendInfo, AppendError> {
 }
 
 #[test]
-fn a_full_disk_refuses_appends_and_nothing_else() {
+fn full_disk_rejects_only_appends() {
     let disk = SimDisk::new(0);
     let mut small = options("/d/topic-0");
     small.config.segment_bytes = 600;
@@ -23,18 +23,18 @@ fn a_full_disk_refuses_appends_and_nothing_else() {
     append(&log, batch(3, 50));
     disk.limit_capacity(2_000);
     let mut accepted = 1;
-    let refused = loop {
+    let rejected = loop {
         match try_append(&log) {
             Ok(_) => accepted += 1,
             Err(error) => break error,
         }
     };
-    assert!(matches!(&refused, AppendError::Disk(error) if error.is_full()), "{refused}");
+    assert!(matches!(&rejected, AppendError::Disk(error) if error.is_full()), "{rejected}");
     assert!(!log.has_failed());
     assert_eq!(log.end_offset(), 3 * accepted);
     let expected = usize::try_from(accepted).unwrap();
-    assert_eq!(read_all(&log, 0).len(), expected, "reads go on");
-    // Deletion goes on as well, and makes room for appends.
+    assert_eq!(read_all(&log, 0).len(), expected, "reads still work");
+    // Deletion also works and frees space for appends.
     let mut config = (*log.config()).clone();
     config.retention_bytes = 600;
     config.file_delete_delay_ms = 0;
@@ -79,7 +79,7 @@ fn a_write_that_cannot_be_undone_takes_the_log_offline() {
 }
 
 #[test]
-fn a_log_that_a_bug_has_stopped_takes_no_records_and_is_read() {
+fn log_stopped_for_bug_is_read_only() {
     let log = open_sim(&SimDisk::new(0), options("/d/topic-0"));
     append(&log, batch(3, 50));
     log.stop_for_bug("x");
@@ -88,7 +88,7 @@ fn a_log_that_a_bug_has_stopped_takes_no_records_and_is_read() {
 }
 
 #[test]
-fn a_cut_log_takes_nothing_until_its_producers_are_known() {
+fn failed_producer_rebuild_after_truncation_takes_log_offline() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     for time in 0..3 {
@@ -168,10 +168,10 @@ fn a_failed_roll_leaves_the_log_usable() {
     assert_eq!(read_all(&log, 0), [(0, 2), (3, 3)]);
 }
 
-/// One bit, anywhere in the log: below the recovery point the log is either served as it is or
-/// refused as damaged, never cut; above it, it is cut there.
+/// Flips one bit at every position. Below the recovery point the log is served unchanged or
+/// rejected as corrupt; only above it is the log truncated.
 #[test]
-fn rot_is_not_taken_for_a_torn_end() {
+fn bit_rot_is_not_mistaken_for_torn_tail() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     for _ in 0..4 {
@@ -191,7 +191,7 @@ fn rot_is_not_taken_for_a_torn_end() {
         let shared: Arc<dyn Disk> = Arc::new(rotten);
         match Log::open(&shared, unclean) {
             Ok(log) if position < size / 2 => assert_eq!(log.end_offset(), 12, "{position}"),
-            // Above it, the checksum covers neither offset nor epoch.
+            // The checksum covers neither offset nor epoch.
             Ok(_) if position % (size / 4) < 16 => {}
             Ok(log) => assert!(matches!(log.end_offset(), 6 | 9 | 12), "{position}"),
             Err(LogError::Damaged { .. }) => assert!(position < size / 2, "{position}"),
@@ -201,7 +201,7 @@ fn rot_is_not_taken_for_a_torn_end() {
 }
 
 #[test]
-fn missing_and_damaged_indexes_are_rebuilt() {
+fn rebuilds_missing_and_corrupt_indexes() {
     let disk = SimDisk::new(0);
     let mut dense = options("/d/topic-0");
     dense.config.index_interval_bytes = 0;
@@ -227,8 +227,7 @@ fn missing_and_damaged_indexes_are_rebuilt() {
     }
 }
 
-/// A log of three segments that may be compacted, of which the middle one came out of a crash
-/// empty, as it is when nothing of it was synced.
+/// A compacted log of three segments whose unsynced middle segment was emptied by a crash.
 fn emptied(recovery_point: impl Fn(&Log) -> i64) -> (Log, i64) {
     let disk = SimDisk::new(0);
     let mut compacted = options("/d/topic-0");
@@ -251,7 +250,7 @@ fn emptied(recovery_point: impl Fn(&Log) -> i64) -> (Log, i64) {
 }
 
 #[test]
-fn a_gap_that_a_crash_left_is_not_taken_for_one_of_compaction() {
+fn crash_gap_is_not_mistaken_for_compaction_gap() {
     let (log, middle) = emptied(|_| 0);
     assert_eq!(log.end_offset(), middle);
     let (log, middle) = emptied(Log::end_offset);
@@ -259,7 +258,7 @@ fn a_gap_that_a_crash_left_is_not_taken_for_one_of_compaction() {
 }
 
 #[test]
-fn epochs_that_were_cut_off_do_not_come_back_after_a_crash() {
+fn truncated_epochs_do_not_reappear_after_crash() {
     let disk = SimDisk::new(0);
     let mut options = options("/d/topic-0");
     let log = open_sim(&disk, options.clone());

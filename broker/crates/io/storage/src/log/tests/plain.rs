@@ -78,7 +78,7 @@ fn a_read_reports_whether_its_segment_can_still_grow() {
 }
 
 #[test]
-fn who_waits_at_the_end_does_not_keep_a_log_in_use() {
+fn polling_at_log_end_keeps_log_idle() {
     let log = open_sim(&SimDisk::new(1), options("/log"));
     append(&log, batch(1, 0));
     assert!(!log.release_if_idle().unwrap(), "it was just used");

@@ -112,7 +112,7 @@ fn an_empty_closed_segment_does_not_end_retention() {
 }
 
 #[test]
-fn records_stay_if_a_loss_of_power_takes_the_end_of_a_time_index() {
+fn torn_time_index_does_not_cause_early_deletion() {
     for seed in 0..32 {
         let disk = SimDisk::new(seed);
         let mut options = options("/d/topic-0");
@@ -149,7 +149,7 @@ fn an_empty_closed_segment_stays_before_records_that_stay() {
     let log = small(&disk, |config| config.retention_ms = 10_000);
     log.set_high_watermark(20);
     log.apply_retention(2_000).unwrap();
-    assert_eq!(log.start_offset(), 0, "a consumer at offset 0 goes on with the next record");
+    assert_eq!(log.start_offset(), 0, "offset 0 must stay in range");
 }
 
 #[test]
@@ -271,9 +271,9 @@ fn a_finished_cleaning_is_swapped_in() {
     assert_eq!(read_all(&log, 0).len(), 10);
 }
 
-/// Apache Kafka finds nothing then.
+/// Apache Kafka returns no match in this case.
 #[test]
-fn a_search_by_timestamp_goes_on_after_a_segment_whose_match_is_deleted() {
+fn timestamp_search_continues_past_deleted_match() {
     let log = open_sim(&SimDisk::new(0), options("/d/topic-0"));
     append(&log, batch(1, 900));
     append(&log, batch(1, 100));

@@ -1,4 +1,4 @@
-//! What happens to a log while the disk takes its time.
+//! Tests of concurrent log operations on a stalled disk.
 
 use std::fmt;
 use std::io::IoSlice;
@@ -11,18 +11,18 @@ use std::time::Duration;
 use super::*;
 use crate::disk::{Capacity, DiskError, DiskFile, Entry, Lock, Metadata, OpenMode};
 
-/// A disk that says what it is about to do, and waits until it may.
+/// A disk that calls a hook before each read and sync.
 #[derive(Debug)]
 struct StalledDisk {
     disk: SimDisk,
     gate: Gate,
 }
 
-/// Gets `read` or `sync` and the name of the file.
-type Pass = dyn Fn(&'static str, &str) + Send + Sync;
+/// Receives `read` or `sync` and the file name.
+type Hook = dyn Fn(&'static str, &str) + Send + Sync;
 
 #[derive(Clone)]
-struct Gate(Arc<Pass>);
+struct Gate(Arc<Hook>);
 
 impl fmt::Debug for Gate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -37,7 +37,7 @@ struct StalledFile {
 }
 
 impl StalledFile {
-    fn pass(&self, operation: &'static str) {
+    fn run_hook(&self, operation: &'static str) {
         let name = self.path().file_name().unwrap_or_default().to_string_lossy().into_owned();
         (self.gate.0)(operation, &name);
     }
@@ -82,7 +82,7 @@ impl DiskFile for StalledFile {
         self.file.path()
     }
     fn read_at(&self, buffer: &mut [u8], position: u64) -> Result<usize, DiskError> {
-        self.pass("read");
+        self.run_hook("read");
         self.file.read_at(buffer, position)
     }
     fn write_at(&self, slices: &[IoSlice<'_>], position: u64) -> Result<(), DiskError> {
@@ -95,7 +95,7 @@ impl DiskFile for StalledFile {
         self.file.truncate(size)
     }
     fn sync(&self) -> Result<(), DiskError> {
-        self.pass("sync");
+        self.run_hook("sync");
         self.file.sync()
     }
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError> {
@@ -106,7 +106,7 @@ impl DiskFile for StalledFile {
     }
 }
 
-/// A log of several segments on such a disk.
+/// A multi-segment log on a [`StalledDisk`].
 fn gated(gate: impl Fn(&'static str, &str) + Send + Sync + 'static) -> Arc<Log> {
     let gate = Gate(Arc::new(gate));
     let disk: Arc<dyn Disk> = Arc::new(StalledDisk { disk: SimDisk::new(1), gate });
@@ -122,21 +122,21 @@ fn gated(gate: impl Fn(&'static str, &str) + Send + Sync + 'static) -> Arc<Log> 
 
 type Stalled = (Arc<Log>, Receiver<String>, Sender<()>);
 
-/// Such a log, with a channel that reports its syncs and one that lets them go on.
+/// A gated log, a channel that reports its syncs, and a channel that resumes them.
 fn stalled() -> Stalled {
     let (begun, syncs) = channel();
-    let (permit, go_on) = channel();
-    let go_on = Mutex::new(go_on);
+    let (permit, resume) = channel();
+    let resume = Mutex::new(resume);
     let log = gated(move |operation, name| {
         if operation == "sync" {
             begun.send(name.to_owned()).unwrap();
-            go_on.lock().unpoisoned().recv().unwrap();
+            resume.lock().unpoisoned().recv().unwrap();
         }
     });
     (log, syncs, permit)
 }
 
-/// A log during whose next `operation` on a file of such a name, `meanwhile` happens, once.
+/// A log that, once armed, calls `meanwhile` during the next `operation` on a matching file.
 fn interrupted(
     operation: &'static str,
     name: &'static str,
@@ -157,7 +157,7 @@ fn interrupted(
 }
 
 #[test]
-fn what_took_the_place_of_synced_records_does_not_count_as_synced() {
+fn truncation_during_flush_keeps_recovery_point() {
     let (log, armed) = interrupted("sync", "leader-epoch", |log| {
         log.truncate_to(15, 1_000).unwrap();
         for time in 0..6 {
@@ -166,13 +166,13 @@ fn what_took_the_place_of_synced_records_does_not_count_as_synced() {
     });
     armed.set(Arc::clone(&log)).unwrap();
     log.flush(30).unwrap();
-    assert_eq!((log.end_offset(), log.recovery_point()), (33, 0), "the cut left it");
+    assert_eq!((log.end_offset(), log.recovery_point()), (33, 0), "the flush is void");
     log.flush_all().unwrap();
     assert_eq!(log.recovery_point(), 33);
 }
 
 #[test]
-fn no_cleaning_begins_in_the_middle_of_a_cut() {
+fn cleaning_does_not_start_during_truncation() {
     let (sender, begun) = channel();
     let begun = Mutex::new(begun);
     let (log, armed) = interrupted("read", ".log", move |log| {
@@ -187,7 +187,7 @@ fn no_cleaning_begins_in_the_middle_of_a_cut() {
                 removal_bound: i64::MAX,
                 revisits: false,
                 pace: &|_| {
-                    // The cut may be over, and nobody listens.
+                    // The receiver may be gone once the truncation completes.
                     let _ = sender.send(());
                     Pace::Go
                 },
@@ -205,10 +205,10 @@ fn no_cleaning_begins_in_the_middle_of_a_cut() {
 }
 
 #[test]
-fn who_reads_while_the_end_is_cut_off_finds_no_damage() {
+fn read_during_truncation_reports_no_corruption() {
     let (reads, reading) = channel();
-    let (cut, is_cut) = channel::<()>();
-    let (reading, is_cut) = (Mutex::new(reading), Mutex::new(is_cut));
+    let (truncated, is_truncated) = channel::<()>();
+    let (reading, is_truncated) = (Mutex::new(reading), Mutex::new(is_truncated));
     let reader: Arc<Mutex<Option<JoinHandle<_>>>> = Arc::default();
     let started = Arc::clone(&reader);
     let armed: Arc<OnceLock<Arc<Log>>> = Arc::default();
@@ -219,9 +219,9 @@ fn who_reads_while_the_end_is_cut_off_finds_no_damage() {
             return;
         }
         if std::thread::current().name() == Some("reader") {
-            // It looks at the file when what it looks for is gone.
+            // Delay the read until its data has been truncated.
             let _ = reads.send(());
-            let _ = is_cut.lock().unpoisoned().recv();
+            let _ = is_truncated.lock().unpoisoned().recv();
             return;
         }
         let mut started = started.lock().unwrap();
@@ -236,14 +236,14 @@ fn who_reads_while_the_end_is_cut_off_finds_no_damage() {
     });
     armed.set(Arc::clone(&log)).unwrap();
     log.truncate_to(4, 1_000).unwrap();
-    drop(cut);
-    let reader = reader.lock().unwrap().take().expect("the cut looked for its place");
+    drop(truncated);
+    let reader = reader.lock().unwrap().take().expect("the truncation read the segment");
     let found = reader.join().unwrap();
     assert!(matches!(found, Err(ReadError::OutOfRange { end: 3, .. })), "{found:?}");
 }
 
 #[test]
-fn nobody_waits_for_a_sync() {
+fn sync_does_not_block_appends() {
     let (log, syncs, permit) = stalled();
     let flushed = Arc::clone(&log);
     let flush = std::thread::spawn(move || flushed.flush_all());
@@ -251,7 +251,7 @@ fn nobody_waits_for_a_sync() {
     while !flush.is_finished() {
         let Ok(name) = syncs.recv_timeout(Duration::from_millis(10)) else { continue };
         synced.push(name);
-        // Whatever is being synced: this would wait for ever if it needed the same lock.
+        // This would deadlock if the sync held a lock that appends need.
         append(&log, batch(3, 100));
         assert_eq!(log.epoch_of(0), Some(0));
         permit.send(()).unwrap();
@@ -262,7 +262,7 @@ fn nobody_waits_for_a_sync() {
 }
 
 #[test]
-fn a_log_that_is_deleted_during_a_sync_does_not_accuse_the_disk() {
+fn deletion_during_sync_is_not_a_disk_error() {
     for at in 0..20 {
         let (log, syncs, permit) = stalled();
         let flushed = Arc::clone(&log);
@@ -285,5 +285,5 @@ fn a_log_that_is_deleted_during_a_sync_does_not_accuse_the_disk() {
             return;
         }
     }
-    panic!("a flush has fewer syncs");
+    panic!("too many syncs in one flush");
 }

@@ -1,4 +1,4 @@
-//! Directories as Apache Kafka, or those who run it, leave them.
+//! Tests with directories left by Apache Kafka or its administrators.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -13,7 +13,7 @@ fn path(offset: i64, suffix: &str) -> PathBuf {
     Path::new(DIR).join(format!("{offset:020}.{suffix}"))
 }
 
-/// Apache Kafka gives the indexes of its active segment their full size, until it stops cleanly.
+/// Preallocates indexes as Apache Kafka does for its active segment.
 fn preallocate(disk: &SimDisk, base: i64, options: &OpenOptions) {
     for (suffix, entry) in [("index", 8), ("timeindex", 12)] {
         let file = disk.open(&path(base, suffix), OpenMode::Write).unwrap();
@@ -77,7 +77,7 @@ fn a_kafka_that_was_killed_while_it_compacted_loses_no_records() {
 }
 
 #[test]
-fn zeros_in_the_time_index_are_no_time() {
+fn ignores_zero_filled_time_index() {
     let disk = SimDisk::new(0);
     let mut options = OpenOptions { clean_shutdown: false, recovery_point: 3, ..options(DIR) };
     (options.config.index_interval_bytes, options.config.segment_index_bytes) = (0, 1_000);
@@ -122,7 +122,7 @@ fn a_tiered_log_keeps_the_epochs_of_its_records_in_remote_storage() {
 
     let log = open_sim(&disk, OpenOptions { clean_shutdown: false, ..options.clone() });
     assert_eq!(log.start_offset(), 1);
-    // A follower takes the start of its leader, which may have fewer segments on its disk.
+    // A follower adopts the log start of its leader, which may have fewer local segments.
     log.set_high_watermark(3);
     log.increment_start_offset(2).unwrap();
     log.apply_retention(1_000).unwrap();

@@ -29,7 +29,7 @@ pub(super) fn end(log: &Log, id: i64, abort: bool) -> i64 {
 }
 
 #[test]
-fn a_retried_batch_is_answered_with_its_first_offset() {
+fn retried_batch_returns_original_offset() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(5, 10));
@@ -42,9 +42,9 @@ fn a_retried_batch_is_answered_with_its_first_offset() {
     assert_eq!(info.max_timestamp, first.max_timestamp);
     assert_eq!(log.end_offset(), 10);
     let gap = [produced(1, 99, fields(1, 0, 9))];
-    let refused = log.append_as_leader(&gap, 0, Origin::Client, 1_000);
+    let rejected = log.append_as_leader(&gap, 0, Origin::Client, 1_000);
     assert!(matches!(
-        refused,
+        rejected,
         Err(AppendError::Producer(ProducerError::OutOfOrderSequence { last: 4, .. }))
     ));
 }
@@ -65,8 +65,8 @@ fn producers_survive_a_clean_and_an_unclean_stop() {
         again.clean_shutdown = clean;
         let log = open_sim(&disk, again);
         let retried = [produced(2, 910, fields(1, 0, 3))];
-        let answer = log.append_as_leader(&retried, 0, Origin::Client, 1_000).unwrap();
-        assert!(matches!(answer, Appended::Duplicate(info) if info.first_offset == 3));
+        let result = log.append_as_leader(&retried, 0, Origin::Client, 1_000).unwrap();
+        assert!(matches!(result, Appended::Duplicate(info) if info.first_offset == 3));
         append(&log, produced(1, 920, fields(1, 0, 5)));
     }
 }
@@ -163,11 +163,11 @@ fn followers_store_verbatim_and_stop_at_a_newer_leader() {
     assert_eq!(follower.epochs().len(), 2);
     let again = follower.append_as_follower(&bytes, 6, 1_000);
     assert!(matches!(again, Err(AppendError::OffsetOutOfOrder { offset: 0, end: 6 })));
-    let mut damaged = bytes.to_vec();
-    let last = damaged.len() - 1;
-    damaged[last] ^= 1;
+    let mut corrupt = bytes.to_vec();
+    let last = corrupt.len() - 1;
+    corrupt[last] ^= 1;
     let size = bytes.len() / 4;
-    let tail = bytes::Bytes::from(damaged).slice(3 * size..);
+    let tail = bytes::Bytes::from(corrupt).slice(3 * size..);
     assert!(matches!(follower.append_as_follower(&tail, 6, 1_000), Err(AppendError::Batch(_))));
     let tail = bytes.slice(3 * size..);
     assert!(follower.append_as_follower(&tail, 6, 1_000).unwrap().is_some());
@@ -236,7 +236,7 @@ fn zeros_that_a_loss_of_power_left_in_the_index_abort_no_transaction() {
 }
 
 #[test]
-fn a_transaction_counts_whose_only_batch_holds_the_start_of_the_log() {
+fn recovers_transaction_that_straddles_log_start() {
     let disk = SimDisk::new(0);
     let mut options = options("/d/topic-0");
     let log = open_sim(&disk, options.clone());
@@ -257,7 +257,7 @@ fn a_transaction_counts_whose_only_batch_holds_the_start_of_the_log() {
 }
 
 #[test]
-fn an_abort_is_refused_if_it_cannot_be_indexed() {
+fn rejects_abort_that_cannot_be_indexed() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, transactional(1, 0));
@@ -267,8 +267,8 @@ fn an_abort_is_refused_if_it_cannot_be_indexed() {
     let (operation, path, kind) = ("read", ".txnindex", FaultKind::Io);
     disk.inject(Fault { operation, path, after: 0, times: 1, kind });
     let marker = [end_marker(1, 0, true, 1_000)];
-    let refused = log.append_as_leader(&marker, 0, Origin::Coordinator, 1_000);
-    assert!(matches!(refused, Err(AppendError::Disk(_))), "{refused:?}");
+    let rejected = log.append_as_leader(&marker, 0, Origin::Coordinator, 1_000);
+    assert!(matches!(rejected, Err(AppendError::Disk(_))), "{rejected:?}");
 
     assert_eq!(end(&log, 1, true), 3);
     assert_eq!(log.aborted_transactions(0, 4).unwrap().len(), 2);

@@ -1,4 +1,4 @@
-//! A random but repeatable series of everything that can be done to a log, beside a model of it.
+//! A seeded random workload of log operations, with a model of the expected state.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +12,7 @@ pub(super) const DIR: &str = "/data";
 pub(super) const LOG_DIR: &str = "/data/topic-0";
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Step {
+pub(super) enum WorkloadStep {
     Append { count: i32 },
     Produce { producer: i64, transactional: bool },
     EndTxn { producer: i64, abort: bool },
@@ -28,42 +28,42 @@ pub(super) enum Step {
 }
 
 /// SplitMix64.
-pub(super) struct Dice(pub(super) u64);
+pub(super) struct Rng(pub(super) u64);
 
-impl Dice {
-    pub(super) fn roll(&mut self, sides: u64) -> u64 {
+impl Rng {
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % sides
+        (z ^ (z >> 31)) % bound
     }
 }
 
-pub(super) fn steps(seed: u64, count: usize) -> Vec<Step> {
-    let mut dice = Dice(seed);
+pub(super) fn steps(seed: u64, count: usize) -> Vec<WorkloadStep> {
+    let mut rng = Rng(seed);
     let mut one = || {
-        let producer = 1 + dice.roll(3) as i64;
-        match dice.roll(32) {
-            0..=9 => Step::Append { count: 1 + dice.roll(4) as i32 },
-            10..=14 => Step::Produce { producer, transactional: false },
-            15..=17 => Step::Produce { producer: producer + 10, transactional: true },
-            18 | 19 => Step::EndTxn { producer: producer + 10, abort: dice.roll(2) == 0 },
-            20..=22 => Step::Flush,
-            23 => Step::Roll,
-            24 | 25 => Step::Checkpoint,
-            26 => Step::Retention,
-            27 => Step::DeleteRecords { percent: dice.roll(60) as i64 },
-            28 => Step::RemoveDeleted,
-            29 => Step::Release,
-            30 => Step::Truncate { back: dice.roll(6) as i64 },
-            _ => Step::NewEpoch,
+        let producer = 1 + rng.below(3) as i64;
+        match rng.below(32) {
+            0..=9 => WorkloadStep::Append { count: 1 + rng.below(4) as i32 },
+            10..=14 => WorkloadStep::Produce { producer, transactional: false },
+            15..=17 => WorkloadStep::Produce { producer: producer + 10, transactional: true },
+            18 | 19 => WorkloadStep::EndTxn { producer: producer + 10, abort: rng.below(2) == 0 },
+            20..=22 => WorkloadStep::Flush,
+            23 => WorkloadStep::Roll,
+            24 | 25 => WorkloadStep::Checkpoint,
+            26 => WorkloadStep::Retention,
+            27 => WorkloadStep::DeleteRecords { percent: rng.below(60) as i64 },
+            28 => WorkloadStep::RemoveDeleted,
+            29 => WorkloadStep::Release,
+            30 => WorkloadStep::Truncate { back: rng.below(6) as i64 },
+            _ => WorkloadStep::NewEpoch,
         }
     };
     (0..count).map(|_| one()).collect()
 }
 
-/// A batch as it was appended; what recovery gives back must be equal.
+/// An appended batch, for comparison after recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stored {
     pub(super) base: i64,
@@ -74,7 +74,7 @@ pub(super) struct Stored {
 
 /// A transaction that got its marker.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ended {
+pub(super) struct EndedTxn {
     pub(super) producer: i64,
     pub(super) first: i64,
     pub(super) marker: i64,
@@ -86,9 +86,9 @@ pub(super) struct Model {
     /// Every batch since offset 0, also those that retention removed.
     pub(super) batches: Vec<Stored>,
     pub(super) end: i64,
-    /// Below it everything was flushed.
+    /// Everything below this offset was flushed.
     pub(super) durable: i64,
-    /// The highest start that was ever asked for or reached.
+    /// The highest log start offset ever requested or reached.
     pub(super) start_max: i64,
     pub(super) epoch: i32,
     /// Next sequence by producer.
@@ -96,10 +96,10 @@ pub(super) struct Model {
     /// Last sequence of a producer by the end of its batch.
     pub(super) history: Vec<(i64, i64, i32)>,
     pub(super) open_txns: BTreeMap<i64, i64>,
-    pub(super) ended: Vec<Ended>,
-    /// A truncation is under way.
+    pub(super) ended: Vec<EndedTxn>,
+    /// A truncation is in progress.
     pub(super) truncating: bool,
-    /// What the step that is under way appends.
+    /// The batch being appended by the current step.
     pub(super) in_flight: Option<Stored>,
 }
 
@@ -121,7 +121,7 @@ pub(super) fn small_segments() -> LogConfig {
     }
 }
 
-/// Opens the log as a broker does after a crash: with what the checkpoints say.
+/// Opens the log from its checkpoints, as a broker does after a crash.
 pub(super) fn reopen(disk: &SimDisk) -> Result<Log, LogError> {
     let partition = TopicPartition::new("topic", 0);
     let load = |checkpoint: OffsetCheckpoint| -> Result<i64, LogError> {
@@ -145,25 +145,27 @@ impl Run {
     }
 
     /// Runs a step; false if the disk crashed in it.
-    pub(super) fn step(&mut self, step: Step) -> bool {
+    pub(super) fn step(&mut self, step: WorkloadStep) -> bool {
         self.now_ms += 10;
         let done = match step {
-            Step::Append { count } => self.append(batch(count, self.now_ms)),
-            Step::Produce { producer, transactional } => self.produce(producer, transactional),
-            Step::EndTxn { producer, abort } => self.end_txn(producer, abort),
-            Step::Flush => self.flush(),
-            Step::Roll => self.log.roll(self.now_ms).is_ok(),
-            Step::Checkpoint => self.checkpoint(),
-            Step::Retention => {
+            WorkloadStep::Append { count } => self.append(batch(count, self.now_ms)),
+            WorkloadStep::Produce { producer, transactional } => {
+                self.produce(producer, transactional)
+            }
+            WorkloadStep::EndTxn { producer, abort } => self.end_txn(producer, abort),
+            WorkloadStep::Flush => self.flush(),
+            WorkloadStep::Roll => self.log.roll(self.now_ms).is_ok(),
+            WorkloadStep::Checkpoint => self.checkpoint(),
+            WorkloadStep::Retention => {
                 let applied = self.log.apply_retention(self.now_ms).is_ok();
                 self.model.start_max = self.model.start_max.max(self.log.start_offset());
                 applied
             }
-            Step::DeleteRecords { percent } => self.delete_records(percent),
-            Step::RemoveDeleted => self.log.remove_deleted(self.now_ms).is_ok(),
-            Step::Release => self.log.release().is_ok(),
-            Step::Truncate { back } => self.truncate(back),
-            Step::NewEpoch => {
+            WorkloadStep::DeleteRecords { percent } => self.delete_records(percent),
+            WorkloadStep::RemoveDeleted => self.log.remove_deleted(self.now_ms).is_ok(),
+            WorkloadStep::Release => self.log.release().is_ok(),
+            WorkloadStep::Truncate { back } => self.truncate(back),
+            WorkloadStep::NewEpoch => {
                 self.model.epoch += 1;
                 self.log.assign_epoch(self.model.epoch, self.log.end_offset());
                 true
@@ -225,7 +227,7 @@ impl Run {
             return false;
         }
         self.model.open_txns.remove(&producer);
-        self.model.ended.push(Ended { producer, first, marker, abort });
+        self.model.ended.push(EndedTxn { producer, first, marker, abort });
         true
     }
 
@@ -267,12 +269,12 @@ impl Run {
             return false;
         }
         self.model.truncating = false;
-        self.forget_above(end);
+        self.truncate_model(end);
         assert_eq!(self.log.end_offset(), end);
         self.checkpoint()
     }
 
-    fn forget_above(&mut self, end: i64) {
+    fn truncate_model(&mut self, end: i64) {
         let model = &mut self.model;
         model.batches.retain(|batch| batch.next <= end);
         model.end = end;
