@@ -29,7 +29,7 @@ const LONG_TESTS: &[&str] = &[
     "under_faults_",
     "the_same_seed_is_the_same_simulation",
     "targets_survive_mutated_inputs",
-    "log::tests::crash::",
+    "tests::crash::",
     "log::tests::clean_crash::",
     "nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced",
     "static_voters_become_voters_of_the_log",
