@@ -45,7 +45,7 @@ pub(crate) struct MessageField {
     pub(crate) tag: Option<u32>,
     pub(crate) default: Option<Expr>,
     pub(crate) ignorable: bool,
-    /// Free text, in which what is not UTF-8 is replaced.
+    /// Whether invalid UTF-8 is replaced instead of rejected.
     pub(crate) text: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The code of the impls.
+//! Generates the trait implementations.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -17,12 +17,12 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
 
 fn named_fields(input: &DeriveInput) -> syn::Result<Vec<MessageField>> {
     let Data::Struct(data) = &input.data else {
-        return Err(syn::Error::new_spanned(input, "a message is a struct"));
+        return Err(syn::Error::new_spanned(input, "a message must be a struct"));
     };
     match &data.fields {
         Fields::Named(named) => named.named.iter().map(MessageField::parse).collect(),
         Fields::Unit | Fields::Unnamed(_) => {
-            Err(syn::Error::new_spanned(input, "a message has named fields"))
+            Err(syn::Error::new_spanned(input, "a message must have named fields"))
         }
     }
 }
@@ -46,7 +46,7 @@ fn default_impl(input: &DeriveInput, fields: &[MessageField]) -> TokenStream {
 fn default_value(field: &MessageField) -> TokenStream {
     match &field.default {
         Some(expression) => quote!(#expression),
-        // Kafka's default of a nullable field is the empty value, unless it says null.
+        // In Kafka, a nullable field defaults to the empty value unless its default is null.
         None if field.nullable.is_some() => {
             quote!(::core::option::Option::Some(::core::default::Default::default()))
         }
@@ -167,17 +167,17 @@ fn write_field(name: &Ident, field: &MessageField) -> TokenStream {
     }
     let differs = differs(field);
     let (struct_name, field_name) = (name.to_string(), ident.to_string());
-    let refuse = quote! {
+    let reject = quote! {
         if #differs {
             return ::core::result::Result::Err(::barnabas_wire::EncodeError::unsupported(
                 #struct_name, #field_name, version,
             ));
         }
     };
-    quote!(if #condition { #write } else { #refuse })
+    quote!(if #condition { #write } else { #reject })
 }
 
-/// Whether the field of `self` has another value than its default.
+/// An expression that tests whether the field differs from its default.
 fn differs(field: &MessageField) -> TokenStream {
     let ident = &field.ident;
     if field.default.is_none() {
@@ -295,8 +295,8 @@ fn message_impl(input: &DeriveInput, fields: &[MessageField]) -> syn::Result<Tok
     })
 }
 
-/// Random values for tests. `barnabas_wire::arbitrary!` is empty unless the feature of that name
-/// is on, in that crate: a feature cannot be asked for from here.
+/// Generates random values for tests. A derive cannot test another crate's features, so the impl is
+/// wrapped in `barnabas_wire::arbitrary!`, which is empty without that feature.
 fn arbitrary_impl(name: &Ident, fields: &[MessageField]) -> TokenStream {
     let values = fields.iter().map(|field| {
         let (ident, ty) = (&field.ident, &field.value);

@@ -10,7 +10,7 @@
 //! * `tag = 0`: the field is written in the tagged section, unless it has its default;
 //! * `default = -1`: an expression for the default, `Default::default()` when absent;
 //! * `ignorable`: a value set for a version without the field is dropped, not an error;
-//! * `text`: a text that people wrote, in which what is not UTF-8 is replaced, not an error.
+//! * `text`: free text, in which invalid UTF-8 is replaced instead of rejected.
 
 mod attributes;
 mod expand;

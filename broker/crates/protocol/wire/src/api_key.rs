@@ -4,18 +4,18 @@ use std::fmt;
 
 use crate::VersionRange;
 
-/// Which listeners of a node serve an API.
+/// The listener types that serve an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Listeners {
-    /// Those that clients and other brokers connect to.
+    /// Listeners for clients and other brokers.
     Broker,
-    /// Those of controllers.
+    /// Controller listeners.
     Controller,
     /// Both.
     Both,
 }
 
-/// No API has this key (any more).
+/// An unknown or removed API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown API key {0}")]
 pub struct UnknownApiKey(pub i16);
@@ -27,7 +27,7 @@ macro_rules! apis {
         /// An API (`org.apache.kafka.common.protocol.ApiKeys`).
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
-        #[allow(missing_docs, reason = "the names say it; `api` has a module for each")]
+        #[allow(missing_docs, reason = "each API is documented in its `api` module")]
         pub enum ApiKey { $($name = $key,)* }
 
         impl ApiKey {
@@ -50,12 +50,12 @@ macro_rules! apis {
                 match self { $(Self::$name => $stable,)* }
             }
 
-            /// The first version with compact lengths and tagged fields, if any has.
+            /// The first version with compact lengths and tagged fields, if any.
             pub fn first_flexible_version(self) -> Option<i16> {
                 match self { $(Self::$name => $flexible,)* }
             }
 
-            /// Which listeners serve the API.
+            /// The listener types that serve the API.
             pub fn listeners(self) -> Listeners {
                 match self { $(Self::$name => Listeners::$listeners,)* }
             }

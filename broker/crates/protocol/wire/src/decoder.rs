@@ -1,4 +1,4 @@
-//! The reader of hostile bytes.
+//! A bounded decoder for untrusted input.
 
 use std::mem::size_of;
 
@@ -8,22 +8,22 @@ use crate::{DecodeError, varint};
 
 /// Bytes of memory that decoding may allocate for each byte of the frame.
 const MEMORY_PER_BYTE: usize = 4;
-/// Bytes of memory that decoding may allocate on top: small messages of short strings are larger
-/// in memory than [`MEMORY_PER_BYTE`] permits, and no danger.
+/// Additional memory allowance in bytes. Small messages with short strings harmlessly exceed
+/// [`MEMORY_PER_BYTE`].
 const MEMORY_SLACK: usize = 64 * 1024;
-/// Unknown tagged fields that a message may carry; they are dropped.
+/// Maximum number of unknown tagged fields per message. They are dropped.
 const MAX_UNKNOWN_TAGS: u32 = 64;
-/// Bytes of the longest string.
+/// Maximum string length in bytes.
 const MAX_STRING: usize = i16::MAX as usize;
 
-/// What stands for bytes that are no text.
+/// The replacement for invalid UTF-8.
 const REPLACEMENT: &str = "\u{fffd}";
 
-/// A position in a frame, and the memory that its message may still take.
+/// A cursor over a frame, with a memory budget.
 ///
-/// No method allocates from a length before the length is known to fit the bytes that remain.
-/// Strings and arrays are copied, their memory counted against a budget of four times the frame
-/// plus 64 KiB; byte sequences and records are slices of the frame.
+/// Every length is checked against the remaining bytes before allocating. Strings and arrays are
+/// copied and charged to a budget of four times the frame size plus 64 KiB. Byte sequences and
+/// records are slices of the frame.
 #[derive(Clone, Debug)]
 pub struct Decoder {
     bytes: Bytes,
@@ -46,10 +46,11 @@ impl Decoder {
         self.end - self.position
     }
 
-    /// Checks that nothing is left.
+    /// Checks that the input is fully consumed.
     ///
     /// # Errors
-    /// [`DecodeError::Trailing`].
+    ///
+    /// Fails if bytes remain.
     pub fn finish(&self) -> Result<(), DecodeError> {
         match self.remaining() {
             0 => Ok(()),
@@ -60,7 +61,8 @@ impl Decoder {
     /// Reads `N` bytes.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    ///
+    /// Fails if the input is truncated.
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
         let window = &self.bytes[self.position..self.end];
         let Some(array) = window.first_chunk::<N>() else {
@@ -74,7 +76,8 @@ impl Decoder {
     /// Reads `length` bytes as a slice of the frame.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    ///
+    /// Fails if the input is truncated.
     pub fn slice(&mut self, length: usize) -> Result<Bytes, DecodeError> {
         self.require(length)?;
         let slice = self.bytes.slice(self.position..self.position + length);
@@ -82,10 +85,11 @@ impl Decoder {
         Ok(slice)
     }
 
-    /// Reads `length` bytes as a string of its own.
+    /// Reads `length` bytes as an owned string.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`], [`DecodeError::Utf8`], [`DecodeError::OverBudget`].
+    ///
+    /// Fails if the input is truncated, is not UTF-8 or exceeds the memory budget.
     pub fn string(&mut self, length: usize) -> Result<String, DecodeError> {
         self.require(length)?;
         self.charge(length)?;
@@ -95,11 +99,12 @@ impl Decoder {
         Ok(text)
     }
 
-    /// Reads `length` bytes as free text, which a client may have in another encoding: what is not
-    /// UTF-8 is replaced, as in Kafka. Names must not be read so: two of them could become one.
+    /// Reads `length` bytes as free text, replacing invalid UTF-8 as Kafka does. Do not use this
+    /// for names, because distinct names could collide.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`], [`DecodeError::OverBudget`].
+    ///
+    /// Fails if the input is truncated or exceeds the memory budget.
     pub fn text(&mut self, length: usize) -> Result<String, DecodeError> {
         match self.string(length) {
             Err(DecodeError::Utf8) => {}
@@ -119,23 +124,25 @@ impl Decoder {
         Ok(text)
     }
 
-    /// An empty vector with room for `length` elements that take at least `least` bytes each.
+    /// Allocates a vector for `length` elements, each encoded in at least `min_size` bytes.
     ///
     /// # Errors
-    /// [`DecodeError::ArrayTooLong`], [`DecodeError::OverBudget`].
-    pub fn vec<T>(&mut self, length: usize, least: usize) -> Result<Vec<T>, DecodeError> {
+    ///
+    /// Fails if the elements exceed the remaining input or the memory budget.
+    pub fn vec<T>(&mut self, length: usize, min_size: usize) -> Result<Vec<T>, DecodeError> {
         let remaining = self.remaining();
-        if length.saturating_mul(least) > remaining {
+        if length.saturating_mul(min_size) > remaining {
             return Err(DecodeError::ArrayTooLong { length, remaining });
         }
         self.charge(length.saturating_mul(size_of::<T>()))?;
         Ok(Vec::with_capacity(length))
     }
 
-    /// Reads an unsigned variable-length integer of 32 bits.
+    /// Reads an unsigned 32-bit varint.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`], [`DecodeError::Varint`].
+    ///
+    /// Fails if the input is truncated or the value overflows.
     pub fn uvarint(&mut self) -> Result<u32, DecodeError> {
         let (value, length) = varint::get(&self.bytes[self.position..self.end])?;
         self.position += length;
@@ -145,7 +152,7 @@ impl Decoder {
     /// Reads the length of a nullable string: `None` is null.
     pub(crate) fn string_length(&mut self, flexible: bool) -> Result<Option<usize>, DecodeError> {
         if flexible {
-            // Compact lengths could say more, but no version permits it.
+            // A compact length can encode larger values, but no version permits them.
             return match self.compact_length()? {
                 Some(length) if length > MAX_STRING => Err(DecodeError::StringTooLong { length }),
                 length => Ok(length),
@@ -162,23 +169,24 @@ impl Decoder {
         Ok(usize::try_from(i32::from_be_bytes(self.array()?)).ok())
     }
 
-    /// Reads the tagged section of a struct. `read` gets each tag with a decoder confined to its
-    /// value, and says whether it knows the tag.
+    /// Reads the tagged fields of a struct. `read` gets each tag with a decoder limited to its
+    /// value, and returns whether the tag is known.
     ///
     /// # Errors
-    /// The section is malformed, or `read` failed.
+    ///
+    /// Fails if the section is malformed or `read` fails.
     pub fn read_tags(
         &mut self,
         mut read: impl FnMut(u32, &mut Self) -> Result<bool, DecodeError>,
     ) -> Result<(), DecodeError> {
         let count = self.uvarint()?;
-        let mut least = 0u64;
+        let mut min_tag = 0u64;
         for _ in 0..count {
             let tag = self.uvarint()?;
-            if u64::from(tag) < least {
+            if u64::from(tag) < min_tag {
                 return Err(DecodeError::TagOrder { tag });
             }
-            least = u64::from(tag) + 1;
+            min_tag = u64::from(tag) + 1;
             let size = self.uvarint()? as usize;
             self.require(size)?;
             self.read_tag(tag, size, &mut read)?;
@@ -186,10 +194,11 @@ impl Decoder {
         Ok(())
     }
 
-    /// Drops the tagged section of a struct that knows no tags.
+    /// Skips the tagged fields of a struct.
     ///
     /// # Errors
-    /// The section is malformed.
+    ///
+    /// Fails if the section is malformed.
     pub fn skip_tags(&mut self) -> Result<(), DecodeError> {
         self.read_tags(|_, _| Ok(false))
     }

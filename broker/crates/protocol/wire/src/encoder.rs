@@ -1,24 +1,24 @@
-//! The writer of messages.
+//! The message encoder.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{EncodeError, ErrorCounts, varint};
 
-/// A place where bytes that are not in memory belong.
+/// A gap in the output that the sender fills from an external source, such as a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cut {
-    /// Bytes of the encoder's output that precede the missing ones.
+    /// The offset of the gap in the encoder's output.
     pub position: usize,
-    /// Number of missing bytes.
+    /// The length of the gap in bytes.
     pub length: usize,
 }
 
-/// A growing buffer and the cuts in it.
+/// An output buffer with gaps for external data.
 #[derive(Debug, Default)]
 pub struct Encoder {
     buffer: BytesMut,
-    cuts: Vec<Cut>,
-    /// The error codes among what was written.
+    gaps: Vec<Cut>,
+    /// Counts of the error codes written so far.
     pub(crate) errors: ErrorCounts,
 }
 
@@ -28,12 +28,12 @@ impl Encoder {
         Self::default()
     }
 
-    /// An empty encoder with room for `capacity` bytes.
+    /// An empty encoder with `capacity` bytes preallocated.
     pub fn with_capacity(capacity: usize) -> Self {
         Self { buffer: BytesMut::with_capacity(capacity), ..Self::default() }
     }
 
-    /// Bytes written so far, cuts not counted.
+    /// Bytes written so far, excluding gaps.
     pub fn len(&self) -> usize {
         self.buffer.len()
     }
@@ -43,19 +43,19 @@ impl Encoder {
         self.buffer.is_empty()
     }
 
-    /// Bytes of the output once the cuts are filled.
+    /// The output size including gaps.
     pub fn total_len(&self) -> usize {
-        self.cuts.iter().fold(self.buffer.len(), |total, cut| total.saturating_add(cut.length))
+        self.gaps.iter().fold(self.buffer.len(), |total, gap| total.saturating_add(gap.length))
     }
 
-    /// What was written, for a message without cuts.
+    /// Returns the output of a message without gaps.
     pub fn into_bytes(self) -> Bytes {
         self.buffer.freeze()
     }
 
-    /// What was written and the cuts in it, by ascending position.
+    /// Returns the output and its gaps, in order of position.
     pub fn into_parts(self) -> (Bytes, Vec<Cut>) {
-        (self.buffer.freeze(), self.cuts)
+        (self.buffer.freeze(), self.gaps)
     }
 
     /// Appends bytes as they are.
@@ -63,9 +63,9 @@ impl Encoder {
         self.buffer.put_slice(bytes);
     }
 
-    /// Leaves out `length` bytes here, which whoever sends the output supplies.
+    /// Leaves a gap of `length` bytes for the sender to fill.
     pub fn cut(&mut self, length: usize) {
-        self.cuts.push(Cut { position: self.buffer.len(), length });
+        self.gaps.push(Cut { position: self.buffer.len(), length });
     }
 
     /// Appends an unsigned variable-length integer.
@@ -99,7 +99,7 @@ impl Encoder {
             i32::try_from(length).map_err(|_| EncodeError::Length(length))
         })?;
         if flexible {
-            // Of -1..=i32::MAX: no overflow.
+            // `plain` is in -1..=i32::MAX, so the result fits in a u32.
             self.put_uvarint((plain.wrapping_add(1)).cast_unsigned());
         } else {
             self.put(&plain.to_be_bytes());
@@ -110,7 +110,8 @@ impl Encoder {
     /// Appends a tagged field whose value `write` appends.
     ///
     /// # Errors
-    /// Those of `write`.
+    ///
+    /// Fails if `write` fails.
     pub fn put_tag(
         &mut self,
         tag: u32,
@@ -132,7 +133,7 @@ impl Encoder {
         self.buffer[position..position + 4].copy_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes `size` where one byte was left for it, moving what follows when it takes more.
+    /// Writes `size` into its one-byte placeholder, shifting later bytes if it needs more.
     fn patch_size(&mut self, at: usize, size: u32) {
         if let Ok(byte @ 0..0x80) = u8::try_from(size) {
             self.buffer[at] = byte;

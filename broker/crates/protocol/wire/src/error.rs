@@ -1,8 +1,8 @@
-//! Why bytes are not a message, or a message has no bytes.
+//! Decoding and encoding errors.
 
 use crate::Version;
 
-/// The bytes of a peer are not a message of the expected type and version: the peer's fault.
+/// The input is not a valid message of the expected type and version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The bytes end before the value does.
@@ -22,15 +22,15 @@ pub enum DecodeError {
         remaining: usize,
     },
     /// Decoding would allocate out of proportion to the frame.
-    #[error("message takes more memory than its frame of {frame} bytes warrants")]
+    #[error("message exceeds the memory budget for its frame of {frame} bytes")]
     OverBudget {
         /// Size of the whole frame in bytes.
         frame: usize,
     },
-    /// A value that this version does not let be null is null, or its length is negative.
+    /// A non-nullable value is null or has a negative length.
     #[error("null where a value is required")]
     Null,
-    /// A string is longer than strings may be.
+    /// A string exceeds the maximum length.
     #[error("string of {length} bytes")]
     StringTooLong {
         /// The claimed number of bytes.
@@ -48,7 +48,7 @@ pub enum DecodeError {
         /// The offending tag.
         tag: u32,
     },
-    /// A tagged field has another size than it says.
+    /// A tagged field's value is shorter than its declared size.
     #[error("tagged field {tag} has {left} bytes left over")]
     TagSize {
         /// The offending tag.
@@ -56,7 +56,7 @@ pub enum DecodeError {
         /// Bytes within the field that its value did not use.
         left: usize,
     },
-    /// More unknown tagged fields than a peer has reason to send.
+    /// The message exceeds the limit on unknown tagged fields.
     #[error("too many unknown tagged fields")]
     TooManyTags,
     /// The message has no such version.
@@ -64,7 +64,7 @@ pub enum DecodeError {
     Version {
         /// The message's name.
         message: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
     /// No API has this key.
@@ -75,7 +75,7 @@ pub enum DecodeError {
     Trailing(usize),
 }
 
-/// A message cannot be expressed in the asked version: the caller's fault.
+/// A message cannot be encoded in the requested version, which is a caller error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodeError {
     /// A field has a value, but the version does not carry it and it may not be dropped.
@@ -85,7 +85,7 @@ pub enum EncodeError {
         message: &'static str,
         /// The field's name.
         field: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
     /// A field is null, but may not be in this version.
@@ -95,10 +95,10 @@ pub enum EncodeError {
         message: &'static str,
         /// The field's name.
         field: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
-    /// A string, array or byte sequence is longer than its length field can say.
+    /// A string, array or byte sequence is too long for its length field.
     #[error("length {0} does not fit its field")]
     Length(usize),
     /// The message has no such version.
@@ -106,7 +106,7 @@ pub enum EncodeError {
     Version {
         /// The message's name.
         message: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
 }
@@ -117,7 +117,7 @@ impl EncodeError {
         Self::Unsupported { message, field, version: version.number }
     }
 
-    /// The error of a null field that `version` wants present.
+    /// The error for a null field that is not nullable in `version`.
     pub fn null(message: &'static str, field: &'static str, version: Version) -> Self {
         Self::Null { message, field, version: version.number }
     }

@@ -7,7 +7,7 @@ use std::fmt;
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ErrorCode(pub i16);
 
-/// `NAME = code, whether a client may try again unchanged;`
+/// `NAME = code, retriable;`
 macro_rules! errors {
     ($($name:ident = $code:literal, $retriable:literal;)*) => {
         #[allow(missing_docs, reason = "the names are Kafka's")]
@@ -27,7 +27,7 @@ macro_rules! errors {
                 }
             }
 
-            /// Whether the client may send the same request again and hope for success.
+            /// Whether retrying the same request may succeed.
             pub fn is_retriable(self) -> bool {
                 match self.0 {
                     $($code => $retriable,)*
@@ -182,10 +182,11 @@ impl ErrorCode {
         self == Self::NONE
     }
 
-    /// `Err` unless this is [`NONE`](Self::NONE).
+    /// Converts the code to a `Result`.
     ///
     /// # Errors
-    /// The code itself.
+    ///
+    /// Fails with the code itself unless it is [`NONE`](Self::NONE).
     pub fn ok(self) -> Result<(), Self> {
         if self.is_none() { Ok(()) } else { Err(self) }
     }
@@ -213,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn codes_are_those_of_kafka_4_3() {
+    fn codes_match_kafka_4_3() {
         let codes: Vec<i16> = ErrorCode::ALL.iter().map(|error| error.0).collect();
         assert_eq!(codes, (-1..=133).collect::<Vec<_>>());
         assert_eq!(ErrorCode(100).name(), Some("UNKNOWN_TOPIC_ID"));
@@ -221,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn retriable_errors_are_those_that_may_pass() {
+    fn transient_errors_are_retriable() {
         assert!(ErrorCode::NOT_LEADER_OR_FOLLOWER.is_retriable());
         assert!(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS.is_retriable());
         assert!(!ErrorCode::MESSAGE_TOO_LARGE.is_retriable());

@@ -1,13 +1,13 @@
-//! Which errors a response contains (`AbstractResponse.errorCounts` in Kafka).
+//! Error code counts of a response (`AbstractResponse.errorCounts` in Kafka).
 
 use crate::ErrorCode;
 
 /// How often each error code occurs in a response, `NONE` included.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ErrorCounts {
-    /// Apart from the others, so that a response without failures allocates nothing.
+    /// Counted separately, so that a response without failures does not allocate.
     successes: u64,
-    /// Never more than there are codes.
+    /// At most one entry per error code.
     failures: Vec<(ErrorCode, u64)>,
 }
 
@@ -23,12 +23,12 @@ impl ErrorCounts {
         }
     }
 
-    /// How often the response says that something succeeded.
+    /// The number of `NONE` codes.
     pub fn successes(&self) -> u64 {
         self.successes
     }
 
-    /// Every other code with its number.
+    /// The other codes with their counts.
     pub fn failures(&self) -> &[(ErrorCode, u64)] {
         &self.failures
     }

@@ -6,7 +6,7 @@ use crate::{
     ApiKey, Cut, EncodeError, Encoder, ErrorCounts, Message, Request, RequestHeader, ResponseHeader,
 };
 
-/// Most messages without records fit.
+/// Initial buffer capacity, enough for most messages without records.
 const CAPACITY: usize = 256;
 
 /// An encoded frame, ready to be sent.
@@ -14,7 +14,7 @@ const CAPACITY: usize = 256;
 pub struct Frame {
     /// The bytes in memory, the leading size included.
     pub bytes: Bytes,
-    /// The places where bytes from elsewhere belong, by ascending position.
+    /// The gaps for external data, in order of position.
     pub cuts: Vec<Cut>,
 }
 
@@ -30,23 +30,23 @@ pub enum Part {
 impl Frame {
     /// Bytes that the frame takes on the wire.
     pub fn len(&self) -> usize {
-        self.cuts.iter().fold(self.bytes.len(), |total, cut| total.saturating_add(cut.length))
+        self.cuts.iter().fold(self.bytes.len(), |total, gap| total.saturating_add(gap.length))
     }
 
-    /// Whether the frame has no bytes, which one that was encoded never is.
+    /// Whether the frame is empty. An encoded frame never is.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The pieces of the frame; empty ones are left out, cuts of length zero are kept so that they
-    /// stay in step with the sources.
+    /// The parts of the frame. Empty byte parts are omitted, but empty gaps are kept so that gaps
+    /// match their external sources one to one.
     pub fn parts(&self) -> impl Iterator<Item = Part> {
-        let ends = self.cuts.iter().map(|cut| cut.position).chain([self.bytes.len()]);
+        let ends = self.cuts.iter().map(|gap| gap.position).chain([self.bytes.len()]);
         let mut start = 0;
         ends.enumerate().flat_map(move |(index, end)| {
             let bytes = self.bytes.slice(start..end);
             start = end;
-            let external = self.cuts.get(index).map(|cut| Part::External(cut.length));
+            let external = self.cuts.get(index).map(|gap| Part::External(gap.length));
             let bytes = (!bytes.is_empty()).then_some(Part::Bytes(bytes));
             bytes.into_iter().chain(external)
         })
@@ -56,7 +56,8 @@ impl Frame {
 /// Encodes a request with its header.
 ///
 /// # Errors
-/// The version cannot carry the request, or the frame is over 2 GiB.
+///
+/// Fails if the request cannot be encoded in `version`, or the frame exceeds 2 GiB.
 pub fn encode_request<R: Request>(
     version: i16,
     correlation_id: i32,
@@ -71,10 +72,11 @@ pub fn encode_request<R: Request>(
     finish(encoder)
 }
 
-/// Encodes the response to a request of API `key` in `version`, with its header.
+/// Encodes a response with its header.
 ///
 /// # Errors
-/// The version cannot carry the response, or the frame is over 2 GiB.
+///
+/// Fails if the response cannot be encoded in `version`, or the frame exceeds 2 GiB.
 pub fn encode_response<M: Message>(
     key: ApiKey,
     version: i16,
@@ -84,10 +86,11 @@ pub fn encode_response<M: Message>(
     encode_counted_response(key, version, correlation_id, response).map(|(frame, _)| frame)
 }
 
-/// The same, with the errors that the response contains.
+/// Like [`encode_response`], but also returns the error code counts.
 ///
 /// # Errors
-/// Those of [`encode_response`].
+///
+/// Fails like [`encode_response`].
 pub fn encode_counted_response<M: Message>(
     key: ApiKey,
     version: i16,

@@ -1,27 +1,27 @@
-//! From the bytes of a stream to frames, with bounded memory.
+//! Splits a byte stream into frames, with bounded memory.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// Frames above this size have their buffer to themselves, bytes.
+/// Frames larger than this many bytes get a dedicated buffer.
 pub const LARGE_FRAME: usize = 64 << 10;
-/// Room made for a frame of which nothing is known yet: small requests come whole with one read,
-/// an idle connection costs no more.
+/// Capacity reserved before the frame size is known. Fits a small request in one read and bounds
+/// the cost of an idle connection.
 const SMALL_READ: usize = 2 << 10;
-/// Most room made ahead of the bytes that arrived, where nothing else bounds it: who announces a
-/// large frame and sends nothing reserves no more than this.
+/// Maximum capacity reserved ahead of the received bytes when there is no memory budget. Limits the
+/// cost of a peer that announces a large frame and sends nothing.
 const MAX_AHEAD: usize = 1 << 20;
 
-/// Why a connection is closed because of what came in: the sender is at fault.
+/// An invalid frame from the peer, which closes the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FrameError {
-    /// The size is negative, or there is no room for a header.
+    /// The size is negative or too small for a header.
     #[error("frame size {0} is not valid")]
     BadSize(i32),
     /// The size exceeds `socket.request.max.bytes`.
     #[error("frame of {size} bytes exceeds the limit of {max}")]
     TooLarge {
-        /// As announced.
+        /// The announced size.
         size: usize,
         /// The largest frame size that is accepted, in bytes.
         max: usize,
@@ -33,7 +33,7 @@ const MIN_REQUEST: i32 = 8;
 /// The smallest response: a correlation id.
 const MIN_RESPONSE: i32 = 4;
 
-/// What arrived on a connection and was not taken yet.
+/// The unconsumed input of a connection.
 #[derive(Debug)]
 pub struct FrameBuffer {
     buffer: BytesMut,
@@ -43,24 +43,24 @@ pub struct FrameBuffer {
 }
 
 impl FrameBuffer {
-    /// For the side that answers. `has_memory`: it reads on only when there is memory for the
-    /// whole frame.
+    /// A buffer for the server side. Set `has_memory` if the caller reserves memory for the whole
+    /// frame before reading it.
     pub fn of_requests(max_frame: usize, has_memory: bool) -> Self {
         let max_ahead = if has_memory { max_frame } else { MAX_AHEAD };
         Self { buffer: BytesMut::new(), min_frame: MIN_REQUEST, max_frame, max_ahead }
     }
 
-    /// For the side that asks.
+    /// A buffer for the client side.
     pub fn of_responses(max_frame: usize) -> Self {
         Self { min_frame: MIN_RESPONSE, ..Self::of_requests(max_frame, false) }
     }
 
-    /// Changes the largest size of the frames that are still to come.
+    /// Sets the maximum size of subsequent frames.
     pub fn set_max_frame(&mut self, max_frame: usize) {
         self.max_frame = max_frame;
     }
 
-    /// The next frame that arrived whole, without its size.
+    /// Returns the next complete frame, without its size prefix.
     pub fn next_frame(&mut self) -> Result<Option<Bytes>, FrameError> {
         let Some(size) = self.announced()? else {
             return Ok(None);
@@ -85,7 +85,7 @@ impl FrameBuffer {
         !self.buffer.is_empty()
     }
 
-    /// Bytes that arrived and were not taken.
+    /// The number of buffered bytes.
     pub fn arrived(&self) -> usize {
         self.buffer.len()
     }
@@ -95,26 +95,26 @@ impl FrameBuffer {
         self.announced().ok().flatten()
     }
 
-    /// Where the next bytes of the connection belong.
+    /// The spare capacity for the next read.
     pub fn room(&mut self) -> impl BufMut {
-        let (missing, most) = match self.announced() {
+        let (missing, limit) = match self.announced() {
             Ok(Some(size)) => {
                 let missing = (4 + size).saturating_sub(self.buffer.len()).max(1);
-                // The next frame gets a buffer of its own, and this one goes with its frame.
+                // Stop at the end of a large frame, so that its buffer is freed with it.
                 (missing, if size > LARGE_FRAME { missing } else { usize::MAX })
             }
             _ => (SMALL_READ, usize::MAX),
         };
-        // In steps: to make room ahead again with every byte of a large frame would move the
-        // buffer, and with it every page of the room that nothing has arrived in.
-        let room = self.buffer.capacity() - self.buffer.len();
-        if missing <= self.max_ahead || room == 0 {
+        // Grow in steps. Reserving on every read of a large frame would reallocate the buffer and
+        // touch all of its unused pages.
+        let spare = self.buffer.capacity() - self.buffer.len();
+        if missing <= self.max_ahead || spare == 0 {
             self.buffer.reserve(missing.min(self.max_ahead));
         }
-        (&mut self.buffer).limit(most)
+        (&mut self.buffer).limit(limit)
     }
 
-    /// Gives the memory back when nothing is buffered.
+    /// Frees the buffer if it is empty.
     pub fn release(&mut self) {
         if self.buffer.is_empty() {
             self.buffer = BytesMut::new();
@@ -147,11 +147,11 @@ mod tests {
         buffer
     }
 
-    /// Takes as much as one read from a socket does.
+    /// Simulates one socket read.
     fn fill(buffer: &mut FrameBuffer, arriving: &mut &[u8]) {
-        let mut room = buffer.room();
-        let (read, rest) = arriving.split_at(room.chunk_mut().len().min(arriving.len()));
-        room.put_slice(read);
+        let mut spare = buffer.room();
+        let (read, rest) = arriving.split_at(spare.chunk_mut().len().min(arriving.len()));
+        spare.put_slice(read);
         *arriving = rest;
     }
 
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn absurd_sizes_are_refused_before_anything_is_reserved() {
+    fn rejects_invalid_sizes_before_allocating() {
         let error = buffer(&i32::MAX.to_be_bytes()).next_frame();
         assert_eq!(error, Err(FrameError::TooLarge { size: i32::MAX as usize, max: 100 }));
         assert_eq!(buffer(&(-1i32).to_be_bytes()).next_frame(), Err(FrameError::BadSize(-1)));
@@ -178,12 +178,12 @@ mod tests {
         buffer.buffer.extend_from_slice(&(100i32 << 20).to_be_bytes());
         for _ in 0..10 {
             fill(&mut buffer, &mut &b"1"[..]);
-            assert!(buffer.buffer.capacity() <= MAX_AHEAD + 16, "as little, byte by byte");
+            assert!(buffer.buffer.capacity() <= MAX_AHEAD + 16, "the reservation must not grow");
         }
     }
 
     #[test]
-    fn a_large_frame_takes_its_memory_with_it() {
+    fn large_frame_gets_a_dedicated_buffer() {
         let mut buffer = FrameBuffer::of_requests(200 << 20, true);
         let mut sent = Vec::new();
         for _ in 0..3 {
@@ -196,7 +196,7 @@ mod tests {
             fill(&mut buffer, &mut arriving);
             if let Some(frame) = buffer.next_frame().unwrap() {
                 assert_eq!(frame.len(), 1 << 20);
-                assert!(!buffer.is_partial(), "the next one has begun in the same buffer");
+                assert!(!buffer.is_partial(), "the next frame shares the buffer");
                 frames += 1;
             }
         }

@@ -6,17 +6,17 @@ use crate::{
 
 const PLAIN: Version = Version { number: 1, flexible: false };
 
-/// What precedes every request: header version 1, or 2 when the request's version is flexible.
+/// A request header: version 1, or 2 if the request version is flexible.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestHeader {
     /// The API that the request calls.
     pub api_key: ApiKey,
-    /// The version of the request, and of the response to it. Not checked: a client may ask for
-    /// any, and ApiVersions must answer even then.
+    /// The version of the request and its response. Not validated, because ApiVersions must respond
+    /// even to unsupported versions.
     pub api_version: i16,
     /// Chosen by the client, returned in the response.
     pub correlation_id: i32,
-    /// The client's name for itself.
+    /// `client.id`.
     pub client_id: Option<String>,
 }
 
@@ -24,13 +24,14 @@ impl RequestHeader {
     /// Reads a header.
     ///
     /// # Errors
-    /// No API has the key, or the bytes are not a header.
+    ///
+    /// Fails if the API key is unknown or the header is malformed.
     pub fn decode(decoder: &mut Decoder) -> Result<Self, DecodeError> {
         let key = i16::read(decoder, PLAIN)?;
         let api_key = ApiKey::try_from(key).map_err(|error| DecodeError::ApiKey(error.0))?;
         let api_version = i16::read(decoder, PLAIN)?;
         let correlation_id = i32::read(decoder, PLAIN)?;
-        // Of the old, non-compact form in header version 2, too (KIP-482).
+        // The client id is non-compact even in header version 2 (KIP-482).
         let client_id = read_text(decoder, PLAIN)?;
         if api_key.is_flexible(api_version) {
             decoder.skip_tags()?;
@@ -41,7 +42,8 @@ impl RequestHeader {
     /// Appends the header.
     ///
     /// # Errors
-    /// [`EncodeError::Length`]: the client id is too long.
+    ///
+    /// Fails if the client id is too long.
     pub fn encode(&self, encoder: &mut Encoder) -> Result<(), EncodeError> {
         (self.api_key as i16).write(encoder, PLAIN)?;
         self.api_version.write(encoder, PLAIN)?;
@@ -54,20 +56,20 @@ impl RequestHeader {
     }
 }
 
-/// What precedes every response: header version 0, or 1 when the response's version is flexible.
-/// The response of ApiVersions always has version 0, so that a client can read it before it knows
-/// what the broker speaks (KIP-511).
+/// A response header: version 0, or 1 if the response version is flexible. ApiVersions always uses
+/// version 0, so that clients can parse it before version negotiation (KIP-511).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResponseHeader {
-    /// That of the request.
+    /// The request's correlation id.
     pub correlation_id: i32,
 }
 
 impl ResponseHeader {
-    /// Reads the header of a response.
+    /// Reads a response header.
     ///
     /// # Errors
-    /// The bytes are not one.
+    ///
+    /// Fails if the header is malformed.
     pub fn decode(decoder: &mut Decoder, key: ApiKey, version: i16) -> Result<Self, DecodeError> {
         let correlation_id = i32::read(decoder, PLAIN)?;
         if has_tags(key, version) {

@@ -1,18 +1,17 @@
 //! Kafka protocol messages, headers and error codes: a bounded codec without I/O.
 //!
-//! * [`api`]: the requests and responses, one file per API, with the names of Kafka's message
-//!   definitions; [`consumer_protocol`]: what consumers exchange through JoinGroup and SyncGroup.
-//! * [`Decoder`]: reads hostile bytes. Each length is checked against the bytes that remain, and
-//!   each allocation against a budget, before it is made; it never panics.
-//! * [`Encoder`]: writes; record data that lies in files is left out and marked by a [`Cut`].
-//! * [`FrameBuffer`]: cuts the bytes of a connection into frames.
-//! * `#[derive(Message)]`: the encoding of a struct in all its versions, for messages and for the
-//!   records of Kafka's internal topics alike.
+//! * [`api`]: requests and responses, one file per API, named as in Kafka's message definitions.
+//! * [`consumer_protocol`]: the payloads that consumers embed in JoinGroup and SyncGroup.
+//! * [`Decoder`]: reads untrusted input and never panics. Lengths are checked against the remaining
+//!   bytes, and allocations against a budget.
+//! * [`Encoder`]: writes messages, leaving a [`Cut`] for record data that is sent from files.
+//! * [`FrameBuffer`]: splits a connection's input into frames.
+//! * `#[derive(Message)]`: the versioned encoding of messages and of internal topic records.
 
-// The derive names this crate by its own name.
+// Derived code refers to this crate as `barnabas_wire`.
 extern crate self as barnabas_wire;
 
-#[allow(missing_docs, reason = "the fields are Kafka's; each module says what the API is for")]
+#[allow(missing_docs, reason = "the fields are Kafka's; each module documents its API")]
 pub mod api;
 mod api_key;
 mod arbitrary;

@@ -4,12 +4,12 @@ use bytes::Bytes;
 
 use crate::{DecodeError, Decoder, EncodeError, Encoder, Nullable, Value, Version};
 
-/// Record batches: bytes at hand, or bytes that stay where they are (in a log file).
+/// Record batches, either in memory or in a log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Records {
-    /// The batches themselves.
+    /// Batches in memory.
     Inline(Bytes),
-    /// Only their size: the encoder leaves them out and registers a [`Cut`](crate::Cut).
+    /// Batches in a file. The encoder leaves a [`Cut`](crate::Cut) for them.
     External {
         /// Size in bytes.
         len: usize,
@@ -25,12 +25,12 @@ impl Records {
         }
     }
 
-    /// Whether there are none.
+    /// Whether the size is zero.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The bytes, when they are at hand.
+    /// The bytes, if they are in memory.
     pub fn bytes(&self) -> Option<&Bytes> {
         match self {
             Self::Inline(bytes) => Some(bytes),

@@ -1,4 +1,4 @@
-//! Bytes that nobody may read in a log.
+//! Bytes that must not be logged.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::{DecodeError, Decoder, EncodeError, Encoder, Nullable, Value, Version};
 
-/// Bytes of a message that hold a password or what one can be guessed from: `Debug` hides them.
+/// A password or data derived from one, hidden from `Debug` output.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct SecretBytes(pub Bytes);
 

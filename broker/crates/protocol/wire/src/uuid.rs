@@ -12,15 +12,15 @@ const TEXT_LEN: usize = 22;
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Uuid(pub [u8; 16]);
 
-/// A text is not the form of a [`Uuid`].
+/// A string is not a valid [`Uuid`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a UUID of 22 URL-safe base64 characters")]
 pub struct ParseUuidError;
 
 impl Uuid {
-    /// Stands for the absence of an id.
+    /// Represents an absent id.
     pub const ZERO: Self = Self([0; 16]);
-    /// The id 1, which no topic of a user has.
+    /// A reserved id that no user topic has.
     pub const ONE: Self = Self::low(1);
     /// The id of the topic `__cluster_metadata`.
     pub const METADATA_TOPIC: Self = Self::ONE;
@@ -28,13 +28,13 @@ impl Uuid {
     pub const MIGRATING_DIR: Self = Self::ZERO;
     /// A log directory that was not assigned yet (KIP-858).
     pub const UNASSIGNED_DIR: Self = Self::ONE;
-    /// A log directory that is offline, known to be none of the online ones (KIP-858).
+    /// An unspecified offline log directory (KIP-858).
     pub const LOST_DIR: Self = Self::low(2);
-    /// Log directory ids below this number, taken as an integer, have meanings of their own.
+    /// Log directory ids below this integer value are reserved.
     const RESERVED_DIRS: u128 = 100;
 
-    /// A random id from 16 random bytes: a version 4 UUID. `None` for the few that Kafka does not
-    /// hand out, because their text starts with `-` and would look like an option in a command.
+    /// Builds a version 4 UUID from random bytes. Returns `None` if its string form starts with
+    /// `-`, which Kafka avoids because it looks like a command-line option.
     pub fn from_random(mut bytes: [u8; 16]) -> Option<Self> {
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
@@ -47,7 +47,7 @@ impl Uuid {
         self == Self::ZERO
     }
 
-    /// Whether the id cannot be the one of an actual log directory (KIP-858).
+    /// Whether this is a reserved log directory id (KIP-858).
     pub fn is_reserved_dir(self) -> bool {
         u128::from_be_bytes(self.0) < Self::RESERVED_DIRS
     }
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_that_of_kafka() {
+    fn text_matches_kafka() {
         assert_eq!(Uuid::ZERO.to_string(), "AAAAAAAAAAAAAAAAAAAAAA");
         assert_eq!(Uuid::ONE.to_string(), "AAAAAAAAAAAAAAAAAAAAAQ");
         let bytes = 0xdecf_6841_94c4_4b89_8f95_ec55_3cba_3f5cu128.to_be_bytes();
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn random_ids_are_neither_reserved_nor_options() {
+    fn random_ids_avoid_reserved_values_and_leading_dash() {
         let id = Uuid::from_random([0; 16]).unwrap();
         assert!(!id.is_reserved_dir());
         assert_eq!(Uuid::from_random([0b1111_1000; 16]), None);

@@ -1,42 +1,46 @@
-//! The encoding of each type that a message is made of.
+//! Wire encodings of field types.
 
 use bytes::Bytes;
 
 use crate::{DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Uuid, Version};
 
-/// A type that messages are made of.
+/// A type that can be a message field.
 pub trait Value: Sized {
-    /// The fewest bytes that a value takes on the wire.
+    /// The minimum encoded size in bytes.
     const LEAST: usize = 1;
 
     /// Reads a value.
     ///
     /// # Errors
-    /// The bytes are not one.
+    ///
+    /// Fails if the input is malformed.
     fn read(decoder: &mut Decoder, version: Version) -> Result<Self, DecodeError>;
 
     /// Appends the value.
     ///
     /// # Errors
-    /// The version cannot carry it.
+    ///
+    /// Fails if `version` cannot represent the value.
     fn write(&self, encoder: &mut Encoder, version: Version) -> Result<(), EncodeError>;
 
-    /// Whether the value is another one than the default of its type.
+    /// Whether the value differs from the default of its type.
     fn is_filled(&self) -> bool;
 }
 
-/// A value that has an encoding of its absence.
+/// A value that can be encoded as null.
 pub trait Nullable: Value {
     /// Reads a value or null.
     ///
     /// # Errors
-    /// The bytes are neither.
+    ///
+    /// Fails if the input is malformed.
     fn read_nullable(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError>;
 
     /// Appends a value or null.
     ///
     /// # Errors
-    /// The version cannot carry the value.
+    ///
+    /// Fails if `version` cannot represent the value.
     fn write_nullable(
         value: Option<&Self>,
         encoder: &mut Encoder,
@@ -44,7 +48,7 @@ pub trait Nullable: Value {
     ) -> Result<(), EncodeError>;
 }
 
-/// A derived struct. One that may be null is preceded by a byte: -1 for null, 1 otherwise.
+/// A derived struct. A nullable struct is preceded by a byte: -1 for null, 1 otherwise.
 pub trait Struct: Value {}
 
 impl<T: Struct> Nullable for T {
@@ -159,7 +163,8 @@ impl Value for String {
 /// Reads free text or null: see [`Decoder::text`].
 ///
 /// # Errors
-/// The bytes are neither.
+///
+/// Fails if the input is malformed.
 pub fn read_text(d: &mut Decoder, version: Version) -> Result<Option<String>, DecodeError> {
     d.string_length(version.flexible)?.map(|length| d.text(length)).transpose()
 }

@@ -4,7 +4,7 @@ use bytes::{BufMut, BytesMut};
 
 use crate::DecodeError;
 
-/// The most bytes that one takes.
+/// The maximum encoded size in bytes.
 pub(crate) const MAX_LEN: usize = 5;
 
 pub(crate) fn put(buffer: &mut BytesMut, mut value: u32) {
@@ -15,7 +15,7 @@ pub(crate) fn put(buffer: &mut BytesMut, mut value: u32) {
     buffer.put_u8(value as u8);
 }
 
-/// The number at the start of `bytes`, and how many of them it takes.
+/// Decodes the varint at the start of `bytes`. Returns its value and encoded size.
 pub(crate) fn get(bytes: &[u8]) -> Result<(u32, usize), DecodeError> {
     let mut value = 0;
     for (index, byte) in bytes.iter().take(MAX_LEN).enumerate() {
@@ -42,29 +42,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_reads_back_and_no_prefix_does() {
+    fn round_trips_and_rejects_truncation() {
         for shift in 0..32 {
             for value in [1u32 << shift, (1u32 << shift) - 1, u32::MAX >> shift] {
                 let mut buffer = BytesMut::new();
                 put(&mut buffer, value);
                 assert_eq!(get(&buffer), Ok((value, buffer.len())));
-                for cut in 0..buffer.len() {
-                    let error = DecodeError::Truncated { needed: cut + 1, remaining: cut };
-                    assert_eq!(get(&buffer[..cut]), Err(error));
+                for len in 0..buffer.len() {
+                    let error = DecodeError::Truncated { needed: len + 1, remaining: len };
+                    assert_eq!(get(&buffer[..len]), Err(error));
                 }
             }
         }
     }
 
     #[test]
-    fn what_does_not_fit_is_refused() {
+    fn rejects_overflow() {
         assert_eq!(get(&[0xff, 0xff, 0xff, 0xff, 0x0f]), Ok((u32::MAX, 5)));
         assert_eq!(get(&[0xff, 0xff, 0xff, 0xff, 0x1f]), Err(DecodeError::Varint));
         assert_eq!(get(&[0x80, 0x80, 0x80, 0x80, 0x80, 0]), Err(DecodeError::Varint));
     }
 
     #[test]
-    fn longer_forms_than_needed_are_read() {
+    fn accepts_overlong_encodings() {
         assert_eq!(get(&[0x81, 0x80, 0x00]), Ok((1, 3)));
     }
 }

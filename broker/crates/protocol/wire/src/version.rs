@@ -1,6 +1,6 @@
 //! Versions of messages.
 
-/// A version of a message, with what it implies for every value inside.
+/// A message version and its encoding mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version {
     /// The version's number in the schema of the message.

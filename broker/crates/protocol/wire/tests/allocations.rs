@@ -1,6 +1,6 @@
-//! How often the hot paths allocate. One test only: the count is of the whole process.
+//! Allocation counts of the hot paths. A single test, because the counter is process-wide.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, reason = "test helpers")]
 
 use std::alloc::System;
 
@@ -22,7 +22,7 @@ const TOPIC: Uuid = Uuid([7; 16]);
 
 #[test]
 fn hot_paths_allocate_little() {
-    // Client id, topics, partitions; and what makes the frame's memory shared, once a frame.
+    // Client id, topics, partitions and the frame's reference count.
     let (request, allocations) = decode_frame(13, &produce_request());
     assert_eq!(request, produce_request());
     assert!(allocations <= 4, "decoding Produce: {allocations}");
@@ -31,11 +31,11 @@ fn hot_paths_allocate_little() {
     assert_eq!(request, fetch_request());
     assert!(allocations <= 4, "decoding Fetch: {allocations}");
 
-    // The buffer, and what makes it shared.
+    // The buffer and its reference count.
     let allocations = encode_frame(ApiKey::Produce, 13, &produce_response());
     assert!(allocations <= 2, "encoding Produce: {allocations}");
 
-    // The list of cuts, in addition.
+    // Additionally, the list of gaps.
     let allocations = encode_frame(ApiKey::Fetch, 16, &fetch_response(1));
     assert!(allocations <= 3, "encoding Fetch: {allocations}");
 

@@ -1,6 +1,6 @@
 //! Agreement with an independent codec (the crate `kafka-protocol`) on random messages.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, clippy::expect_used, reason = "test helpers")]
 
 mod support;
 
@@ -16,7 +16,7 @@ use kafka_protocol::protocol as peer_protocol;
 use support::{decode, encode};
 
 const ROUNDS: u64 = 40;
-/// Versions that the other codec does not know; `vectors.rs` holds bytes of Kafka for them.
+/// Versions that the other codec lacks. `vectors.rs` covers them with bytes from Kafka.
 const NEWER: &[(&str, i16)] = &[
     ("AddRaftVoterRequest", 1),
     ("AddRaftVoterResponse", 1),
@@ -48,7 +48,7 @@ macro_rules! visit {
 }
 
 macro_rules! compare {
-    // The other codec has none of streams groups; `vectors.rs` holds bytes of Kafka for them.
+    // The other codec lacks streams groups. `vectors.rs` covers them with bytes from Kafka.
     (StreamsGroupDescribeRequest) => {};
     (StreamsGroupHeartbeatRequest) => {};
     ($request:ident) => {
@@ -61,7 +61,7 @@ macro_rules! compare {
 }
 
 #[test]
-fn messages_have_the_bytes_of_another_codec() {
+fn messages_match_independent_codec() {
     barnabas_wire::for_each_request!(visit);
     agree::<consumer_protocol::ConsumerProtocolSubscription, peer::ConsumerProtocolSubscription>();
     agree::<consumer_protocol::ConsumerProtocolAssignment, peer::ConsumerProtocolAssignment>();
@@ -93,7 +93,7 @@ where
 }
 
 #[test]
-fn headers_have_the_bytes_of_another_codec() {
+fn headers_match_independent_codec() {
     for &api_key in ApiKey::ALL {
         let Ok(key) = peer::ApiKey::try_from(api_key as i16) else { continue };
         for api_version in api_key.versions().iter() {

@@ -1,6 +1,6 @@
-//! Frames with records that stay in files, and what encoding refuses.
+//! Frames with external records, and encoding and decoding errors.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, reason = "test helpers")]
 
 mod support;
 
@@ -30,7 +30,7 @@ fn fetch_response(records: [Records; 3]) -> FetchResponse {
 }
 
 #[test]
-fn external_records_leave_cuts_that_complete_the_frame() {
+fn external_records_fill_gaps_in_the_frame() {
     let data = Bytes::from_static(&[7; 500]);
     let lengths = [300, 0, 500];
     for version in FetchResponse::VERSIONS.iter() {
@@ -55,12 +55,12 @@ fn external_records_leave_cuts_that_complete_the_frame() {
 }
 
 #[test]
-fn the_errors_of_a_response_are_counted_wherever_they_are() {
+fn counts_nested_error_codes() {
     let mut response = fetch_response([1, 2, 3].map(|len| Records::External { len }));
     for partition in &mut response.responses[0].partitions[1..] {
         partition.error_code = ErrorCode::NOT_LEADER_OR_FOLLOWER;
     }
-    // Version 6 has no error code of the whole response.
+    // Version 6 has no top-level error code.
     for (version, successes) in [(6, 1), (16, 2)] {
         let (frame, errors) =
             encode_counted_response(ApiKey::Fetch, version, 9, &response).unwrap();
@@ -71,7 +71,7 @@ fn the_errors_of_a_response_are_counted_wherever_they_are() {
 }
 
 #[test]
-fn free_text_in_another_encoding_is_replaced_and_names_are_refused() {
+fn invalid_utf8_is_replaced_in_text_and_rejected_in_names() {
     // "Köln" in Latin-1.
     let latin = |version| {
         let header = RequestHeader {
@@ -105,8 +105,8 @@ fn free_text_in_another_encoding_is_replaced_and_names_are_refused() {
     assert_eq!(note, Some("K\u{fffd}ln"));
     let topic = fetch::FetchTopic { topic: "K*ln".into(), ..Default::default() };
     let topic = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
-    let refused = decode::<FetchRequest>(replaced(&encode(&topic, 12)), 12);
-    assert_eq!(refused, Err(DecodeError::Utf8));
+    let rejected = decode::<FetchRequest>(replaced(&encode(&topic, 12)), 12);
+    assert_eq!(rejected, Err(DecodeError::Utf8));
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn replaced_text_can_be_sent_back() {
     encode(&long, 13);
 }
 
-/// The bytes with every `*` as a letter of Latin-1.
+/// Replaces every `*` with a Latin-1 letter that is invalid in UTF-8.
 fn replaced(bytes: &[u8]) -> Bytes {
     bytes.iter().map(|byte| if *byte == b'*' { 0xf6 } else { *byte }).collect()
 }
@@ -134,7 +134,7 @@ fn decoded_records_are_slices_of_the_frame() {
 }
 
 #[test]
-fn a_set_field_that_the_version_lacks_is_refused() {
+fn rejects_field_missing_from_version() {
     let topic = metadata::MetadataRequestTopic { name: Some("t".into()), ..Default::default() };
     let request = MetadataRequest {
         topics: Some(vec![topic]),
@@ -149,7 +149,7 @@ fn a_set_field_that_the_version_lacks_is_refused() {
 }
 
 #[test]
-fn null_is_refused_where_the_version_wants_a_value() {
+fn rejects_null_in_non_nullable_version() {
     let topic = metadata::MetadataRequestTopic { name: None, ..Default::default() };
     let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
     let expected = EncodeError::Null { message: "MetadataRequestTopic", field: "name", version: 9 };
@@ -161,7 +161,7 @@ fn null_is_refused_where_the_version_wants_a_value() {
 }
 
 #[test]
-fn versions_outside_the_range_are_refused() {
+fn rejects_unsupported_versions() {
     let version = ProduceRequest::VERSIONS.max + 1;
     let name = "ProduceRequest";
     let expected = DecodeError::Version { message: name, version };
@@ -192,7 +192,7 @@ fn unknown_tags_are_dropped_up_to_a_limit() {
 }
 
 #[test]
-fn a_tagged_field_is_as_long_as_it_says() {
+fn rejects_tagged_field_with_wrong_size() {
     // Fetch 12, tag 0 (the cluster id): 4 bytes, of which the string takes 3.
     let plain = encode(&fetch::FetchRequest::default(), 12);
     let mut bytes = plain[..plain.len() - 1].to_vec();
@@ -212,7 +212,7 @@ fn large_tagged_values_get_the_size_they_need() {
 }
 
 #[test]
-fn strings_longer_than_kafka_permits_are_refused() {
+fn rejects_oversized_strings() {
     let plain = ProduceRequest::version(3);
     for version in [plain, ProduceRequest::version(9)] {
         let longest = "x".repeat(i16::MAX as usize);

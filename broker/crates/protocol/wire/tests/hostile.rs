@@ -1,8 +1,8 @@
-//! Hostile bytes: an error or a value, never a panic, and memory in proportion to the frame.
+//! Malformed input never causes a panic or allocations out of proportion to the frame.
 //!
-//! One test only: the allocator counts for the whole process.
+//! A single test, because the allocation counter is process-wide.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, reason = "test helpers")]
 
 mod support;
 
@@ -20,7 +20,7 @@ use support::{decode, encode};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-/// What decoding may allocate: four times the frame, and a constant.
+/// The allocation bound is four times the frame size plus a constant.
 const MEMORY_PER_BYTE: usize = 4;
 const MEMORY_SLACK: usize = 64 * 1024 + 256;
 
@@ -84,7 +84,7 @@ fn flip(bytes: &[u8], source: &mut Source) -> Bytes {
     bytes.into()
 }
 
-/// Whatever is accepted can be said again, and then reads the same.
+/// Checks that any accepted message round-trips.
 fn check<M: Message + PartialEq + Debug>(bytes: Bytes, version: i16, seed: u64) {
     if let Ok(message) = measured(bytes, |bytes| decode::<M>(bytes, version)) {
         let again = encode(&message, version);
@@ -110,7 +110,7 @@ fn fill_frame<M: Message + PartialEq + Debug>(fill: u8, version: i16) {
     }
 }
 
-/// Decodes a frame and gives it back: a copy would take longer than all the rest.
+/// Decodes a frame and returns its buffer for reuse, because copying would dominate the run time.
 fn read<M: Message>(frame: BytesMut, version: i16) -> BytesMut {
     let frame = frame.freeze();
     let _ = measured(frame.clone(), |bytes| decode::<M>(bytes, version));
@@ -134,7 +134,7 @@ fn attack_headers() {
     }
 }
 
-/// Runs `decode` on the frame, and holds what it allocates against the bound.
+/// Runs `decode` on the frame and checks its allocations against the bound.
 fn measured<T>(frame: Bytes, decode: impl FnOnce(Bytes) -> T) -> T {
     let bound = frame.len() * MEMORY_PER_BYTE + MEMORY_SLACK;
     let region = Region::new(ALLOCATOR);

@@ -1,6 +1,6 @@
 //! Every message in every version reads back as it was written.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, reason = "test helpers")]
 
 mod support;
 

@@ -1,6 +1,6 @@
 //! Bytes that the Java classes of Apache Kafka 4.3.1 wrote.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+#![allow(clippy::unwrap_used, reason = "test helpers")]
 
 mod support;
 

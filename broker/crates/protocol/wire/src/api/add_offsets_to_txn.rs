@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn (key 25): the offsets of a group join a transaction (KIP-98).
+//! AddOffsetsToTxn (key 25): adds a group's offsets to a transaction (KIP-98).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

@@ -1,5 +1,5 @@
-//! AddPartitionsToTxn (key 24): partitions join transactions (KIP-98, KIP-890). Clients send the
-//! versions up to 3, brokers the later ones.
+//! AddPartitionsToTxn (key 24): adds partitions to transactions (KIP-98, KIP-890). Clients send
+//! versions up to 3, and brokers send later versions.
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 
@@ -28,7 +28,7 @@ pub struct AddPartitionsToTxnTransaction {
     pub transactional_id: String,
     pub producer_id: i64,
     pub producer_epoch: i16,
-    /// Whether nothing is to be added: the partitions have to be in the transaction already.
+    /// Whether to only verify that the partitions are already in the transaction.
     pub verify_only: bool,
     pub topics: Vec<AddPartitionsToTxnTopic>,
 }

@@ -1,4 +1,4 @@
-//! AlterPartitionReassignments (key 45): starts, replaces and cancels moves of replicas (KIP-455,
+//! AlterPartitionReassignments (key 45): starts, replaces and cancels reassignments (KIP-455,
 //! KIP-860).
 
 use crate::{ApiKey, ErrorCode, Message, Request};

@@ -1,5 +1,4 @@
-//! AlterShareGroupOffsets (key 91): a share group without members is to go on from elsewhere
-//! (KIP-932).
+//! AlterShareGroupOffsets (key 91): resets the offsets of an empty share group (KIP-932).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

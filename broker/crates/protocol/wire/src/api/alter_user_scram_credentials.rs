@@ -1,5 +1,5 @@
-//! AlterUserScramCredentials (key 51): sets and removes the credentials of users of SCRAM
-//! (KIP-554). The password itself stays at the client.
+//! AlterUserScramCredentials (key 51): sets and removes SCRAM credentials (KIP-554). The plaintext
+//! password is never sent.
 
 use crate::{ApiKey, ErrorCode, Message, Request, SecretBytes};
 

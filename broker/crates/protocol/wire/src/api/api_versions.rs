@@ -1,5 +1,5 @@
-//! ApiVersions (key 18): which APIs, in which versions, and which features a node has (KIP-35,
-//! KIP-511, KIP-584).
+//! ApiVersions (key 18): the API versions and features that a node supports (KIP-35, KIP-511,
+//! KIP-584).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

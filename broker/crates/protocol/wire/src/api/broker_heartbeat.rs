@@ -1,5 +1,5 @@
-//! BrokerHeartbeat (key 63): a broker keeps its registration, asks to be unfenced or to shut down
-//! (KIP-631, KIP-1066).
+//! BrokerHeartbeat (key 63): renews a broker's session and requests unfencing or shutdown (KIP-631,
+//! KIP-1066).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! BrokerRegistration (key 62): a broker makes itself known to the controller (KIP-631, KIP-858).
+//! BrokerRegistration (key 62): registers a broker with the controller (KIP-631, KIP-858).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,5 +1,5 @@
-//! ConsumerGroupHeartbeat (key 68): a member of a consumer group joins, stays and leaves (KIP-848,
-//! KIP-1082). What has not changed since the last heartbeat may be null.
+//! ConsumerGroupHeartbeat (key 68): maintains consumer group membership (KIP-848, KIP-1082). Fields
+//! unchanged since the last heartbeat may be null.
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

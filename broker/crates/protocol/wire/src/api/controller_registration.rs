@@ -1,4 +1,4 @@
-//! ControllerRegistration (key 70): a controller makes itself known to the active one (KIP-919).
+//! ControllerRegistration (key 70): registers a controller with the active controller (KIP-919).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! CreateAcls (key 30): adds rules of access control (KIP-11, KIP-290).
+//! CreateAcls (key 30): adds ACLs (KIP-11, KIP-290).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

@@ -1,5 +1,5 @@
-//! CreateDelegationToken (key 38): a token that stands for a user for a while (KIP-48). From
-//! version 3 on for another user than the one who asks (KIP-373).
+//! CreateDelegationToken (key 38): issues a delegation token (KIP-48). From version 3, the owner
+//! can differ from the requester (KIP-373).
 
 use crate::{ApiKey, ErrorCode, Message, Request, SecretBytes};
 

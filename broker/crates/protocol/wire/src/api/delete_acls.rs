@@ -1,4 +1,4 @@
-//! DeleteAcls (key 31): removes the rules of access control that filters match (KIP-11, KIP-290).
+//! DeleteAcls (key 31): removes the ACLs that filters match (KIP-11, KIP-290).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

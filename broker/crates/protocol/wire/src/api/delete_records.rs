@@ -1,4 +1,4 @@
-//! DeleteRecords (key 21): moves the start of partitions forward (KIP-107).
+//! DeleteRecords (key 21): advances the log start offset of partitions (KIP-107).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

@@ -1,4 +1,4 @@
-//! DeleteShareGroupOffsets (key 92): a share group without members forgets topics (KIP-932).
+//! DeleteShareGroupOffsets (key 92): deletes an empty share group's offsets for topics (KIP-932).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! DeleteShareGroupState (key 86): forgets the state of share partitions (KIP-932).
+//! DeleteShareGroupState (key 86): deletes the state of share partitions (KIP-932).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! DescribeAcls (key 29): the rules of access control that a filter matches (KIP-11, KIP-290).
+//! DescribeAcls (key 29): the ACLs that a filter matches (KIP-11, KIP-290).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

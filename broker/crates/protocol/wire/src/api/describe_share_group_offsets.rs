@@ -1,4 +1,4 @@
-//! DescribeShareGroupOffsets (key 90): where share groups are in their partitions (KIP-932,
+//! DescribeShareGroupOffsets (key 90): the start offsets and lag of share groups (KIP-932,
 //! KIP-1226).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};

@@ -1,4 +1,4 @@
-//! DescribeUserScramCredentials (key 50): the users of SCRAM, without what proves them (KIP-554).
+//! DescribeUserScramCredentials (key 50): lists SCRAM users, without their secrets (KIP-554).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

@@ -1,5 +1,4 @@
-//! ElectLeaders (key 43): elects preferred leaders, or any live replica where data may be lost
-//! (KIP-183, KIP-460).
+//! ElectLeaders (key 43): triggers preferred or unclean leader elections (KIP-183, KIP-460).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

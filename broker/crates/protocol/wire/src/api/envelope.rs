@@ -1,5 +1,5 @@
-//! Envelope (key 58): a broker hands a client's request on to the controller, with the client's
-//! principal and address (KIP-590).
+//! Envelope (key 58): forwards a client's request to the controller, with the client's principal
+//! and address (KIP-590).
 
 use bytes::Bytes;
 
@@ -10,7 +10,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct EnvelopeRequest {
-    /// May set passwords.
+    /// The forwarded request, which may contain passwords.
     pub request_data: SecretBytes,
     pub request_principal: Option<Bytes>,
     pub client_host_address: Bytes,
@@ -39,10 +39,11 @@ pub struct DefaultPrincipalData {
 }
 
 impl DefaultPrincipalData {
-    /// Writes the version, and the message in it.
+    /// Encodes the principal with a version prefix.
     ///
     /// # Errors
-    /// The name is too long.
+    ///
+    /// Fails if the name is too long.
     pub fn to_bytes(&self) -> Result<Bytes, EncodeError> {
         let version = Self::VERSIONS.max;
         let mut encoder = Encoder::new();
@@ -51,10 +52,11 @@ impl DefaultPrincipalData {
         Ok(encoder.into_bytes())
     }
 
-    /// Reads the version, and the message in it.
+    /// Decodes a version-prefixed principal.
     ///
     /// # Errors
-    /// The version is unknown, or the bytes are no principal.
+    ///
+    /// Fails if the version is unknown or the bytes are malformed.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, DecodeError> {
         let mut decoder = Decoder::new(bytes);
         let version = i16::from_be_bytes(decoder.array()?);
@@ -68,7 +70,7 @@ mod tests {
 
     /// Type, name and flag after the version, as compact strings, and no tagged fields.
     #[test]
-    fn a_principal_is_written_as_apache_kafka_writes_it() {
+    fn principal_encoding_matches_kafka() {
         let principal = DefaultPrincipalData {
             principal_type: "User".to_owned(),
             name: "ann".to_owned(),

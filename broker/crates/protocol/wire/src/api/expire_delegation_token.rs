@@ -1,4 +1,4 @@
-//! ExpireDelegationToken (key 40): a delegation token expires at another time, or now (KIP-48).
+//! ExpireDelegationToken (key 40): changes a token's expiry time or expires it now (KIP-48).
 
 use crate::{ApiKey, ErrorCode, Message, Request, SecretBytes};
 

@@ -1,4 +1,4 @@
-//! GetTelemetrySubscriptions (key 71): which metrics a client is asked for (KIP-714).
+//! GetTelemetrySubscriptions (key 71): the metrics that a client should push (KIP-714).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! InitProducerId (key 22): hands out producer ids and epochs (KIP-98, KIP-360, KIP-939).
+//! InitProducerId (key 22): allocates producer ids and epochs (KIP-98, KIP-360, KIP-939).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

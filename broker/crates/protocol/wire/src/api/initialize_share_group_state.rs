@@ -1,4 +1,4 @@
-//! InitializeShareGroupState (key 83): starts the state of share partitions anew (KIP-932).
+//! InitializeShareGroupState (key 83): initializes the state of share partitions (KIP-932).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,4 +1,4 @@
-//! ListPartitionReassignments (key 46): the moves of replicas that are not finished (KIP-455).
+//! ListPartitionReassignments (key 46): lists ongoing reassignments (KIP-455).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

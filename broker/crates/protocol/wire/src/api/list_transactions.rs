@@ -12,7 +12,7 @@ pub struct ListTransactionsRequest {
     pub duration_filter: i64,
     #[field(versions = "2+", default = None)]
     pub transactional_id_pattern: Option<String>,
-    /// Barnabas only: asks for [`ListTransactionsResponse::coverage`].
+    /// Barnabas only: requests [`ListTransactionsResponse::coverage`].
     #[field(versions = "0+", tag = 10000, ignorable)]
     pub include_coverage: bool,
 }

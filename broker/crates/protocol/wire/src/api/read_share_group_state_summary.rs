@@ -1,4 +1,4 @@
-//! ReadShareGroupStateSummary (key 87): how far share partitions are, for people (KIP-932,
+//! ReadShareGroupStateSummary (key 87): the progress of share partitions, for admin tools (KIP-932,
 //! KIP-1226).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};

@@ -1,4 +1,4 @@
-//! RenewDelegationToken (key 39): a delegation token expires later (KIP-48).
+//! RenewDelegationToken (key 39): extends the expiry time of a delegation token (KIP-48).
 
 use crate::{ApiKey, ErrorCode, Message, Request, SecretBytes};
 

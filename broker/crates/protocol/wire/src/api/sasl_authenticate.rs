@@ -1,5 +1,5 @@
-//! SaslAuthenticate (key 36): a message of the mechanism that SaslHandshake chose (KIP-152). From
-//! version 1 on the client learns when it has to authenticate again (KIP-368).
+//! SaslAuthenticate (key 36): carries a SASL message (KIP-152). From version 1, the response
+//! includes the session lifetime for re-authentication (KIP-368).
 
 use crate::{ApiKey, ErrorCode, Message, Request, SecretBytes};
 

@@ -1,5 +1,5 @@
-//! SaslHandshake (key 17): the client chooses a mechanism (KIP-43). After version 0 the messages of
-//! the mechanism follow without headers, after version 1 in SaslAuthenticate.
+//! SaslHandshake (key 17): selects a SASL mechanism (KIP-43). SASL messages then follow without
+//! headers (version 0) or in SaslAuthenticate (version 1).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

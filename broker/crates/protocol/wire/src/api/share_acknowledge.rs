@@ -1,4 +1,4 @@
-//! ShareAcknowledge (key 79): what became of records that a member of a share group has (KIP-932,
+//! ShareAcknowledge (key 79): acknowledges records acquired by a share group member (KIP-932,
 //! KIP-1222).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
@@ -36,7 +36,7 @@ pub struct AcknowledgePartition {
 pub struct AcknowledgementBatch {
     pub first_offset: i64,
     pub last_offset: i64,
-    /// One for all records, or one for each.
+    /// A single type for the whole batch, or one per record.
     pub acknowledge_types: Vec<i8>,
 }
 

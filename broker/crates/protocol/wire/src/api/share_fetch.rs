@@ -1,5 +1,5 @@
-//! ShareFetch (key 78): acquires records for a member of a share group, and acknowledges those that
-//! it has (KIP-932, KIP-1206, KIP-1222).
+//! ShareFetch (key 78): acquires and acknowledges records for a share group member (KIP-932,
+//! KIP-1206, KIP-1222).
 
 use crate::{ApiKey, ErrorCode, Message, Records, Request, Uuid};
 
@@ -45,7 +45,7 @@ pub struct FetchPartition {
 pub struct AcknowledgementBatch {
     pub first_offset: i64,
     pub last_offset: i64,
-    /// One for all records, or one for each.
+    /// A single type for the whole batch, or one per record.
     pub acknowledge_types: Vec<i8>,
 }
 

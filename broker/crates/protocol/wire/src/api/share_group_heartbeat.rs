@@ -1,5 +1,5 @@
-//! ShareGroupHeartbeat (key 76): a member of a share group joins, stays and leaves (KIP-932). What
-//! has not changed since the last heartbeat may be null.
+//! ShareGroupHeartbeat (key 76): maintains share group membership (KIP-932). Fields unchanged since
+//! the last heartbeat may be null.
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

@@ -1,5 +1,5 @@
-//! StreamsGroupHeartbeat (key 88): a member of a streams group joins, stays and leaves (KIP-1071).
-//! What has not changed since the last heartbeat may be null.
+//! StreamsGroupHeartbeat (key 88): maintains streams group membership (KIP-1071). Fields unchanged
+//! since the last heartbeat may be null.
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

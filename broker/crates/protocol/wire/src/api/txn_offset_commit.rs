@@ -1,5 +1,4 @@
-//! TxnOffsetCommit (key 28): stores offsets that count when a transaction is committed (KIP-98,
-//! KIP-447, KIP-890).
+//! TxnOffsetCommit (key 28): commits offsets as part of a transaction (KIP-98, KIP-447, KIP-890).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

@@ -1,4 +1,4 @@
-//! UnregisterBroker (key 64): forgets a broker that will not come back (KIP-500).
+//! UnregisterBroker (key 64): removes a broker's registration (KIP-500).
 
 use crate::{ApiKey, ErrorCode, Message, Request};
 

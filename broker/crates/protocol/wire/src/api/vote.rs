@@ -1,5 +1,4 @@
-//! Vote (key 52): asks a voter of the metadata quorum for its vote, or would-be vote (KIP-595,
-//! KIP-853, KIP-996).
+//! Vote (key 52): requests a vote or pre-vote in the metadata quorum (KIP-595, KIP-853, KIP-996).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

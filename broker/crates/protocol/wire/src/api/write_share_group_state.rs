@@ -1,5 +1,4 @@
-//! WriteShareGroupState (key 85): what changed in share partitions, from their leader (KIP-932,
-//! KIP-1226).
+//! WriteShareGroupState (key 85): persists state changes of share partitions (KIP-932, KIP-1226).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

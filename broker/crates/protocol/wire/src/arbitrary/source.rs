@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::{ErrorCode, Records, SecretBytes, Uuid, Version};
 
-/// The most elements of an array, and bytes of a short string.
+/// Bounds the length of arrays and short strings.
 const SMALL: u64 = 4;
 
 /// A type with random values.
@@ -17,10 +17,10 @@ pub trait Arbitrary: Sized {
 #[derive(Clone, Debug)]
 pub struct Source {
     state: u64,
-    absurd: Option<Vocabulary>,
+    vocabulary: Option<Vocabulary>,
 }
 
-/// All names and ids that an [absurd source](Source::absurd) uses; neither list is empty.
+/// The names and ids for [`Source::absurd`]. Neither list may be empty.
 #[derive(Clone, Copy, Debug)]
 pub struct Vocabulary {
     /// Values of strings.
@@ -30,15 +30,15 @@ pub struct Vocabulary {
 }
 
 impl Source {
-    /// A source that repeats itself for the same seed.
+    /// A deterministic source for `seed`.
     pub fn new(seed: u64) -> Self {
-        Self { state: seed, absurd: None }
+        Self { state: seed, vocabulary: None }
     }
 
-    /// A source of what is well-formed and makes no sense: numbers are zero, one, minus one or the
-    /// ends of their range, and the few names and ids are repeated.
+    /// A source of well-formed edge cases: numbers are 0, 1, -1 or the limits of their type, and
+    /// names and ids are drawn from `vocabulary`.
     pub fn absurd(seed: u64, vocabulary: Vocabulary) -> Self {
-        Self { state: seed, absurd: Some(vocabulary) }
+        Self { state: seed, vocabulary: Some(vocabulary) }
     }
 
     /// The next number.
@@ -60,12 +60,12 @@ impl Source {
         self.below(n) == 0
     }
 
-    /// One of the choices, which are not none.
+    /// Picks from `choices`, which must not be empty.
     fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.below(choices.len() as u64) as usize]
     }
 
-    /// Random bytes: few, and once in a while more than one byte of length can say.
+    /// Random bytes: usually few, but sometimes enough to need a multi-byte length.
     pub fn bytes(&mut self) -> Vec<u8> {
         let length = if self.chance(16) { self.below(300) } else { self.below(SMALL * 4) };
         (0..length).map(|_| self.number() as u8).collect()
@@ -76,7 +76,7 @@ macro_rules! numbers {
     ($($type:ty),*) => {$(
         impl Arbitrary for $type {
             fn arbitrary(source: &mut Source, _: Version) -> Self {
-                if source.absurd.is_some() {
+                if source.vocabulary.is_some() {
                     // For a signed type that is -1.
                     let all_bits = !<$type>::default();
                     return source.pick(&[0, 1, all_bits, <$type>::MIN, <$type>::MAX]);
@@ -96,7 +96,7 @@ numbers!(i8, i16, u16, i32, u32, i64);
 
 impl Arbitrary for f64 {
     fn arbitrary(source: &mut Source, _: Version) -> Self {
-        if source.absurd.is_some() {
+        if source.vocabulary.is_some() {
             return source.pick(&[0.0, -1.0, Self::MAX, Self::INFINITY, Self::NAN]);
         }
         source.number() as Self / 3.0
@@ -117,7 +117,7 @@ impl Arbitrary for ErrorCode {
 
 impl Arbitrary for Uuid {
     fn arbitrary(source: &mut Source, _: Version) -> Self {
-        if let Some(Vocabulary { ids, .. }) = source.absurd {
+        if let Some(Vocabulary { ids, .. }) = source.vocabulary {
             return source.pick(ids);
         }
         let (high, low) = (u128::from(source.number()), u128::from(source.number()));
@@ -127,7 +127,7 @@ impl Arbitrary for Uuid {
 
 impl Arbitrary for String {
     fn arbitrary(source: &mut Source, _: Version) -> Self {
-        if let Some(Vocabulary { names, .. }) = source.absurd {
+        if let Some(Vocabulary { names, .. }) = source.vocabulary {
             return source.pick(names).to_owned();
         }
         String::from_utf8_lossy(&source.bytes()).into_owned()

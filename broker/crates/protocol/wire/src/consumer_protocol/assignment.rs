@@ -1,4 +1,4 @@
-//! What a consumer gets: the assignment in its SyncGroup response.
+//! A consumer's assignment, as carried in its SyncGroup response.
 
 use bytes::Bytes;
 

@@ -1,5 +1,5 @@
-//! The embedded protocol of consumers: what members of a classic group of protocol type `consumer`
-//! put into JoinGroup and SyncGroup. The version precedes each message as an INT16.
+//! The consumer protocol, which classic groups of protocol type `consumer` embed in JoinGroup and
+//! SyncGroup. Each message is prefixed with its version as an INT16.
 
 pub mod assignment;
 pub mod subscription;

@@ -1,4 +1,4 @@
-//! What a consumer wants: the metadata of its JoinGroup request (KIP-429, KIP-792, KIP-881).
+//! A consumer's subscription, as carried in its JoinGroup request (KIP-429, KIP-792, KIP-881).
 
 use bytes::Bytes;
 
