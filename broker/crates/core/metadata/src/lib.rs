@@ -1,7 +1,6 @@
 //! Metadata records, the immutable image, configs and feature levels.
 //!
-//! Pure: no I/O, no clock, no threads. What it does not do: decide what to write to the log
-//! (the controller does) and store it (the quorum does).
+//! No I/O, clocks or threads. The controller generates the records, and the quorum stores them.
 
 pub mod config;
 pub mod feature;

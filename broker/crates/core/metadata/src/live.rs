@@ -10,9 +10,9 @@ use crate::config::{Layers, TopicConfig, split_listener_prefix};
 use crate::image::{ConfigResource, ConfigsImage, Image, ResourceConfigs};
 use key::Key;
 
-/// The node's configs in force: the file's, and over them the dynamic ones of one image.
+/// The node's effective configs: the static file overlaid with the dynamic configs of one image.
 ///
-/// Immutable: the node swaps in a new one when an image changes a broker's configs.
+/// Immutable: the node replaces it when an image changes broker configs.
 #[derive(Clone, Debug)]
 pub struct LiveConfig {
     file: Arc<BTreeMap<String, String>>,
@@ -27,7 +27,7 @@ impl LiveConfig {
         Self { file, broker: Arc::default(), default_broker: Arc::default() }
     }
 
-    /// These configs with the dynamic ones of an image.
+    /// Returns a copy with the dynamic configs of `image`.
     #[must_use]
     pub fn with_image(&self, node_id: i32, image: &Image) -> Self {
         let of = |configs: &ConfigsImage, resource| configs.get(&resource).cloned();
@@ -39,7 +39,7 @@ impl LiveConfig {
         }
     }
 
-    /// These configs with other dynamic configs of this broker, to validate a change.
+    /// Returns a copy with different per-broker dynamic configs, for validating a change.
     #[must_use]
     pub fn with_broker(&self, broker: ResourceConfigs) -> Self {
         Self { broker: Arc::new(broker), ..self.clone() }
@@ -70,23 +70,23 @@ impl LiveConfig {
         self.layers().value(key.name).as_ref().and_then(key.read).unwrap_or_default()
     }
 
-    /// The text of a config as it is for one listener: what is set for that listener alone counts
-    /// before what is set for all. `None` is null. The text is trimmed, as it was for validation.
+    /// The trimmed value of a config for one listener, or `None` if it is null. A listener-prefixed
+    /// setting takes precedence.
     #[must_use]
     pub fn of_listener(&self, listener: &str, name: &str) -> Option<String> {
         self.set_for_listener(listener, name).or_else(|| self.text(name))
     }
 
-    /// What is set for one listener alone.
+    /// The listener-prefixed value, without fallback.
     #[must_use]
     pub fn set_for_listener(&self, listener: &str, name: &str) -> Option<String> {
         self.text(&format!("listener.name.{}.{name}", listener.to_ascii_lowercase()))
     }
 
-    /// What is set as `listener.name.<listener>.<config>`, by listener in lower case.
+    /// The values of `listener.name.<listener>.<config>`, by lowercase listener name.
     #[must_use]
     pub fn by_listener<T: FromStr>(&self, config: &str) -> BTreeMap<String, T> {
-        // The strongest comes last.
+        // Later layers take precedence.
         let layers = [&*self.file, &*self.default_broker, &*self.broker];
         let set = layers.into_iter().flatten().filter_map(|(name, value)| {
             let prefix = split_listener_prefix(name)?;

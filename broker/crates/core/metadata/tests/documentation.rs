@@ -1,6 +1,6 @@
-//! Holds the tables of `docs/config-reference.md` to the definitions.
+//! Checks that the tables in `docs/config-reference.md` match the config definitions.
 //!
-//! `UPDATE_DOCS=1 cargo test -p barnabas-metadata --test documentation` writes them anew.
+//! Regenerate with `UPDATE_DOCS=1 cargo test -p barnabas-metadata --test documentation`.
 
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ const BEGIN: &str = "<!-- generated from the definitions: begin -->\n";
 const END: &str = "<!-- generated from the definitions: end -->\n";
 
 #[test]
-fn the_page_has_the_tables_of_the_definitions() {
+fn config_reference_is_up_to_date() {
     let page = page();
     let text = std::fs::read_to_string(&page).expect("docs/config-reference.md is readable");
     let (before, rest) = text.split_once(BEGIN).expect("the page marks where the tables begin");
@@ -30,15 +30,15 @@ fn page() -> PathBuf {
     PathBuf::from("../../../../docs/config-reference.md")
 }
 
-type IsOfKind = fn(&ConfigDef) -> bool;
+type Filter = fn(&ConfigDef) -> bool;
 
-/// What works comes first: most readers look for that, and most configs are of the other kinds.
+/// Renders the tables, with supported configs first because most readers look for them.
 fn tables() -> String {
     let mut text = String::new();
-    let kinds: [(&str, IsOfKind); 3] = [
+    let kinds: [(&str, Filter); 3] = [
         ("Configs that work", honoured),
         ("Configs without effect", inert),
-        ("Configs that only take their default", refused),
+        ("Configs that only take their default", default_only),
     ];
     let scopes = [
         ("topics", Scope::Topic),
@@ -46,13 +46,13 @@ fn tables() -> String {
         ("groups", Scope::Group),
         ("client metrics", Scope::ClientMetrics),
     ];
-    for (title, is_of_kind) in kinds {
+    for (title, filter) in kinds {
         let _ = writeln!(text, "\n## {title}");
-        for (whose, scope) in scopes {
-            let mut rows: Vec<&ConfigDef> = definitions(scope).filter(|d| is_of_kind(d)).collect();
+        for (label, scope) in scopes {
+            let mut rows: Vec<&ConfigDef> = definitions(scope).filter(|d| filter(d)).collect();
             rows.sort_by_key(|definition| definition.name);
             if !rows.is_empty() {
-                table(&mut text, &format!("{title}: {whose}"), &rows);
+                table(&mut text, &format!("{title}: {label}"), &rows);
             }
         }
     }
@@ -94,7 +94,7 @@ fn inert(definition: &ConfigDef) -> bool {
     matches!(definition.support, Support::Inert(_))
 }
 
-fn refused(definition: &ConfigDef) -> bool {
+fn default_only(definition: &ConfigDef) -> bool {
     matches!(definition.support, Support::DefaultOnly(_))
 }
 

@@ -1,10 +1,10 @@
-//! Limits of single addresses (`max.connections.per.ip.overrides`).
+//! Per-IP connection limits (`max.connections.per.ip.overrides`).
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// Reads `address:count,…`. What follows the last colon is the count, so that IPv6 needs no
-/// brackets. None if any part is something else: Apache Kafka also resolves host names.
+/// Parses `address:count,…`. The count follows the last colon, so IPv6 needs no brackets. Returns
+/// `None` for any malformed entry. Unlike in Apache Kafka, host names are not supported.
 #[must_use]
 pub fn address_limits(text: &str) -> Option<BTreeMap<IpAddr, usize>> {
     let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
@@ -31,7 +31,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_refused() {
+    fn rejects_malformed_entries() {
         for text in ["localhost:5", "10.0.0.1", "10.0.0.1:", "10.0.0.1:-1", "10.0.0.1:5;::1:5"] {
             assert_eq!(address_limits(text), None, "{text}");
         }

@@ -1,4 +1,4 @@
-//! One change of one config, checked.
+//! Validates and applies a single config change.
 
 use super::definition::{ConfigDef, Support, UpdateMode};
 use super::error::ConfigError;
@@ -8,24 +8,24 @@ use super::scope::Scope;
 use super::value::format_list;
 use super::{ConfigType, MAX_VALUE_LEN, Value};
 
-/// What IncrementalAlterConfigs may ask for (Kafka: `AlterConfigOp.OpType`).
+/// An IncrementalAlterConfigs operation (Kafka: `AlterConfigOp.OpType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AlterOp {
     /// Set the value.
     Set,
-    /// Go back to the default.
+    /// Reset to the default.
     Delete,
-    /// Add to a list what it does not hold yet.
+    /// Add items to a list, skipping duplicates.
     Append,
-    /// Take from a list.
+    /// Remove items from a list.
     Subtract,
 }
 
-/// A checked change: the value to store, none to delete it.
+/// A validated change: the value to store, or `None` to delete it.
 pub type Alteration = Option<String>;
 
 impl AlterOp {
-    /// The operation of a value in a request.
+    /// Converts from the wire value.
     #[must_use]
     pub fn from_value(value: i8) -> Option<Self> {
         match value {
@@ -47,14 +47,15 @@ impl AlterOp {
     }
 }
 
-/// Works out and checks what one operation stores.
+/// Computes and validates the result of one operation.
 ///
-/// `current` is what the resource has stored; a list that has nothing stored starts from the
-/// config's default. Names of broker configs may carry a listener prefix. Anything can be deleted.
+/// `current` is the stored value; a list without one starts from the default. Broker config names
+/// may have a listener prefix. Deletion always succeeds.
 ///
 /// # Errors
-/// [`ConfigError`] when the name is unknown, the value is not of the config's type, out of
-/// bounds or asks for what this broker does not do, or the operation needs a list.
+///
+/// Fails if the name is unknown, the value is invalid or unsupported, or a list operation is
+/// applied to another type.
 pub fn alter(
     scope: Scope,
     name: &str,
@@ -63,7 +64,7 @@ pub fn alter(
     current: Option<&str>,
 ) -> Result<Alteration, ConfigError> {
     if op == AlterOp::Delete {
-        // Also of what is unknown or not there: MirrorMaker deletes configs that only older Kafkas
+        // Unknown names are accepted: MirrorMaker deletes configs that only older Kafka versions
         // have.
         return Ok(None);
     }
@@ -82,11 +83,12 @@ pub fn alter(
     Ok(Some(new))
 }
 
-/// Checks a value against its definition: length, type, bounds, and whether this broker
-/// honours it. `name` is what the user called it.
+/// Parses and validates a value. `name` is the config name as the user wrote it.
 ///
 /// # Errors
-/// [`ConfigError`]; the message of a secret does not show it.
+///
+/// Fails if the value is too long, of the wrong type, out of bounds or unsupported. Sensitive
+/// values are hidden in the error.
 pub fn check(definition: &ConfigDef, name: &str, text: &str) -> Result<Value, ConfigError> {
     let shown = || if definition.is_sensitive() { "[hidden]" } else { text }.to_owned();
     let name = || name.to_owned();
@@ -98,7 +100,7 @@ pub fn check(definition: &ConfigDef, name: &str, text: &str) -> Result<Value, Co
         value: shown(),
         expected: definition.config_type.expected(),
     })?;
-    // Null in a properties file: bounds are those of a value.
+    // An empty value in a properties file means null, to which bounds do not apply.
     let is_null = definition.default.is_none() && !definition.required && value.is_empty();
     if !is_null && !definition.validator.accepts(&value) {
         let expected = definition.validator.to_string();
@@ -110,33 +112,34 @@ pub fn check(definition: &ConfigDef, name: &str, text: &str) -> Result<Value, Co
     }
 }
 
-/// Checks that a broker config may change while the broker runs; `default_of_all` when it is
-/// set for every broker.
+/// Checks that a broker config can be updated dynamically. `is_cluster_default` is true when the
+/// cluster-wide default is being set.
 ///
 /// # Errors
-/// [`ConfigError::NotDynamic`], [`ConfigError::PerBrokerOnly`], [`ConfigError::Unknown`].
-pub fn check_dynamic(name: &str, default_of_all: bool) -> Result<(), ConfigError> {
+///
+/// Fails if the config is unknown or read-only, or is per-broker and set cluster-wide.
+pub fn check_dynamic(name: &str, is_cluster_default: bool) -> Result<(), ConfigError> {
     match find(Scope::Broker, name)?.update_mode {
         UpdateMode::ReadOnly => Err(ConfigError::NotDynamic { name: name.to_owned() }),
-        UpdateMode::PerBroker if default_of_all => {
+        UpdateMode::PerBroker if is_cluster_default => {
             Err(ConfigError::PerBrokerOnly { name: name.to_owned() })
         }
         UpdateMode::PerBroker | UpdateMode::ClusterWide | UpdateMode::PerResource => Ok(()),
     }
 }
 
-/// The definition of a name, which in the broker's scope may carry a listener prefix.
+/// Looks up a definition. Broker config names may have a listener prefix.
 ///
 /// # Errors
-/// [`ConfigError::Unknown`]; [`ConfigError::NotPerListener`] for a config that this broker honours,
-/// but not for a single listener.
+///
+/// Fails if the config is unknown, or is supported but cannot be set per listener.
 pub fn find(scope: Scope, name: &str) -> Result<&'static ConfigDef, ConfigError> {
     if scope == Scope::Broker
         && let Some(prefix) = split_listener_prefix(name)
         && let Some(definition) = definition(scope, prefix.name)
     {
-        let is_honoured = definition.support == Support::Full;
-        if is_honoured && !is_per_listener(definition.name) {
+        let is_supported = definition.support == Support::Full;
+        if is_supported && !is_per_listener(definition.name) {
             return Err(ConfigError::NotPerListener { name: name.to_owned() });
         }
         return Ok(definition);
@@ -169,8 +172,8 @@ fn unsupported(definition: &ConfigDef, value: &Value) -> Option<&'static str> {
         Support::Full | Support::Inert(_) => None,
         Support::DefaultOnly(reason) => {
             let default = definition.default.and_then(|text| definition.config_type.parse(text));
-            let asks_for_nothing = value.is_empty() || default.as_ref() == Some(value);
-            (!asks_for_nothing).then_some(reason)
+            let is_default = value.is_empty() || default.as_ref() == Some(value);
+            (!is_default).then_some(reason)
         }
     }
 }

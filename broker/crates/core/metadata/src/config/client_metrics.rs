@@ -4,22 +4,17 @@ use super::define::def;
 use super::{ConfigDef, ConfigType};
 
 pub(super) const DEFINITIONS: &[ConfigDef] = &[
-    def("interval.ms", ConfigType::Int, "300000", "Time between two pushes of a client, ms.")
+    def("interval.ms", ConfigType::Int, "300000", "Interval between pushes of a client, in ms.")
         .between(100, 3_600_000)
         .per_resource(),
     def(
         "match",
         ConfigType::List,
         "",
-        "Clients that are asked, as `attribute=regular expression` of whole values, all of which \
-         have to fit; empty = every client.",
+        "Client selectors, as `attribute=regular expression`. Each must match the whole value; \
+         empty = every client.",
     )
     .per_resource(),
-    def(
-        "metrics",
-        ConfigType::List,
-        "",
-        "Metrics that are asked for, by how their names begin; `*` = all.",
-    )
-    .per_resource(),
+    def("metrics", ConfigType::List, "", "Name prefixes of the requested metrics; `*` = all.")
+        .per_resource(),
 ];

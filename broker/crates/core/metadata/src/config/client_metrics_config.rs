@@ -9,34 +9,34 @@ use super::{ConfigError, Scope, Value};
 use crate::image::ResourceConfigs;
 
 const MATCH: &str = "match";
-/// The largest program that a pattern may become, bytes. It bounds the time of a match.
+/// Maximum size of a compiled pattern, which bounds the time of a match.
 const PROGRAM_MAX_BYTES: usize = 64 * 1024;
 
 /// The configs of a client metrics subscription, with their defaults.
 #[derive(Clone, Debug)]
 pub struct ClientMetricsConfig {
-    /// `metrics`: how the names of metrics begin; `*` stands for all.
+    /// `metrics`: metric name prefixes, or `*` for all.
     pub metrics: Vec<String>,
     /// `interval.ms`.
     pub interval_ms: i32,
-    /// `match`: what a client has to be like.
+    /// `match`: patterns that a client must match.
     pub patterns: BTreeMap<ClientAttribute, ClientPattern>,
 }
 
-/// What is known of a client.
+/// A client attribute that a subscription can match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClientAttribute {
-    /// The id that it got from a broker.
+    /// The broker-assigned client instance id.
     InstanceId,
     /// `client.id`.
     ClientId,
-    /// The name of its library.
+    /// The client library name.
     SoftwareName,
-    /// The version of its library.
+    /// The client library version.
     SoftwareVersion,
-    /// The address that it connects from.
+    /// The client's IP address.
     SourceAddress,
-    /// The port that it connects from.
+    /// The client's source port.
     SourcePort,
 }
 
@@ -45,10 +45,11 @@ pub enum ClientAttribute {
 pub struct ClientPattern(Regex);
 
 impl ClientMetricsConfig {
-    /// Reads the configs of a subscription, each of which is of its type.
+    /// Parses the configs of a subscription. The values must already be type-checked.
     ///
     /// # Errors
-    /// [`ConfigError::OutOfBounds`] for an item of `match` that is no pattern.
+    ///
+    /// Fails if an item of `match` is not a valid pattern.
     pub fn new(overrides: &ResourceConfigs) -> Result<Self, ConfigError> {
         let value = |name: &str| {
             let definition = definition(Scope::ClientMetrics, name)?;
@@ -79,7 +80,7 @@ impl ClientAttribute {
         Self::SourcePort,
     ];
 
-    /// Its name in `match`.
+    /// The attribute's name in `match`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -105,8 +106,8 @@ fn pattern(item: &str) -> Result<(ClientAttribute, ClientPattern), ConfigError> 
     let parsed = item.split_once('=').and_then(|(name, text)| {
         let (name, text) = (name.trim(), text.trim());
         let attribute = ClientAttribute::ALL.into_iter().find(|known| known.name() == name)?;
-        let is_one = !text.is_empty() && !text.contains('=');
-        Some((attribute, is_one.then(|| compile(text))??))
+        let is_valid = !text.is_empty() && !text.contains('=');
+        Some((attribute, is_valid.then(|| compile(text))??))
     });
     parsed.ok_or_else(|| {
         let names = ClientAttribute::ALL.map(ClientAttribute::name).join(", ");
@@ -122,7 +123,7 @@ fn compile(text: &str) -> Option<ClientPattern> {
     let build = |text: &str| {
         RegexBuilder::new(text).unicode(false).size_limit(PROGRAM_MAX_BYTES).build().ok()
     };
-    // On its own first: a parenthesis must not close the group around it.
+    // Compile the bare pattern first, so that an unbalanced `)` cannot escape the anchored group.
     build(text)?;
     build(&format!(r"\A(?:{text})\z")).map(ClientPattern)
 }
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subscription_is_for_clients_that_are_like_that() {
+    fn patterns_match_whole_values() {
         let text = "client_software_name=apache-kafka-java, client_software_version=4\\.3.*";
         let patterns = config("match", text).unwrap().patterns;
         let matches = |attribute, value| patterns[&attribute].matches(value);
@@ -147,14 +148,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_set_has_its_default() {
+    fn unset_configs_use_defaults() {
         let config = config("metrics", "*").unwrap();
         assert_eq!((config.metrics, config.interval_ms), (vec!["*".to_owned()], 300_000));
         assert!(config.patterns.is_empty());
     }
 
     #[test]
-    fn what_is_no_pattern_is_refused_with_the_attributes_that_there_are() {
+    fn invalid_pattern_error_lists_the_attributes() {
         for item in ["app", "client_id", "client_id=", "host=a", "client_id=(", "client_id=a)(b"] {
             let error = config("match", item).unwrap_err().to_string();
             assert!(error.contains(item) && error.contains("client_source_port"), "{error}");

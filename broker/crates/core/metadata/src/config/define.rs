@@ -1,4 +1,4 @@
-//! A notation for tables of definitions.
+//! Const builders for the config definition tables.
 
 use super::definition::{ConfigDef, Importance, Support, UpdateMode};
 use super::{ConfigType, Validator};
@@ -83,11 +83,11 @@ impl ConfigDef {
     }
 }
 
-/// Why a config is inert or refused; each reads as the end of "… has no effect: …".
+/// Reasons for ignoring or rejecting a config. Each completes "… has no effect: …".
 pub(super) mod reason {
     pub(in super::super) const ASSIGNOR: &str = "there is no other assignor";
-    pub(in super::super) const ASYNC: &str = "work is not bound to pools of a fixed size here";
-    pub(in super::super) const BACKLOG: &str = "the queue holds 1024";
+    pub(in super::super) const ASYNC: &str = "this broker does not use fixed-size pools";
+    pub(in super::super) const BACKLOG: &str = "the backlog is fixed at 1024";
     pub(in super::super) const EARLY: &str =
         "controller listeners open first, and all others when the broker is ready";
     pub(in super::super) const FEATURES: &str =
@@ -98,22 +98,22 @@ pub(super) mod reason {
     pub(in super::super) const OAUTH: &str =
         "a node gets its token with a client id and secret, or from a file";
     pub(in super::super) const TOKENS: &str =
-        "requests for tokens take at most 10 s, and come after 80 % of the life of the last token";
+        "token requests time out after 10 s, and tokens are refreshed at 80% of their lifetime";
     pub(in super::super) const PEERS: &str = "request.timeout.ms applies instead";
     pub(in super::super) const KERBEROS: &str = "Kerberos (GSSAPI) is not supported";
-    pub(in super::super) const JVM_CHOICE: &str = "it chooses among the parts of a JVM";
-    pub(in super::super) const LINGER: &str = "records are written as they come";
+    pub(in super::super) const JVM_CHOICE: &str = "it selects a JVM component";
+    pub(in super::super) const LINGER: &str = "records are written immediately";
     pub(in super::super) const PREALLOCATE: &str = "segments are not preallocated";
-    pub(in super::super) const PROTOCOL: &str = "ssl.enabled.protocols decides";
-    pub(in super::super) const PURGATORY: &str = "finished requests leave nothing to purge here";
-    pub(in super::super) const SAMPLES: &str = "throttles keep no samples here";
-    pub(in super::super) const SOCKETS: &str = "the kernel sizes these buffers by itself";
+    pub(in super::super) const PROTOCOL: &str = "ssl.enabled.protocols applies instead";
+    pub(in super::super) const PURGATORY: &str = "completed requests do not need purging";
+    pub(in super::super) const SAMPLES: &str = "throttles do not use samples";
+    pub(in super::super) const SOCKETS: &str = "the kernel sizes these buffers automatically";
     pub(in super::super) const STARTUP: &str =
         "only the registration has a limit, initial.broker.registration.timeout.ms";
-    pub(in super::super) const STORE: &str = "what a store is shows in its content";
+    pub(in super::super) const STORE: &str = "the store format is detected from its content";
     pub(in super::super) const TIERED: &str = "tiered storage (KIP-405) is not supported yet";
     pub(in super::super) const TIMERS: &str =
-        "each transaction and each transactional id has a time of its own";
+        "each transaction and transactional id has its own timer";
     pub(in super::super) const TRACE: &str = "controller events are not timed";
-    pub(in super::super) const UNSTABLE: &str = "nothing unfinished is offered";
+    pub(in super::super) const UNSTABLE: &str = "unstable APIs and features are not supported";
 }

@@ -1,8 +1,8 @@
-//! What is known about one config.
+//! The definition of a config.
 
 use super::{ConfigType, Validator, Value};
 
-/// One config: the facts of Apache Kafka's `ConfigDef.ConfigKey`, and whether we honour it.
+/// A config definition: Apache Kafka's `ConfigDef.ConfigKey` plus this broker's support level.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ConfigDef {
     /// Name.
@@ -17,13 +17,13 @@ pub struct ConfigDef {
     pub validator: Validator,
     /// Importance.
     pub importance: Importance,
-    /// How it can change while the broker runs.
+    /// How the config can be updated at runtime.
     pub update_mode: UpdateMode,
-    /// Whether we honour it.
+    /// Whether this broker honours the config.
     pub support: Support,
     /// Whether Kafka keeps it out of its documentation.
     pub internal: bool,
-    /// What it does, in one sentence.
+    /// A short description.
     pub doc: &'static str,
 }
 
@@ -54,12 +54,12 @@ pub enum UpdateMode {
 /// Whether a value other than the default has its effect in this broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Support {
-    /// It has.
+    /// Fully supported.
     Full,
-    /// It tunes something that this broker does not have or does otherwise, so that nothing
-    /// could show a difference: accepted, and the reason is documented and logged.
+    /// Accepted but ignored, because the mechanism that the config tunes does not exist here and
+    /// there is no observable difference. The reason is documented and logged.
     Inert(&'static str),
-    /// It asks for something that this broker does not do: refused, with the reason.
+    /// Non-default values enable an unsupported feature and are rejected with this reason.
     DefaultOnly(&'static str),
 }
 
@@ -70,7 +70,7 @@ impl ConfigDef {
         self.config_type == ConfigType::Password
     }
 
-    /// Whether `text` means the same as the default. The order of list items does not count.
+    /// Whether `text` is equivalent to the default, ignoring the order of list items.
     #[must_use]
     pub fn is_default(&self, text: &str) -> bool {
         let parse = |text: &str| {

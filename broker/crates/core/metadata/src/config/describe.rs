@@ -1,4 +1,4 @@
-//! What DescribeConfigs answers: effective values, where they come from, and their synonyms.
+//! DescribeConfigs results: effective values, their sources and their synonyms.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::registry::{definition, definitions};
 use super::scope::Scope;
 use super::{ConfigDef, Value};
 
-/// The layers that a broker's configs come from, and below them the defaults.
+/// A broker's config layers in order of precedence. Built-in defaults apply last.
 #[derive(Clone, Copy, Debug)]
 pub struct Layers<'a> {
     /// Dynamic configs of this broker.
@@ -20,7 +20,7 @@ pub struct Layers<'a> {
     pub file: &'a BTreeMap<String, String>,
 }
 
-/// Where a value comes from (Kafka: `DescribeConfigsResponse.ConfigSource`).
+/// The source of a value (Kafka: `DescribeConfigsResponse.ConfigSource`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigSource {
     /// Dynamic config of the topic.
@@ -46,29 +46,29 @@ pub struct Described {
     pub name: String,
     /// Effective value; none for null and for secrets.
     pub value: Option<String>,
-    /// What is known about it; none for a stored config that is unknown.
+    /// The definition, or `None` for an unknown stored config.
     pub definition: Option<&'static ConfigDef>,
-    /// Where the value comes from.
+    /// The source of the value.
     pub source: ConfigSource,
     /// Whether only a restart changes it.
     pub read_only: bool,
-    /// Everything that decides the value, the strongest first.
+    /// All settings that apply to the config, in order of precedence.
     pub synonyms: Vec<Synonym>,
 }
 
-/// One thing that decides a value.
+/// One setting that applies to a config.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Synonym {
     /// Config name.
     pub name: String,
     /// Value; none for null and for secrets.
     pub value: Option<String>,
-    /// Where it is set.
+    /// The source of the setting.
     pub source: ConfigSource,
 }
 
 impl ConfigSource {
-    /// The value in DescribeConfigs answers.
+    /// The wire value in DescribeConfigs responses.
     #[must_use]
     pub fn wire_value(self) -> i8 {
         match self {
@@ -102,8 +102,8 @@ impl Layers<'_> {
         Some((default, ConfigSource::Default))
     }
 
-    /// Value of one broker config; none when it is null. A value that does not parse counts as
-    /// not set: every layer was checked when it was written.
+    /// The value of a broker config, or `None` if it is null. Values are validated when written, so
+    /// an unparsable value is treated as unset.
     #[must_use]
     pub fn value(&self, name: &str) -> Option<Value> {
         let definition = definition(Scope::Broker, name)?;
@@ -124,8 +124,8 @@ impl Layers<'_> {
         })
     }
 
-    /// Every layer that sets any of `names`, the strongest first. As in Kafka, what is stronger
-    /// than the first mention of `anchor` is left out.
+    /// Every setting of `names`, in order of precedence. As in Kafka, settings before the first
+    /// occurrence of `anchor` are omitted.
     fn synonyms(&self, anchor: &str, names: &[&str]) -> Vec<Synonym> {
         let layers = [
             (self.broker, ConfigSource::DynamicBroker),
@@ -149,7 +149,7 @@ impl Layers<'_> {
     }
 }
 
-/// The broker configs that stand behind a topic config, the strongest first.
+/// The broker synonyms of a topic config, in order of precedence.
 pub fn topic_synonyms(name: &str) -> impl Iterator<Item = &'static str> {
     topic_fallbacks(name).iter().map(|(synonym, _)| *synonym)
 }
@@ -174,8 +174,7 @@ pub fn describe_topic(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<De
     described
 }
 
-/// Every config of a group, in name order. One that brokers do not have falls back to its own
-/// default.
+/// Every config of a group, in name order. A config without a broker synonym uses its own default.
 #[must_use]
 pub fn describe_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<Described> {
     let mut described: Vec<Described> = visible(Scope::Group, overrides)
@@ -204,7 +203,7 @@ pub fn describe_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<De
     described
 }
 
-/// Every config of a client metrics subscription, in name order. What is not set has no synonyms.
+/// Every config of a client metrics subscription, in name order. Unset configs have no synonyms.
 #[must_use]
 pub fn describe_client_metrics(overrides: &ResourceConfigs) -> Vec<Described> {
     let described = visible(Scope::ClientMetrics, overrides).map(|definition| {
@@ -257,7 +256,7 @@ fn described_broker(
     layers: Layers<'_>,
 ) -> Described {
     let synonyms = layers.synonyms(name, &broker_synonyms(name));
-    // A config that nobody knows may hold anything: show it to nobody.
+    // An unknown config may hold a secret, so treat it as sensitive.
     let sensitive = definition.is_none_or(ConfigDef::is_sensitive);
     Described {
         name: name.to_owned(),
@@ -305,7 +304,7 @@ fn visible(
         .filter(move |definition| !definition.internal || set.contains_key(definition.name))
 }
 
-/// Stored configs that nobody knows: their values are shown to nobody.
+/// Describes unknown stored configs, with their values hidden.
 fn unknown(
     scope: Scope,
     overrides: &ResourceConfigs,
@@ -322,8 +321,8 @@ fn unknown(
     })
 }
 
-/// The value in the topic config's unit. No limit is -1 in every unit; other negative values, as
-/// the -2 of `local.retention.ms`, are those of configs without a unit of their own.
+/// Converts a value to the topic config's unit. -1 (no limit) is preserved. Other negative values,
+/// such as -2 for `local.retention.ms`, occur only in configs that need no conversion.
 fn scale(value: Value, factor: i64) -> Value {
     match value {
         Value::Integer(number) if factor != 1 => {

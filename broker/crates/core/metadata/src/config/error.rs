@@ -1,22 +1,22 @@
-//! Why a config is refused, and the error code that a client gets.
+//! Config validation errors and their protocol error codes.
 
 use barnabas_wire::ErrorCode;
 use thiserror::Error;
 
 use super::Scope;
 
-/// A config that cannot be set; the client or the author of the file is at fault.
+/// An invalid config in a request or a properties file.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ConfigError {
     /// No config has that name.
     #[error("Unknown {scope} config name: {name}.{}", did_you_mean(*nearest))]
     Unknown {
-        /// What the config was given for: [`Scope::name`].
+        /// The config scope ([`Scope::name`]).
         scope: &'static str,
         /// The name given.
         name: String,
-        /// The known name that is most alike, when one is alike at all.
+        /// The most similar known name, if any is close.
         nearest: Option<&'static str>,
     },
     /// The value is not of the config's type.
@@ -26,7 +26,7 @@ pub enum ConfigError {
         name: String,
         /// Value given.
         value: String,
-        /// What the type expects.
+        /// A description of the expected type.
         expected: &'static str,
     },
     /// The value is out of bounds.
@@ -41,7 +41,7 @@ pub enum ConfigError {
     },
     /// The value is longer than [`super::MAX_VALUE_LEN`].
     #[error(
-        "The configuration value of {name} has {len} bytes, the most is {}",
+        "The configuration value of {name} has {len} bytes, the maximum is {}",
         super::MAX_VALUE_LEN
     )]
     TooLong {
@@ -56,14 +56,14 @@ pub enum ConfigError {
         /// Config name.
         name: String,
     },
-    /// The value asks for what this broker does not do.
+    /// The value enables an unsupported feature.
     #[error("Configuration {name} cannot be set to {value}: {reason}")]
     Unsupported {
         /// Config name.
         name: String,
         /// Value given.
         value: String,
-        /// Why not.
+        /// The reason that the value is unsupported.
         reason: &'static str,
     },
     /// The config can only be set in the file.
@@ -73,7 +73,7 @@ pub enum ConfigError {
         name: String,
     },
     /// The config can only be set for one broker at a time.
-    #[error("Cannot update {name} at the default of all brokers: set it for each broker")]
+    #[error("Cannot update {name} as a cluster-wide default: set it for each broker")]
     PerBrokerOnly {
         /// Config name.
         name: String,
@@ -98,9 +98,9 @@ pub enum ConfigError {
 }
 
 impl ConfigError {
-    /// The error that Kafka answers an alteration with: values that a broker cannot take over are
-    /// an `INVALID_REQUEST` (KAFKA-13609), everything else is an `INVALID_CONFIG`, with what has no
-    /// counterpart in Kafka. Client metrics have codes of their own (`ClientMetricsConfigs`).
+    /// The error code that Kafka returns for this error: `INVALID_REQUEST` for values that a broker
+    /// cannot apply (KAFKA-13609), otherwise `INVALID_CONFIG`, also for errors that Kafka does not
+    /// have. Client metrics use their own codes (`ClientMetricsConfigs`).
     #[must_use]
     pub fn code(&self, scope: Scope) -> ErrorCode {
         match self {

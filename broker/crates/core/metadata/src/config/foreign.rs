@@ -1,6 +1,6 @@
-//! Settings of other releases and products that a properties file may bring along.
+//! Configs of older Kafka releases and other distributions that may appear in a properties file.
 
-/// Names of broker configs that Apache Kafka had before 4.0, those of [`PREFIXES`] apart.
+/// Broker configs that Apache Kafka had before 4.0, except those covered by [`PREFIXES`].
 const BEFORE_4: &[&str] = &[
     "advertised.host.name",
     "advertised.port",
@@ -30,19 +30,19 @@ const BEFORE_4: &[&str] = &[
 
 const DROPPED: &str = "Apache Kafka dropped it before 4.0";
 
-/// Whole families of names.
+/// Ignored name prefixes, each with its reason.
 const PREFIXES: &[(&str, &str)] = &[
     ("confluent.", "it belongs to Confluent Platform"),
     ("password.encoder.", DROPPED),
     ("zookeeper.", DROPPED),
 ];
 
-/// Why a broker config that has no definition can be left out without harm; none if its name means
-/// nothing to anybody, as that of a typing error.
+/// Returns the reason that an undefined broker config can be safely ignored, or `None` if the name
+/// is not recognized, for example a typo.
 #[must_use]
 pub fn foreign(name: &str) -> Option<&'static str> {
     if name == "cluster.id" {
-        return Some("the cluster is that of the log directories, or of --cluster-id");
+        return Some("the cluster id is taken from the log directories or from --cluster-id");
     }
     if BEFORE_4.contains(&name) {
         return Some(DROPPED);

@@ -8,7 +8,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "consumer.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a consumer group, ms.",
+        "Minimum time between assignments of a consumer group, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -16,7 +16,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "consumer.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -24,7 +24,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "consumer.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -32,7 +32,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "share.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a share group, ms.",
+        "Minimum time between assignments of a share group, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -56,7 +56,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "share.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -80,7 +80,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "share.record.lock.duration.ms",
         ConfigType::Int,
         "30000",
-        "How long an acquired record stays locked, ms.",
+        "How long an acquired record stays locked, in ms.",
     )
     .at_least(1000)
     .per_resource(),
@@ -95,7 +95,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "share.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -103,7 +103,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "streams.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a streams group, ms.",
+        "Minimum time between assignments of a streams group, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -111,7 +111,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "streams.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -119,7 +119,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "streams.initial.rebalance.delay.ms",
         ConfigType::Int,
         "3000",
-        "How long a new group waits for more members, ms.",
+        "How long a new group waits for more members, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -130,7 +130,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "streams.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1)
     .per_resource(),

@@ -1,4 +1,4 @@
-//! What the configs of a group may be together with those of the brokers.
+//! Validates group configs against the brokers' limits.
 
 use super::Value;
 use super::describe::Layers;
@@ -29,13 +29,14 @@ const BOUNDED: [(&str, &str); 12] = [
 const STANDBYS: &str = "streams.num.standby.replicas";
 const STANDBYS_MAX: &str = "group.streams.max.standby.replicas";
 
-/// Checks that a group's overrides are within the bounds that the brokers set, and that members can
-/// send a heartbeat before their session ends.
+/// Validates a group's overrides.
 ///
 /// # Errors
-/// [`ConfigError::OutOfBounds`], [`ConfigError::Conflict`].
+///
+/// Fails if a value is outside the brokers' bounds, or if the heartbeat interval is not below the
+/// session timeout.
 pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<(), ConfigError> {
-    let of_brokers = |name: &str| match layers.value(name) {
+    let broker_value = |name: &str| match layers.value(name) {
         Some(Value::Integer(number)) => number,
         _ => 0,
     };
@@ -44,7 +45,7 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
         let name = format!("{kind}.{config}");
         let Some(value) = own(&name) else { continue };
         let [min, max] = ["min", "max"].map(|which| format!("group.{kind}.{which}.{config}"));
-        let (low, high) = (of_brokers(&min), of_brokers(&max));
+        let (low, high) = (broker_value(&min), broker_value(&max));
         if !(low..=high).contains(&value) {
             let expected = format!("between {low} ({min}) and {high} ({max})");
             return Err(ConfigError::OutOfBounds { name, value: value.to_string(), expected });
@@ -53,7 +54,7 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
     for kind in KINDS {
         let [heartbeat, session] = [HEARTBEAT, SESSION].map(|config| format!("{kind}.{config}"));
         let effective =
-            |name: &str| own(name).unwrap_or_else(|| of_brokers(&format!("group.{name}")));
+            |name: &str| own(name).unwrap_or_else(|| broker_value(&format!("group.{name}")));
         let (heartbeat_ms, session_ms) = (effective(&heartbeat), effective(&session));
         let is_changed = own(&heartbeat).or(own(&session)).is_some();
         if is_changed && heartbeat_ms >= session_ms {
@@ -62,10 +63,10 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
             )));
         }
     }
-    let most = of_brokers(STANDBYS_MAX);
-    if let Some(value) = own(STANDBYS).filter(|value| *value > most) {
+    let max_standbys = broker_value(STANDBYS_MAX);
+    if let Some(value) = own(STANDBYS).filter(|value| *value > max_standbys) {
         let (name, value) = (STANDBYS.to_owned(), value.to_string());
-        let expected = format!("at most {most} ({STANDBYS_MAX})");
+        let expected = format!("at most {max_standbys} ({STANDBYS_MAX})");
         return Err(ConfigError::OutOfBounds { name, value, expected });
     }
     Ok(())

@@ -16,21 +16,21 @@ pub(super) fn is_per_listener(name: &str) -> bool {
     NAMES.contains(&name) || prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// SASL mechanisms in lower case, as they stand between the listener and a config of theirs.
+/// Lowercase SASL mechanisms, as they appear after a listener prefix.
 const MECHANISMS: &[&str] = &["gssapi", "oauthbearer", "plain", "scram-sha-256", "scram-sha-512"];
 
-/// A name with a listener prefix, taken apart.
+/// The parts of a listener-prefixed config name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListenerPrefix<'a> {
     /// Listener name, lower case by convention.
     pub listener: &'a str,
-    /// The SASL mechanism that it is for, in lower case, if it is for one.
+    /// The lowercase SASL mechanism, if the name includes one.
     pub mechanism: Option<&'a str>,
     /// The config name without the listener prefix and the mechanism.
     pub name: &'a str,
 }
 
-/// Takes a listener prefix off a config name; none when there is none.
+/// Splits a listener-prefixed config name. Returns `None` if there is no prefix.
 #[must_use]
 pub fn split_listener_prefix(name: &str) -> Option<ListenerPrefix<'_>> {
     let (listener, name) = name.strip_prefix("listener.name.")?.split_once('.')?;

@@ -1,9 +1,7 @@
-//! Definitions of the configs of topics, brokers, groups and client metrics, and what a value must
-//! be.
+//! Definitions and validation of topic, broker, group and client metrics configs.
 //!
-//! Names, types, defaults, bounds and update modes are those of Apache Kafka 4.3.1. A config
-//! that this broker cannot honour is known all the same, so that it is described as Kafka
-//! describes it, and refused when it is set: see [`Support`].
+//! Names, types, defaults, bounds and update modes match Apache Kafka 4.3.1. Unsupported configs
+//! are defined too, so that they are described as in Kafka and rejected when set: see [`Support`].
 
 mod address_limits;
 mod alter;

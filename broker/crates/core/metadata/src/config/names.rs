@@ -1,7 +1,7 @@
-//! Configs that stand for one another.
+//! Config synonyms.
 
-/// Broker configs that one topic config falls back to, the strongest first, with the factor
-/// from their unit to the topic config's (Kafka: `ServerTopicConfigSynonyms`).
+/// The broker synonyms of each topic config, in order of precedence, with unit conversion factors
+/// (Kafka: `ServerTopicConfigSynonyms`).
 pub(super) const TOPIC_SYNONYMS: &[(&str, &[(&str, i64)])] = &[
     ("cleanup.policy", &[("log.cleanup.policy", 1)]),
     ("compression.gzip.level", &[("compression.gzip.level", 1)]),
@@ -40,15 +40,15 @@ pub(super) const TOPIC_SYNONYMS: &[(&str, &[(&str, i64)])] = &[
     ("unclean.leader.election.enable", &[("unclean.leader.election.enable", 1)]),
 ];
 
-/// Broker configs for the same thing in several units, the strongest first.
+/// Broker configs that differ only in their unit, in order of precedence.
 const BROKER_GROUPS: &[&[&str]] = &[
     &["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
     &["log.roll.ms", "log.roll.hours"],
     &["log.roll.jitter.ms", "log.roll.jitter.hours"],
 ];
 
-/// The broker configs that decide the value of one, the strongest first, itself included
-/// (Kafka: `DynamicBrokerConfig.brokerConfigSynonyms`).
+/// The synonyms of a broker config, including itself, in order of precedence (Kafka:
+/// `DynamicBrokerConfig.brokerConfigSynonyms`).
 #[must_use]
 pub fn broker_synonyms(name: &str) -> Vec<&str> {
     if name == "log.flush.interval.ms" {
@@ -60,7 +60,7 @@ pub fn broker_synonyms(name: &str) -> Vec<&str> {
         .map_or_else(|| vec![name], |group| group.to_vec())
 }
 
-/// The broker configs that a topic config falls back to, the strongest first.
+/// The broker configs that a topic config falls back to, in order of precedence.
 pub(super) fn topic_fallbacks(name: &str) -> &'static [(&'static str, i64)] {
     TOPIC_SYNONYMS
         .iter()

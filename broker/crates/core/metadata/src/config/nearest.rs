@@ -1,6 +1,6 @@
-//! The known name that a mistyped one is most like.
+//! Suggestions for mistyped config names.
 
-/// Longest name that is compared; a longer one is like nothing we know.
+/// Longer names get no suggestion.
 const MAX_LEN: usize = 128;
 
 /// The candidate with the least edit distance, if at most a third of the name was mistyped.
@@ -14,7 +14,7 @@ pub(super) fn nearest<'a>(
     let normal = name.to_ascii_lowercase().replace(['_', '-'], ".");
     let close = |distance: usize, candidate: &str| distance * 3 <= name.len().max(candidate.len());
     candidates
-        // What is much longer or shorter need not be compared letter by letter.
+        // Skip candidates whose length alone rules them out.
         .filter(|candidate| close(candidate.len().abs_diff(name.len()), candidate))
         .map(|candidate| (distance(&normal, candidate), candidate))
         .min_by_key(|(distance, candidate)| (*distance, *candidate))
@@ -22,7 +22,7 @@ pub(super) fn nearest<'a>(
         .map(|(_, candidate)| candidate)
 }
 
-/// Insertions, deletions, substitutions and swaps of neighbours that turn one into the other.
+/// The edit distance: insertions, deletions, substitutions and adjacent transpositions.
 fn distance(from: &str, to: &str) -> usize {
     let (from, to) = (from.as_bytes(), to.as_bytes());
     let mut before = vec![0; to.len() + 1];

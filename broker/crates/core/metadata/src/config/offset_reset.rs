@@ -1,14 +1,13 @@
-//! Where a share group starts in a partition that is new to it
-//! (`ShareGroupAutoOffsetResetStrategy`).
+//! The initial offset of a share group in a partition (`ShareGroupAutoOffsetResetStrategy`).
 
 /// The value of `share.auto.offset.reset`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetReset {
-    /// With the next record.
+    /// Start at the end of the log.
     Latest,
-    /// With the first record that there is.
+    /// Start at the beginning of the log.
     Earliest,
-    /// With the records of the last so many ms.
+    /// Start this many milliseconds in the past.
     ByDuration(i64),
 }
 
@@ -34,7 +33,7 @@ fn duration_ms(text: &str) -> Option<i64> {
     };
     let days_ms = match days {
         "" if time.is_some() => 0,
-        days => whole(days.strip_suffix('D')?)?.saturating_mul(86_400_000),
+        days => integer(days.strip_suffix('D')?)?.saturating_mul(86_400_000),
     };
     match time {
         Some(time) => Some(days_ms.saturating_add(time_ms(time)?)),
@@ -50,17 +49,18 @@ fn time_ms(mut time: &str) -> Option<i64> {
             Some((number, fraction)) if unit == 'S' => (number, thousandths(fraction)?),
             _ => (number, 0),
         };
-        total_ms =
-            total_ms.saturating_add(whole(number)?.saturating_mul(unit_ms)).saturating_add(part_ms);
+        total_ms = total_ms
+            .saturating_add(integer(number)?.saturating_mul(unit_ms))
+            .saturating_add(part_ms);
         parts += 1;
         time = rest;
     }
     (parts > 0 && time.is_empty()).then_some(total_ms)
 }
 
-fn whole(text: &str) -> Option<i64> {
+fn integer(text: &str) -> Option<i64> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    // Longer than anybody has kept a record.
+    // Saturate on overflow: the duration exceeds any retention.
     is_number.then(|| text.parse().unwrap_or(i64::MAX))
 }
 

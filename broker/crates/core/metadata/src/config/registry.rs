@@ -20,10 +20,11 @@ pub fn definition(scope: Scope, name: &str) -> Option<&'static ConfigDef> {
     definitions(scope).find(|definition| definition.name == name)
 }
 
-/// A definition by its name.
+/// Looks up a definition by name.
 ///
 /// # Errors
-/// [`ConfigError::Unknown`], naming the known config that is most alike.
+///
+/// Fails if the name is unknown. The error suggests the most similar name.
 pub fn lookup(scope: Scope, name: &str) -> Result<&'static ConfigDef, ConfigError> {
     definition(scope, name).ok_or_else(|| ConfigError::Unknown {
         scope: scope.name(),

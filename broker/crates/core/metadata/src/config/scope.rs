@@ -1,6 +1,6 @@
-//! What configs are there for.
+//! Config scopes.
 
-/// What a config belongs to.
+/// The type of resource that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// Topics.
@@ -14,7 +14,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Its name in messages.
+    /// The scope's name in error messages.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

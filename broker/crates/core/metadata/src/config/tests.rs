@@ -8,7 +8,7 @@ fn map(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
-fn refused(scope: Scope, name: &str, value: &str) -> String {
+fn error_message(scope: Scope, name: &str, value: &str) -> String {
     alter(scope, name, AlterOp::Set, Some(value), None).unwrap_err().to_string()
 }
 
@@ -41,8 +41,8 @@ impl Broker {
 
 #[test]
 fn every_config_of_kafka_4_3_is_known_once() {
-    // 33 + 1 internal; 360 of the broker's definition, 3 dynamic throttles, 2 of the standard
-    // authorizer, 7 of ours; 17; 3.
+    // Topic: 33 + 1 internal. Broker: 360 + 3 dynamic throttles + 2 of the standard authorizer + 7
+    // of Barnabas. Group: 17. Client metrics: 3.
     for (scope, count) in SCOPES.into_iter().zip([34, 372, 17, 3]) {
         let names: BTreeSet<_> = definitions(scope).map(|definition| definition.name).collect();
         assert_eq!(names.len(), count, "{scope:?}");
@@ -51,7 +51,7 @@ fn every_config_of_kafka_4_3_is_known_once() {
 }
 
 #[test]
-fn every_default_is_a_value_that_is_accepted() {
+fn every_default_is_valid() {
     for scope in SCOPES {
         for definition in definitions(scope) {
             if let Some(default) = definition.default {
@@ -64,7 +64,7 @@ fn every_default_is_a_value_that_is_accepted() {
 }
 
 #[test]
-fn every_broker_synonym_of_a_topic_config_is_dynamic_at_its_strongest() {
+fn only_the_first_broker_synonym_is_dynamic() {
     for definition in definitions(Scope::Topic) {
         for (index, synonym) in topic_synonyms(definition.name).enumerate() {
             let broker = lookup(Scope::Broker, synonym).expect("known");
@@ -75,7 +75,7 @@ fn every_broker_synonym_of_a_topic_config_is_dynamic_at_its_strongest() {
 }
 
 #[test]
-fn an_unknown_name_is_answered_with_the_nearest() {
+fn suggests_nearest_name_for_unknown_config() {
     let cases = [
         (Scope::Topic, "retention.msec", "retention.ms"),
         (Scope::Topic, "cleanup_policy", "cleanup.policy"),
@@ -85,18 +85,18 @@ fn an_unknown_name_is_answered_with_the_nearest() {
         (Scope::Group, "consumer.sesion.timeout.ms", "consumer.session.timeout.ms"),
     ];
     for (scope, name, nearest) in cases {
-        let message = refused(scope, name, "1");
+        let message = error_message(scope, name, "1");
         assert!(message.contains(name), "{message}");
         assert!(message.ends_with(&format!("Did you mean {nearest}?")), "{message}");
     }
-    assert_eq!(refused(Scope::Topic, "zzz", "1"), "Unknown topic config name: zzz.");
+    assert_eq!(error_message(Scope::Topic, "zzz", "1"), "Unknown topic config name: zzz.");
     // Removed in 4.0.
     let removed = ["message.format.version", "message.downconversion.enable"];
     assert!(removed.iter().all(|name| definition(Scope::Topic, name).is_none()));
 }
 
 #[test]
-fn values_of_the_wrong_type_or_out_of_bounds_are_refused() {
+fn rejects_mistyped_and_out_of_bounds_values() {
     let cases = [
         ("retention.ms", "soon", "expected a 64-bit integer"),
         ("retention.ms", "-2", "must be at least -1"),
@@ -110,16 +110,16 @@ fn values_of_the_wrong_type_or_out_of_bounds_are_refused() {
         ("message.timestamp.type", "createtime", "must be one of CreateTime, LogAppendTime"),
     ];
     for (name, value, expected) in cases {
-        let message = refused(Scope::Topic, name, value);
+        let message = error_message(Scope::Topic, name, value);
         assert!(message.contains(expected), "{message}");
         assert!(message.contains(name), "{message}");
     }
     let long = "x".repeat(MAX_VALUE_LEN + 1);
-    assert!(refused(Scope::Topic, "compression.type", &long).contains("32768 bytes"));
+    assert!(error_message(Scope::Topic, "compression.type", &long).contains("32768 bytes"));
 }
 
 #[test]
-fn what_is_not_honoured_is_refused_with_the_reason() {
+fn rejects_unsupported_values_with_the_reason() {
     let cases = [
         (Scope::Topic, "remote.storage.enable", "true", "tiered storage (KIP-405)"),
         (Scope::Broker, "authorizer.class.name", "org.example.Acl", "metadata.authorizer"),
@@ -127,7 +127,7 @@ fn what_is_not_honoured_is_refused_with_the_reason() {
         (Scope::Broker, "ssl.provider", "BCFIPS", "must be empty or SunJSSE"),
     ];
     for (scope, name, value, reason) in cases {
-        let message = refused(scope, name, value);
+        let message = error_message(scope, name, value);
         assert!(message.contains(reason), "{message}");
     }
     for (scope, name, default) in [
@@ -148,12 +148,12 @@ fn what_is_not_honoured_is_refused_with_the_reason() {
 #[test]
 fn secrets_are_not_shown_in_errors() {
     let value = "hunter2".repeat(MAX_VALUE_LEN);
-    let message = refused(Scope::Broker, "delegation.token.secret.key", &value);
+    let message = error_message(Scope::Broker, "delegation.token.secret.key", &value);
     assert!(!message.contains("hunter2"), "{message}");
 }
 
 #[test]
-fn lists_grow_and_shrink_from_what_is_stored_or_else_from_the_default() {
+fn list_operations_start_from_stored_value_or_default() {
     use AlterOp::{Append, Subtract};
     let name = "cleanup.policy";
     assert_eq!(stored(name, Append, "delete", None).as_deref(), Some("delete"));
@@ -165,7 +165,7 @@ fn lists_grow_and_shrink_from_what_is_stored_or_else_from_the_default() {
 }
 
 #[test]
-fn whatever_is_not_there_can_be_deleted() {
+fn unknown_configs_can_be_deleted() {
     let delete = |name, current| alter(Scope::Topic, name, AlterOp::Delete, None, current);
     assert_eq!(delete("retention.ms", Some("1")), Ok(None));
     assert_eq!(delete("message.format.version", None), Ok(None), "as MirrorMaker does");
@@ -187,7 +187,7 @@ fn only_dynamic_broker_configs_change_at_run_time() {
 }
 
 #[test]
-fn hours_yield_to_minutes_and_minutes_to_ms_whatever_layer_sets_them() {
+fn finer_units_take_precedence_across_layers() {
     let mut broker = Broker::default();
     assert_eq!(broker.topic(&[]).retention_ms, 604_800_000);
     broker.file = map(&[("log.retention.hours", "24")]);
@@ -202,7 +202,7 @@ fn hours_yield_to_minutes_and_minutes_to_ms_whatever_layer_sets_them() {
 }
 
 #[test]
-fn a_topic_s_configs_are_typed() {
+fn resolves_typed_topic_config() {
     let mut broker = Broker::default();
     let defaults = broker.topic(&[]);
     assert_eq!(defaults.cleanup_policy, CleanupPolicy { delete: true, compact: false });
@@ -294,7 +294,7 @@ fn a_topic_config_is_described_with_all_its_synonyms() {
 }
 
 #[test]
-fn a_negative_default_that_is_no_limit_is_described_as_it_is() {
+fn describes_negative_defaults_unchanged() {
     let broker = Broker::default();
     for (name, value) in [("local.retention.ms", "-2"), ("compression.gzip.level", "-1")] {
         assert_eq!(broker.described(&[], name).value.as_deref(), Some(value), "{name}");
@@ -302,8 +302,8 @@ fn a_negative_default_that_is_no_limit_is_described_as_it_is() {
 }
 
 #[test]
-fn hours_are_no_synonym_unless_ms_is_set() {
-    // Apache Kafka drops what comes before the config that carries the topic config's unit.
+fn omits_hours_synonym_unless_ms_is_set() {
+    // Apache Kafka omits synonyms that precede the one in the topic config's unit.
     let mut broker = Broker { file: map(&[("log.retention.hours", "1")]), ..Broker::default() };
     let described = broker.described(&[], "retention.ms");
     assert_eq!(described.value.as_deref(), Some("3600000"));
@@ -316,7 +316,7 @@ fn hours_are_no_synonym_unless_ms_is_set() {
 }
 
 #[test]
-fn secrets_and_strangers_are_described_without_their_values() {
+fn hides_sensitive_and_unknown_values() {
     let file = map(&[("ssl.keystore.password", "hunter2"), ("node.id", "1")]);
     let default_broker = map(&[("some.plugin.secret", "hunter2")]);
     let broker = Broker { default_broker, file, ..Broker::default() };
@@ -335,7 +335,7 @@ fn secrets_and_strangers_are_described_without_their_values() {
 }
 
 #[test]
-fn a_group_config_falls_back_to_the_broker_s() {
+fn group_config_falls_back_to_broker_config() {
     let file = map(&[("group.consumer.session.timeout.ms", "50000")]);
     let broker = Broker { file, ..Broker::default() };
     let described =
@@ -352,7 +352,7 @@ fn a_group_config_falls_back_to_the_broker_s() {
 }
 
 #[test]
-fn a_client_metrics_subscription_is_described_with_what_is_set() {
+fn describes_client_metrics_subscription() {
     let described = describe_client_metrics(&map(&[("metrics", "*")]));
     let shown: Vec<_> =
         described.iter().map(|it| (it.name.as_str(), it.value.as_deref(), it.source)).collect();

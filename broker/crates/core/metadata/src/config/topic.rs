@@ -8,8 +8,8 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "cleanup.policy",
         ConfigType::List,
         "delete",
-        "What happens to old segments: `delete` removes them by time and size, `compact` \
-         keeps the last record of each key, both may be given, empty keeps everything.",
+        "Cleanup policy: `delete` removes them by time and size, `compact` keeps the last record \
+         of each key, both may be given, empty keeps everything.",
     )
     .check(Validator::SomeOf(&["compact", "delete"]))
     .per_resource(),
@@ -35,7 +35,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "delete.retention.ms",
         ConfigType::Long,
         "86400000",
-        "How long a tombstone stays in a compacted log, ms.",
+        "How long a tombstone stays in a compacted log, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -43,7 +43,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "file.delete.delay.ms",
         ConfigType::Long,
         "60000",
-        "How long a removed segment stays on disk, ms.",
+        "How long a removed segment stays on disk, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -59,7 +59,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "flush.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Time after which appended records are fsynced, ms.",
+        "Time after which appended records are fsynced, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -75,7 +75,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "index.interval.bytes",
         ConfigType::Int,
         "4096",
-        "Bytes between two entries of the offset index.",
+        "Bytes between entries of the offset index.",
     )
     .at_least(0)
     .per_resource(),
@@ -107,7 +107,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "local.retention.ms",
         ConfigType::Long,
         "-2",
-        "Time that a tiered log stays on the broker, ms; -2 = `retention.ms`.",
+        "Time that a tiered log stays on the broker, in ms; -2 = `retention.ms`.",
     )
     .at_least(-2)
     .per_resource()
@@ -116,7 +116,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "max.compaction.lag.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Longest time that a record may stay uncompacted, ms.",
+        "Maximum time that a record may stay uncompacted, in ms.",
     )
     .at_least(1)
     .per_resource(),
@@ -124,7 +124,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "max.message.bytes",
         ConfigType::Int,
         "1048588",
-        "Largest record batch, after compression, bytes.",
+        "Maximum size of a record batch, after compression, in bytes.",
     )
     .at_least(0)
     .per_resource(),
@@ -132,7 +132,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "message.timestamp.after.max.ms",
         ConfigType::Long,
         "3600000",
-        "How far a record's timestamp may lie in the future, ms.",
+        "How far a record's timestamp may be in the future, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -140,7 +140,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "message.timestamp.before.max.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "How far a record's timestamp may lie in the past, ms.",
+        "How far a record's timestamp may be in the past, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -148,8 +148,8 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "message.timestamp.type",
         ConfigType::String,
         "CreateTime",
-        "Whose clock stamps records: the producer's (`CreateTime`) or the broker's \
-         (`LogAppendTime`).",
+        "Whether the producer (`CreateTime`) or the broker (`LogAppendTime`) sets record \
+         timestamps.",
     )
     .check(Validator::OneOf(&["CreateTime", "LogAppendTime"]))
     .per_resource(),
@@ -157,7 +157,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "min.cleanable.dirty.ratio",
         ConfigType::Double,
         "0.5",
-        "Share of a compacted log that must be dirty before it is cleaned.",
+        "Fraction of a compacted log that must be dirty before it is cleaned.",
     )
     .check(Validator::Fraction { min: 0.0, max: 1.0 })
     .per_resource(),
@@ -165,7 +165,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "min.compaction.lag.ms",
         ConfigType::Long,
         "0",
-        "Shortest time that a record stays uncompacted, ms.",
+        "Minimum time that a record stays uncompacted, in ms.",
     )
     .at_least(0)
     .per_resource(),
@@ -197,7 +197,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.delete.on.disable",
         ConfigType::Boolean,
         "false",
-        "Whether tiered data goes when tiered storage is switched off.",
+        "Whether tiered data is deleted when tiered storage is disabled.",
     )
     .per_resource()
     .default_only(reason::TIERED),
@@ -220,7 +220,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "retention.ms",
         ConfigType::Long,
         "604800000",
-        "Age above which segments are deleted, ms; -1 = no limit.",
+        "Age above which segments are deleted, in ms; -1 = no limit.",
     )
     .at_least(-1)
     .per_resource(),
@@ -228,7 +228,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "segment.bytes",
         ConfigType::Int,
         "1073741824",
-        "Size at which a new segment starts, bytes.",
+        "Size at which a new segment starts, in bytes.",
     )
     .at_least(1_048_576)
     .per_resource(),
@@ -236,14 +236,19 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "segment.index.bytes",
         ConfigType::Int,
         "10485760",
-        "Largest size of a segment's offset index, bytes.",
+        "Maximum size of a segment's offset index, in bytes.",
     )
     .at_least(4)
     .per_resource(),
-    def("segment.jitter.ms", ConfigType::Long, "0", "Random part taken off `segment.ms`, ms.")
-        .at_least(0)
-        .per_resource(),
-    def("segment.ms", ConfigType::Long, "604800000", "Age at which a new segment starts, ms.")
+    def(
+        "segment.jitter.ms",
+        ConfigType::Long,
+        "0",
+        "Maximum jitter subtracted from `segment.ms`, in ms.",
+    )
+    .at_least(0)
+    .per_resource(),
+    def("segment.ms", ConfigType::Long, "604800000", "Age at which a new segment starts, in ms.")
         .at_least(1)
         .per_resource(),
     def(

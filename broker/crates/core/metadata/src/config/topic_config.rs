@@ -13,7 +13,7 @@ pub struct TopicConfig {
     pub cleanup_policy: CleanupPolicy,
     /// `compression.type`; none keeps the producer's codec.
     pub compression: Option<Compression>,
-    /// `delete.retention.ms`: of tombstones in a compacted log.
+    /// `delete.retention.ms`: tombstone retention in a compacted log.
     pub delete_retention_ms: i64,
     /// `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
@@ -61,7 +61,7 @@ pub struct TopicConfig {
     pub follower_throttled: ThrottledReplicas,
 }
 
-/// The replicas of a topic that a replication throttle counts.
+/// The replicas of a topic that are subject to a replication throttle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ThrottledReplicas {
     /// None.
@@ -69,12 +69,12 @@ pub enum ThrottledReplicas {
     None,
     /// `*`.
     All,
-    /// Partitions with brokers.
+    /// `(partition, broker)` pairs.
     Some(Vec<(i32, i32)>),
 }
 
 impl ThrottledReplicas {
-    /// Whether the replica of this partition on this broker is among them.
+    /// Whether the broker's replica of the partition is throttled.
     #[must_use]
     pub fn contains(&self, partition: i32, broker: i32) -> bool {
         match self {
@@ -85,7 +85,7 @@ impl ThrottledReplicas {
     }
 }
 
-/// `cleanup.policy`; neither keeps everything (KIP-1161).
+/// `cleanup.policy`. With neither flag set, all records are kept (KIP-1161).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanupPolicy {
     /// Old segments are deleted by time and size.
@@ -109,18 +109,18 @@ pub enum Compression {
     Zstd(i32),
 }
 
-/// Whose clock stamps records.
+/// `message.timestamp.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimestampType {
-    /// The producer's.
+    /// The producer sets the timestamp.
     CreateTime,
-    /// The broker's.
+    /// The broker sets the timestamp.
     LogAppendTime,
 }
 
 impl TopicConfig {
-    /// Resolves a topic's configs. An override that does not parse counts as not set: each was
-    /// checked when it was written.
+    /// Resolves a topic's configs. Overrides are validated when written, so an unparsable one is
+    /// treated as unset.
     #[must_use]
     pub fn resolve(overrides: &ResourceConfigs, layers: Layers<'_>) -> Self {
         let source = Source { overrides, layers };
@@ -154,10 +154,11 @@ impl TopicConfig {
     }
 }
 
-/// Checks that a topic's overrides do not contradict each other.
+/// Validates a topic's overrides together.
 ///
 /// # Errors
-/// [`ConfigError::Conflict`].
+///
+/// Fails if the minimum compaction lag exceeds the maximum.
 pub fn check_topic(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<(), ConfigError> {
     let source = Source { overrides, layers };
     let (min, max) = (source.long("min.compaction.lag.ms"), source.long("max.compaction.lag.ms"));
@@ -182,7 +183,7 @@ impl Source<'_> {
 
     fn own(&self, name: &str) -> Option<Value> {
         let definition = definition(Scope::Topic, name);
-        debug_assert!(definition.is_some(), "{name} is no config of topics");
+        debug_assert!(definition.is_some(), "{name} is not a topic config");
         definition?.config_type.parse(self.overrides.get(name)?)
     }
 
@@ -266,8 +267,8 @@ impl Source<'_> {
     }
 }
 
-/// What counts for a config without a value. One of another type would be read as that, too.
+/// The fallback for a null config. A value of an unexpected type is a bug and gets it too.
 fn unset<T: Default>(name: &str, value: Option<&Value>) -> T {
-    debug_assert!(value.is_none(), "{name} has another type");
+    debug_assert!(value.is_none(), "{name} has an unexpected type");
     T::default()
 }

@@ -4,41 +4,41 @@ use std::fmt;
 
 use super::{OffsetReset, Value, address_limits};
 
-/// What a value of the right type must be beside.
+/// A constraint on a value in addition to its type.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Validator {
     /// Anything.
     Any,
     /// An integer between two bounds, both included.
     Range {
-        /// Least value.
+        /// Minimum value.
         min: i64,
-        /// Greatest value.
+        /// Maximum value.
         max: i64,
     },
     /// An integer between two bounds, or -1.
     RangeOrDefault {
-        /// Least value.
+        /// Minimum value.
         min: i64,
-        /// Greatest value.
+        /// Maximum value.
         max: i64,
     },
     /// A number between two bounds, both included.
     Fraction {
-        /// Least value.
+        /// Minimum value.
         min: f64,
-        /// Greatest value.
+        /// Maximum value.
         max: f64,
     },
-    /// One of these texts.
+    /// One of these strings.
     OneOf(&'static [&'static str]),
-    /// One of these texts, in any case.
+    /// One of these strings, ignoring case.
     OneOfIgnoreCase(&'static [&'static str]),
-    /// A list of some of these.
+    /// A list of these strings.
     SomeOf(&'static [&'static str]),
-    /// A list of some of these that is not empty.
+    /// A non-empty list of these strings.
     AtLeastOneOf(&'static [&'static str]),
-    /// A text that is not empty.
+    /// A non-empty string.
     NonEmpty,
     /// `*` alone, or a list of `partition:broker`.
     ThrottledReplicas,
@@ -86,13 +86,13 @@ impl fmt::Display for Validator {
             Self::OneOf(["", text]) => write!(f, "empty or {text}"),
             Self::OneOf(texts) => write!(f, "one of {}", texts.join(", ")),
             Self::OneOfIgnoreCase(texts) => {
-                write!(f, "one of {}, in any case", texts.join(", "))
+                write!(f, "one of {} (case-insensitive)", texts.join(", "))
             }
             Self::SomeOf(known) => write!(f, "a list of {}, each once", known.join(", ")),
             Self::AtLeastOneOf(known) => {
                 write!(f, "a list of at least one of {}, each once", known.join(", "))
             }
-            Self::NonEmpty => f.write_str("a text that is not empty"),
+            Self::NonEmpty => f.write_str("a non-empty string"),
             Self::ThrottledReplicas => f.write_str("* or partition:broker,partition:broker,…"),
             Self::OffsetReset => f.write_str("latest, earliest or by_duration:<ISO 8601>"),
             Self::AddressLimits => {

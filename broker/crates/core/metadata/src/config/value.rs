@@ -1,4 +1,4 @@
-//! Types of config values, and text to value.
+//! Config value types and parsing.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 /// Type of a config (Kafka: `ConfigDef.Type`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigType {
-    /// `true` or `false`, in any case.
+    /// `true` or `false`, ignoring case.
     Boolean,
     /// A Java class name.
     Class,
@@ -35,14 +35,14 @@ pub enum Value {
     Double(f64),
     /// See [`ConfigType::Short`], [`ConfigType::Int`], [`ConfigType::Long`].
     Integer(i64),
-    /// See [`ConfigType::List`]: each item once, none for an empty text.
+    /// See [`ConfigType::List`]. Items are deduplicated.
     List(Vec<String>),
     /// See [`ConfigType::String`], [`ConfigType::Class`], [`ConfigType::Password`].
     Text(String),
 }
 
 impl ConfigType {
-    /// Parses a value as Kafka's `ConfigDef.parseType` does: surrounding blanks do not count.
+    /// Parses a value like Kafka's `ConfigDef.parseType`, ignoring surrounding whitespace.
     #[must_use]
     pub fn parse(self, text: &str) -> Option<Value> {
         let text = text.trim();
@@ -61,7 +61,7 @@ impl ConfigType {
         }
     }
 
-    /// The value in DescribeConfigs answers (Kafka: `DescribeConfigsResponse.ConfigType`).
+    /// The wire value (Kafka: `DescribeConfigsResponse.ConfigType`).
     #[must_use]
     pub fn wire_value(self) -> i8 {
         match self {
@@ -77,7 +77,7 @@ impl ConfigType {
         }
     }
 
-    /// What an error message calls the type.
+    /// A description of the type for error messages.
     #[must_use]
     pub fn expected(self) -> &'static str {
         match self {
@@ -89,7 +89,7 @@ impl ConfigType {
             Self::Long => "a 64-bit integer",
             Self::Password => "a secret",
             Self::Short => "a 16-bit integer",
-            Self::String => "a text",
+            Self::String => "a string",
         }
     }
 }
@@ -115,7 +115,7 @@ fn parse_list(text: &str) -> Vec<String> {
     list_items(text).filter(|item| seen.insert(*item)).map(str::to_owned).collect()
 }
 
-/// What a list names more than once: it counts once, as in Kafka (KIP-1161).
+/// Returns the duplicate items of a list. Parsing removes them, as in Kafka (KIP-1161).
 #[must_use]
 pub fn repeated_items(text: &str) -> BTreeSet<&str> {
     let mut seen = BTreeSet::new();
@@ -128,7 +128,7 @@ fn list_items(text: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Value {
-    /// Whether it is an empty text or list.
+    /// Whether the value is an empty string or list.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         match self {
@@ -139,13 +139,12 @@ impl Value {
     }
 }
 
-/// A list as text.
 pub(super) fn format_list(items: &[String]) -> String {
     items.join(",")
 }
 
 impl fmt::Display for Value {
-    /// The text that Kafka gives back for the value (`ConfigDef.convertToString`).
+    /// Formats the value like Kafka's `ConfigDef.convertToString`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Boolean(value) => write!(f, "{value}"),

@@ -1,4 +1,4 @@
-//! What a `metadata.version` allows.
+//! Capabilities gated by `metadata.version`.
 
 use super::MetadataVersion;
 
@@ -27,7 +27,7 @@ impl MetadataVersion {
         self.level() >= 14
     }
 
-    /// Controllers register.
+    /// Whether controller registration is supported.
     #[must_use]
     pub fn supports_controller_registration(self) -> bool {
         self.level() >= 15

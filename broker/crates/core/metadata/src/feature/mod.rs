@@ -1,4 +1,4 @@
-//! Feature levels: what a cluster has agreed to use.
+//! Cluster-wide feature levels.
 
 mod gates;
 mod version;
@@ -11,7 +11,7 @@ pub use version::MetadataVersion;
 /// Name of the feature that versions the metadata log.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// Name of the feature that versions the quorum. It lives in control records, never in a
+/// Name of the feature that versions the quorum. Its level is stored in control records, never in a
 /// `FeatureLevelRecord`.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -28,9 +28,9 @@ pub struct Feature {
     pub min_level: i16,
     /// Highest level of Apache Kafka 4.3.
     pub max_level: i16,
-    /// Level that a fresh cluster starts with, and the `metadata.version` from which it does.
+    /// The initial level of a new cluster whose `metadata.version` is at least `default_since`.
     pub default_level: i16,
-    /// See `default_level`; below, the default is level 0.
+    /// The lowest `metadata.version` at which `default_level` applies. Below it, the default is 0.
     pub default_since: MetadataVersion,
     /// Lowest `metadata.version` under which a level above 0 may be finalized.
     pub requires: MetadataVersion,

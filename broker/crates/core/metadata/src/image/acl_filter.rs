@@ -1,28 +1,27 @@
-//! Which access control entries a request is about.
+//! ACL filters.
 
 use crate::record::AccessControlEntryRecord;
 
-/// The code that stands for every value, of each field that has codes.
+/// The code that matches any value of an enumerated field.
 const ANY: i8 = 1;
-/// The pattern type that stands for whatever applies to a resource of the given name.
+/// The pattern type that matches all literal, wildcard and prefixed ACLs applying to a name.
 const MATCH: i8 = 2;
 const LITERAL: i8 = 3;
 const PREFIXED: i8 = 4;
 const WILDCARD: &str = "*";
 
-/// Chooses entries by codes as in requests and by texts, where none stands for all
-/// (`AclBindingFilter`).
+/// Selects ACLs by wire codes and strings; `None` matches any string (`AclBindingFilter`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AclFilter {
     /// Resource type; 1 for any.
     pub resource_type: i8,
     /// Resource name.
     pub resource_name: Option<String>,
-    /// 1 any, 2 whatever applies to the name, 3 literal, 4 prefixed.
+    /// Pattern type: 1 any, 2 match, 3 literal, 4 prefixed.
     pub pattern_type: i8,
-    /// Principal; `User:*` is itself only.
+    /// Principal; `User:*` is compared literally.
     pub principal: Option<String>,
-    /// Host; `*` is itself only.
+    /// Host; `*` is compared literally.
     pub host: Option<String>,
     /// Operation; 1 for any.
     pub operation: i8,
@@ -31,7 +30,7 @@ pub struct AclFilter {
 }
 
 impl AclFilter {
-    /// The name of a field whose code means nothing.
+    /// The name of the first field with an unknown code, if any.
     #[must_use]
     pub fn unknown_field(&self) -> Option<&'static str> {
         let fields = [
@@ -44,12 +43,12 @@ impl AclFilter {
         unknown.map(|(name, ..)| name)
     }
 
-    /// Whether the entry is one of those.
+    /// Whether the filter matches `entry`.
     #[must_use]
     pub fn matches(&self, entry: &AccessControlEntryRecord) -> bool {
-        let is_code = |wanted: i8, code: i8| wanted == ANY || wanted == code;
-        let is_text = |wanted: &Option<String>, text: &str| {
-            wanted.as_ref().is_none_or(|wanted| wanted == text)
+        let is_code = |expected: i8, code: i8| expected == ANY || expected == code;
+        let is_text = |expected: &Option<String>, text: &str| {
+            expected.as_ref().is_none_or(|expected| expected == text)
         };
         is_code(self.resource_type, entry.resource_type)
             && is_text(&self.principal, &entry.principal)
@@ -61,8 +60,8 @@ impl AclFilter {
 
     /// Type and name of the only resource whose entries can match.
     pub(super) fn resource(&self) -> Option<(i8, &str)> {
-        let is_one = self.resource_type != ANY && self.pattern_type != MATCH;
-        is_one.then_some((self.resource_type, self.resource_name.as_deref()?))
+        let is_single = self.resource_type != ANY && self.pattern_type != MATCH;
+        is_single.then_some((self.resource_type, self.resource_name.as_deref()?))
     }
 
     fn matches_pattern(&self, entry: &AccessControlEntryRecord) -> bool {
@@ -72,7 +71,7 @@ impl AclFilter {
         match (self.pattern_type, entry.pattern_type) {
             (MATCH, LITERAL) => [name.as_str(), WILDCARD].contains(&&*entry.resource_name),
             (MATCH, PREFIXED) => name.starts_with(&entry.resource_name),
-            (wanted, is) => [ANY, is].contains(&wanted) && *name == entry.resource_name,
+            (expected, actual) => [ANY, actual].contains(&expected) && *name == entry.resource_name,
         }
     }
 }
@@ -93,7 +92,7 @@ mod tests {
         }
     }
 
-    /// Names of the entries that match, prefixes with a star behind them.
+    /// Names of the matching entries, with `*` appended to prefixes.
     fn found(filter: &AclFilter) -> Vec<String> {
         let entries = [(LITERAL, "*"), (LITERAL, "a"), (LITERAL, "ab"), (PREFIXED, "a")];
         let matching = entries.into_iter().filter(|(pattern_type, name)| {
@@ -109,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_found_by_the_pattern_type_that_is_asked_for() {
+    fn matches_names_by_pattern_type() {
         let cases: [(i8, Option<&str>, &[&str]); 9] = [
             (ANY, None, &["*", "a", "ab", "a*"]),
             (MATCH, None, &["*", "a", "ab", "a*"]),
@@ -127,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn codes_without_a_meaning_are_named() {
+    fn reports_fields_with_unknown_codes() {
         assert_eq!(filter(ANY, None).unknown_field(), None);
         assert_eq!(filter(0, None).unknown_field(), Some("pattern type"));
         let newer = AclFilter { operation: 16, ..filter(ANY, None) };

@@ -15,16 +15,16 @@ use super::{AclFilter, ReplayError};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AclsImage {
     entries: OrdMap<[u8; 16], Arc<AccessControlEntryRecord>>,
-    /// The same entries, those of a resource beside each other.
+    /// The same entries, ordered by resource.
     by_resource: OrdSet<ByResource>,
 }
 
-/// What differs between two images.
+/// The ACL differences between two images.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AclChanges {
-    /// Entries that only the earlier one has.
+    /// Entries only in the earlier image.
     pub removed: Vec<Arc<AccessControlEntryRecord>>,
-    /// Entries that only the later one has.
+    /// Entries only in the later image.
     pub added: Vec<Arc<AccessControlEntryRecord>>,
 }
 
@@ -40,7 +40,7 @@ impl AclsImage {
         self.entries.get(&id.0)
     }
 
-    /// Whether there is an entry that says the same, whatever its id.
+    /// Whether an identical entry exists, ignoring the id.
     #[must_use]
     pub fn says(&self, entry: &AccessControlEntryRecord) -> bool {
         let first = AccessControlEntryRecord { id: Uuid::ZERO, ..entry.clone() };
@@ -48,8 +48,8 @@ impl AclsImage {
         found.is_some_and(|found| found.0.content() == entry.content())
     }
 
-    /// The entries that a filter has to look at, by resource: those of the one that it names, or
-    /// else all.
+    /// The entries that `filter` may match, in resource order: the entries of its resource if it
+    /// specifies one, otherwise all.
     pub fn candidates(
         &self,
         filter: &AclFilter,
@@ -62,16 +62,16 @@ impl AclsImage {
                 ..AccessControlEntryRecord::default()
             };
             let entries = self.by_resource.range(ByResource(Arc::new(first))..);
-            let is_of_it = move |entry: &&ByResource| {
+            let is_same_resource = move |entry: &&ByResource| {
                 (entry.0.resource_type, &*entry.0.resource_name) == (resource_type, name)
             };
-            entries.take_while(is_of_it)
+            entries.take_while(is_same_resource)
         });
         let all = named.is_none().then(|| self.by_resource.iter());
         named.into_iter().flatten().chain(all.into_iter().flatten()).map(|entry| &entry.0)
     }
 
-    /// What has changed since an earlier image. It costs what the changes cost.
+    /// Returns the changes since `earlier`, in time proportional to their number.
     #[must_use]
     pub fn changes_since(&self, earlier: &Self) -> AclChanges {
         let mut changes = AclChanges::default();
@@ -108,7 +108,7 @@ impl AclsImage {
     }
 }
 
-/// An entry, ordered by what it says and then by its id.
+/// An entry ordered by content, then by id.
 #[derive(Clone, Debug)]
 struct ByResource(Arc<AccessControlEntryRecord>);
 
@@ -154,7 +154,7 @@ mod tests {
         for (id, name) in changes {
             match name {
                 Some(name) => image.add(&entry(*id, &format!("t{name}"))),
-                // Those that are not there stay away.
+                // Ignore missing entries.
                 None => drop(image.remove(Uuid([*id; 16]))),
             }
         }
@@ -162,7 +162,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn changes_and_resources_are_those_of_the_entries(
+        fn diff_and_resource_index_match_the_entries(
             before in prop::collection::vec((any::<u8>(), prop::option::of(0..4_u8)), 0..100),
             after in prop::collection::vec((any::<u8>(), prop::option::of(0..4_u8)), 0..20),
         ) {

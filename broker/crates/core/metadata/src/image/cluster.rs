@@ -175,8 +175,7 @@ impl BrokerImage {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Whether replicas in a log directory are online as far as that goes: not in one that was
-    /// lost or that the broker did not register (KIP-858).
+    /// Whether a log directory is online, that is, neither lost nor unregistered (KIP-858).
     #[must_use]
     pub fn has_online_dir(&self, directory: Uuid) -> bool {
         if directory.is_reserved_dir() {

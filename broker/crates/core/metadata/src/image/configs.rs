@@ -9,7 +9,7 @@ use crate::record::{ConfigRecord, MetadataRecord};
 
 use super::ReplayError;
 
-/// What a config can be attached to.
+/// The type of a resource that has configs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConfigResourceType {
     /// A topic, by name.
@@ -22,12 +22,12 @@ pub enum ConfigResourceType {
     Group,
 }
 
-/// A thing that has configs.
+/// A resource that has configs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
-    /// What it is.
+    /// The resource type.
     pub resource_type: ConfigResourceType,
-    /// Its name; empty for the default of all brokers.
+    /// The resource name; empty for the cluster-wide broker default.
     pub name: String,
 }
 
@@ -53,7 +53,7 @@ impl ConfigResource {
         Self { resource_type: ConfigResourceType::Broker, name: id.to_string() }
     }
 
-    /// The default of all brokers.
+    /// The cluster-wide broker default.
     #[must_use]
     pub fn default_broker() -> Self {
         Self { resource_type: ConfigResourceType::Broker, name: String::new() }
@@ -84,7 +84,7 @@ impl ConfigResourceType {
         }
     }
 
-    /// The type of a value in a record or request. `BROKER_LOGGER` (8) has no stored configs.
+    /// Converts from the wire value. `BROKER_LOGGER` (8) has no stored configs.
     #[must_use]
     pub fn from_value(value: i8) -> Option<Self> {
         match value {
@@ -139,7 +139,7 @@ impl ConfigsImage {
         Ok(resource)
     }
 
-    /// A removed topic takes its configs with it: no record says so.
+    /// Removes the configs of a deleted topic. The log has no separate records for this.
     pub(super) fn remove(&mut self, resource: &ConfigResource) {
         self.resources.remove(resource);
     }

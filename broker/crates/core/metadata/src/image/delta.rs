@@ -9,24 +9,24 @@ use crate::record::{MetadataRecord, RemoveTopicRecord};
 
 use super::{ConfigResource, ConfigResourceType, Image, Provenance, ReplayError, TopicImage};
 
-/// Records applied to an image, and what they touched (Kafka: `MetadataDelta`).
+/// An image with records applied, and a summary of the changes (Kafka: `MetadataDelta`).
 ///
-/// The copy shares structure with the image it starts from: creating one topic among ten
-/// thousand copies one path of two trees.
+/// The copy shares structure with its base: creating one topic among ten thousand copies one path
+/// in each of two trees.
 #[derive(Clone, Debug)]
 pub struct Delta {
     image: Image,
     changes: Changes,
 }
 
-/// What a delta touched, for those who act on changes only.
+/// The parts of an image that a delta changed, for incremental updates.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Changes {
     /// Topics created, changed or removed, by id.
     pub topics: BTreeMap<[u8; 16], TopicChange>,
     /// Brokers registered, changed or removed.
     pub brokers: BTreeSet<i32>,
-    /// Resources whose configs changed, those of removed topics apart.
+    /// Resources whose configs changed, excluding removed topics.
     pub configs: BTreeSet<ConfigResource>,
     /// Whether a feature level changed.
     pub features: bool,
@@ -36,12 +36,12 @@ pub struct Changes {
     pub quotas: bool,
 }
 
-/// What happened to a topic.
+/// A change to a topic.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TopicChange {
-    /// Created or changed: the partitions that were.
+    /// The topic was created or changed. Holds the affected partitions.
     Changed(BTreeSet<i32>),
-    /// Removed: the topic as it was.
+    /// The topic was removed. Holds its last state.
     Removed(Arc<TopicImage>),
 }
 
@@ -58,18 +58,18 @@ impl Delta {
         &self.image
     }
 
-    /// Ends the change.
+    /// Returns the new image and its changes.
     #[must_use]
     pub fn finish(mut self, provenance: Provenance) -> (Image, Changes) {
         self.image.provenance = provenance;
         (self.image, self.changes)
     }
 
-    /// Applies one record. Records that mark log transactions change nothing here: see
-    /// [`super::Loader`].
+    /// Applies one record. Transaction markers are ignored here: see [`super::Loader`].
     ///
     /// # Errors
-    /// [`ReplayError`] when the record does not fit; the delta must be dropped then.
+    ///
+    /// Fails if the record is inconsistent with the image. The delta must then be dropped.
     pub fn replay(&mut self, record: &MetadataRecord) -> Result<(), ReplayError> {
         match record {
             MetadataRecord::Topic(_)
@@ -216,13 +216,13 @@ impl Delta {
 }
 
 impl Changes {
-    /// What differs between two images of one cluster when the records in between are not known: a
-    /// snapshot took their place.
+    /// Compares two images of one cluster, for when a snapshot has replaced the records between
+    /// them.
     #[must_use]
     pub fn between(before: &Image, after: &Image) -> Self {
         let brokers = before.cluster.brokers().chain(after.cluster.brokers()).map(|it| it.id);
         let resources = before.configs.iter().chain(after.configs.iter()).map(|(it, _)| it);
-        let is_gone = |resource: &ConfigResource| {
+        let is_removed = |resource: &ConfigResource| {
             resource.resource_type == ConfigResourceType::Topic
                 && after.topics.by_name(&resource.name).is_none()
         };
@@ -232,7 +232,7 @@ impl Changes {
                 .filter(|id| before.cluster.broker(*id) != after.cluster.broker(*id))
                 .collect(),
             configs: resources
-                .filter(|it| before.configs.get(it) != after.configs.get(it) && !is_gone(it))
+                .filter(|it| before.configs.get(it) != after.configs.get(it) && !is_removed(it))
                 .cloned()
                 .collect(),
             features: before.features != after.features,
@@ -267,8 +267,8 @@ fn topics_between(before: &Image, after: &Image) -> BTreeMap<[u8; 16], TopicChan
         let is_same = |id: i32| known.and_then(|known| known.partition(id)) == topic.partition(id);
         let partitions: BTreeSet<i32> =
             topic.partitions.keys().copied().filter(|id| !is_same(*id)).collect();
-        let is_news = known.is_none() || !partitions.is_empty();
-        is_news.then_some((topic.id.0, TopicChange::Changed(partitions)))
+        let is_changed = known.is_none() || !partitions.is_empty();
+        is_changed.then_some((topic.id.0, TopicChange::Changed(partitions)))
     });
     removed.chain(changed).collect()
 }

@@ -1,12 +1,12 @@
-//! Why a metadata record cannot be applied.
+//! Errors from replaying metadata records.
 
 use barnabas_wire::Uuid;
 use thiserror::Error;
 
-/// A record that does not fit the image it is applied to.
+/// A record that is inconsistent with the image.
 ///
-/// The log is written by the active controller, which checks before it writes: any of these
-/// means a corrupt log or a bug, and is fatal to whoever replays it.
+/// The active controller validates records before writing them, so this indicates a corrupt log or
+/// a bug, and is fatal.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ReplayError {
@@ -19,7 +19,7 @@ pub enum ReplayError {
         broker_id: i32,
     },
     /// A change of a broker under another epoch than the registered one.
-    #[error("{record} of broker {broker_id} has epoch {found}, registered is {expected}")]
+    #[error("{record} of broker {broker_id} has epoch {found}, expected {expected}")]
     BrokerEpoch {
         /// Record type.
         record: &'static str,
@@ -47,7 +47,7 @@ pub enum ReplayError {
         name: String,
     },
     /// A topic created twice.
-    #[error("topic {name} exists already with id {existing}")]
+    #[error("topic {name} already exists with id {existing}")]
     DuplicateTopic {
         /// The name that is already in use.
         name: String,
@@ -69,16 +69,16 @@ pub enum ReplayError {
         record: &'static str,
         /// Field name.
         field: &'static str,
-        /// What was found.
+        /// The invalid value.
         value: String,
     },
-    /// A `metadata.version` of another release. Unlike the others, it means no corruption.
+    /// A `metadata.version` that this release does not support. Does not indicate corruption.
     #[error(
         "the cluster has metadata.version level {0}, which this release does not support: it \
          reads those of Apache Kafka 3.3 to 4.3. Run this node with the release of the controllers"
     )]
     UnsupportedMetadataVersion(i16),
-    /// Directories that do not pair with the replicas.
+    /// The number of directories differs from the number of replicas.
     #[error(
         "partition {partition} of topic id {topic_id} has {replicas} replicas \
          but {directories} directories"
@@ -93,10 +93,10 @@ pub enum ReplayError {
         /// Number of directories.
         directories: usize,
     },
-    /// An access control entry removed that does not exist.
+    /// Removal of an access control entry that does not exist.
     #[error("access control entry {0} does not exist")]
     UnknownAcl(Uuid),
-    /// A SCRAM credential removed that does not exist.
+    /// Removal of a SCRAM credential that does not exist.
     #[error("user {0} has no such SCRAM credential")]
     UnknownScramCredential(String),
 }

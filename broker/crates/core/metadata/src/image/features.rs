@@ -7,7 +7,7 @@ use crate::record::{FeatureLevelRecord, MetadataRecord};
 
 use super::ReplayError;
 
-/// Finalized levels by feature name, `metadata.version` apart (Kafka: `FeaturesImage`).
+/// The finalized `metadata.version` and other feature levels (Kafka: `FeaturesImage`).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FeaturesImage {
     metadata_version: Option<MetadataVersion>,
@@ -50,7 +50,7 @@ impl FeaturesImage {
                 .ok_or(ReplayError::UnsupportedMetadataVersion(record.feature_level))?;
             self.metadata_version = Some(version);
         } else if record.name == crate::feature::KRAFT_VERSION {
-            // kraft.version lives in control records; one found here is ignored, as in Kafka.
+            // kraft.version is stored in control records and ignored here, as in Kafka.
         } else if record.feature_level == 0 {
             self.levels.remove(&record.name);
         } else {

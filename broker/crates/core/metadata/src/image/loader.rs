@@ -1,4 +1,4 @@
-//! Committed batches in, published images out.
+//! Builds images from committed batches.
 
 use std::sync::Arc;
 
@@ -8,9 +8,9 @@ use crate::record::MetadataRecord;
 
 use super::{Changes, Delta, Image, Provenance, ReplayError};
 
-/// Follows the committed metadata log and says when there is a new image to publish.
+/// Replays the committed metadata log and produces images to publish.
 ///
-/// A log transaction (KIP-868) is published as a whole when it ends, and never when it is
+/// A metadata transaction (KIP-868) is published atomically when it ends, and discarded if it is
 /// aborted (Kafka: `MetadataLoader`, `MetadataBatchLoader`).
 #[derive(Clone, Debug)]
 pub struct Loader {
@@ -20,12 +20,12 @@ pub struct Loader {
     provenance: Provenance,
 }
 
-/// A new image and what changed since the one before.
+/// A new image and its changes.
 #[derive(Clone, Debug)]
 pub struct Published {
     /// The new image, which already contains the changes.
     pub image: Arc<Image>,
-    /// What changed.
+    /// The changes since the previous image.
     pub changes: Changes,
 }
 
@@ -33,36 +33,36 @@ pub struct Published {
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LoadError {
-    /// A record does not fit the image.
+    /// A record is inconsistent with the image.
     #[error("metadata record at offset {offset}: {source}")]
     Replay {
         /// Offset of the record.
         offset: i64,
-        /// What is wrong with the record.
+        /// The cause.
         source: ReplayError,
     },
     /// A transaction begins inside another.
     #[error("a metadata transaction begins at offset {offset} inside the one at {open}")]
     NestedTransaction {
-        /// Offset of the second beginning.
+        /// Offset of the nested begin marker.
         offset: i64,
-        /// Offset of the open one.
+        /// Offset of the open transaction.
         open: i64,
     },
-    /// A transaction ends or aborts that never began.
+    /// An end or abort marker outside a transaction.
     #[error("a metadata transaction ends at offset {offset}, none is open")]
     NoTransaction {
-        /// Offset of the ending.
+        /// Offset of the marker.
         offset: i64,
     },
 }
 
-/// A log transaction that has not ended.
+/// An open metadata transaction.
 #[derive(Clone, Debug)]
 struct Transaction {
-    /// Where it began.
+    /// Offset of the begin marker.
     offset: i64,
-    /// The unpublished state that it began with.
+    /// The unpublished state to restore on abort.
     base: Option<Delta>,
 }
 
@@ -73,7 +73,7 @@ impl Default for Loader {
 }
 
 impl Loader {
-    /// A loader that goes on from an image, for instance that of a snapshot.
+    /// Creates a loader that starts from `image`, for example a snapshot.
     #[must_use]
     pub fn new(image: Arc<Image>) -> Self {
         let provenance = image.provenance;
@@ -86,10 +86,11 @@ impl Loader {
         &self.published
     }
 
-    /// Applies one committed batch. Nothing comes out while a transaction is open.
+    /// Applies and publishes one committed batch. Returns `None` while a transaction is open.
     ///
     /// # Errors
-    /// [`LoadError`]: fatal, the loader must not be used any more.
+    ///
+    /// Fails if the log is corrupt. The loader must not be used afterwards.
     pub fn apply(
         &mut self,
         base_offset: i64,
@@ -101,11 +102,12 @@ impl Loader {
         Ok(self.publish())
     }
 
-    /// Applies one committed batch, to be published with those that follow it: what was created
-    /// and removed between two publications is never seen.
+    /// Applies one committed batch without publishing. Intermediate states between two publications
+    /// are never visible.
     ///
     /// # Errors
-    /// [`LoadError`]: fatal, the loader must not be used any more.
+    ///
+    /// Fails if the log is corrupt. The loader must not be used afterwards.
     pub fn load(
         &mut self,
         base_offset: i64,
@@ -120,20 +122,19 @@ impl Loader {
         Ok(())
     }
 
-    /// Notes a batch without metadata records (a control batch): the image moves on to its
-    /// offset with the next publication.
+    /// Advances past a control batch and publishes, unless a transaction is open.
     pub fn skip(&mut self, last_offset: i64, epoch: i32, timestamp: i64) -> Option<Published> {
         self.pass(last_offset, epoch, timestamp);
         self.publish()
     }
 
-    /// As [`Loader::skip`], to be published with what follows.
+    /// Like [`Loader::skip`], but without publishing.
     pub fn pass(&mut self, last_offset: i64, epoch: i32, timestamp: i64) {
         self.provenance =
             Provenance { offset: last_offset, epoch, last_contained_log_timestamp: timestamp };
     }
 
-    /// Whether a transaction is open: its records do not count yet.
+    /// Whether a transaction is open.
     #[must_use]
     pub fn in_transaction(&self) -> bool {
         self.transaction.is_some()

@@ -43,7 +43,7 @@ pub use topics::{TopicImage, TopicsImage, is_internal};
 /// The metadata of the whole cluster at one offset.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Image {
-    /// Where in the metadata log this image ends.
+    /// The position of this image in the metadata log.
     pub provenance: Provenance,
     /// Finalized feature levels.
     pub features: FeaturesImage,
@@ -83,7 +83,7 @@ impl Default for Provenance {
 }
 
 impl Provenance {
-    /// The offset after the last one contained: a snapshot of this image is named by it.
+    /// The offset after the last record, which identifies a snapshot of this image.
     #[must_use]
     pub fn end_offset(&self) -> i64 {
         self.offset + 1

@@ -6,10 +6,10 @@ use crate::record::{PartitionChangeRecord, PartitionRecord};
 
 use super::{ClusterImage, ReplayError};
 
-/// Leader id of a partition that nobody leads.
+/// Leader id of a leaderless partition.
 pub const NO_LEADER: i32 = -1;
 
-/// In a change record: the leader stays, and so does the leader epoch.
+/// The `leader` value of a change record that keeps the leader and the leader epoch.
 const NO_LEADER_CHANGE: i32 = -2;
 
 /// Whether the leader may have lost acknowledged data (KIP-704).
@@ -23,8 +23,7 @@ pub enum LeaderRecoveryState {
 
 /// Replicas, leader and epochs of a partition (Kafka: `PartitionRegistration`).
 ///
-/// Invariants: `directories` pairs with `replicas`; `leader_epoch` and `partition_epoch` never
-/// go back.
+/// Invariants: `directories` is parallel to `replicas`, and the epochs never decrease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionImage {
     /// Broker ids in order of preference; the first is the preferred leader.
@@ -33,7 +32,7 @@ pub struct PartitionImage {
     pub directories: Vec<Uuid>,
     /// In-sync replicas.
     pub isr: Vec<i32>,
-    /// Replicas that go when the reassignment completes.
+    /// Replicas that are removed when the reassignment completes.
     pub removing_replicas: Vec<i32>,
     /// Replicas that the reassignment adds.
     pub adding_replicas: Vec<i32>,
@@ -45,14 +44,14 @@ pub struct PartitionImage {
     pub leader: i32,
     /// See [`LeaderRecoveryState`].
     pub leader_recovery_state: LeaderRecoveryState,
-    /// Grows whenever a leader is set.
+    /// Incremented whenever a leader is set.
     pub leader_epoch: i32,
-    /// Grows with every change.
+    /// Incremented on every change.
     pub partition_epoch: i32,
 }
 
 impl PartitionImage {
-    /// Whether anyone leads it.
+    /// Whether the partition has a leader.
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.leader != NO_LEADER
@@ -64,16 +63,16 @@ impl PartitionImage {
         !self.removing_replicas.is_empty() || !self.adding_replicas.is_empty()
     }
 
-    /// How many replicas there are without those that a reassignment adds, which are not missing.
+    /// The number of replicas, excluding those that a reassignment is adding.
     #[must_use]
     pub fn settled(&self) -> usize {
         self.replicas.len().saturating_sub(self.adding_replicas.len())
     }
 
-    /// How many replicas have to be in sync where `min.insync.replicas` is `wanted`.
+    /// The effective minimum ISR size when `min.insync.replicas` is `configured`.
     #[must_use]
-    pub fn min_isr(&self, wanted: usize) -> usize {
-        wanted.min(self.settled())
+    pub fn min_isr(&self, configured: usize) -> usize {
+        configured.min(self.settled())
     }
 
     /// Whether a broker is unfenced and the log directory of its replica online.
@@ -111,11 +110,11 @@ impl PartitionImage {
         }
     }
 
-    /// The state that a creation record describes.
+    /// Creates the state from a `PartitionRecord`.
     ///
     /// # Errors
-    /// [`ReplayError`] for directories that do not pair with the replicas and for an unknown
-    /// recovery state.
+    ///
+    /// Fails if the directory and replica counts differ, or the recovery state is unknown.
     pub fn from_record(record: &PartitionRecord) -> Result<Self, ReplayError> {
         let mut directories = record.directories.clone();
         if directories.is_empty() {
@@ -137,10 +136,11 @@ impl PartitionImage {
         image.checked(record.topic_id, record.partition_id)
     }
 
-    /// This partition after a change.
+    /// Returns this partition with `record` applied.
     ///
     /// # Errors
-    /// As [`PartitionImage::from_record`].
+    ///
+    /// Fails like [`PartitionImage::from_record`].
     pub fn changed(&self, record: &PartitionChangeRecord) -> Result<Self, ReplayError> {
         let mut new = self.clone();
         assign(&mut new.isr, record.isr.as_ref());
@@ -187,7 +187,7 @@ impl LeaderRecoveryState {
         }
     }
 
-    /// The state of a value in a record or request.
+    /// Converts from the wire value.
     #[must_use]
     pub fn from_value(value: i8) -> Option<Self> {
         match value {

@@ -2,11 +2,10 @@
 
 use crate::record::{MetadataRecord, ProducerIdsRecord};
 
-/// Who was given the last block of producer ids, and where the next one starts
-/// (Kafka: `ProducerIdsImage`).
+/// The last allocated block of producer ids and the start of the next (Kafka: `ProducerIdsImage`).
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProducerIdsImage {
-    /// First id of the next block; ids below were given out. -1 when none was.
+    /// First id of the next block, or -1 if no block has been allocated.
     pub next_producer_id: i64,
     last_block: Option<ProducerIdsRecord>,
 }

@@ -1,16 +1,16 @@
-//! Images on their way to the broker, which may be slower than the quorum.
+//! Queues images for the broker, which may be slower than the quorum.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::{Changes, Image, Published};
 
-/// Images that the broker was not given yet. While it is busy, recovering its logs perhaps, they
-/// become one.
+/// Images not yet delivered to the broker. They are coalesced while the broker is busy, for example
+/// during log recovery.
 #[derive(Debug, Default)]
 pub struct PublicationQueue {
-    /// The last image that the broker was given.
-    shown: Arc<Image>,
+    /// The last image delivered to the broker.
+    delivered: Arc<Image>,
     waiting: VecDeque<Published>,
     is_open: bool,
 }
@@ -24,15 +24,15 @@ impl PublicationQueue {
         self.waiting.push_back(published);
     }
 
-    /// Whether the broker is given images.
+    /// Whether delivery has started.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.is_open
     }
 
-    /// Begins to give images to the broker, with the newest one. Those before it are of the past:
-    /// by one of them the broker would set aside the logs of topics that were made since, or delete
-    /// records that are to be kept by now (`MetadataLoader.stillNeedToCatchUp`).
+    /// Starts delivery with the newest image. An older image could make the broker treat the logs
+    /// of newer topics as strays, or delete records under outdated retention settings
+    /// (`MetadataLoader.stillNeedToCatchUp`).
     pub fn open(&mut self) {
         self.is_open = true;
         if let Some(newest) = self.waiting.pop_back() {
@@ -51,12 +51,12 @@ impl PublicationQueue {
         if self.is_open { self.waiting.pop_front() } else { None }
     }
 
-    /// The broker was given an image.
+    /// Records that `image` was delivered.
     pub fn shown(&mut self, image: Arc<Image>) {
-        self.shown = image;
+        self.delivered = image;
     }
 
-    /// The broker has no room for the image that was taken: all that wait become one.
+    /// Requeues an image that the broker could not accept, and coalesces all queued images.
     pub fn put_back(&mut self, published: Published) {
         match self.waiting.pop_back() {
             Some(newest) => self.merge_into(newest),
@@ -64,13 +64,13 @@ impl PublicationQueue {
         }
     }
 
-    /// Drops the images that wait: nobody applies them any more.
+    /// Drops all queued images.
     pub fn clear(&mut self) {
         self.waiting.clear();
     }
 
     fn merge_into(&mut self, newest: Published) {
-        let changes = Changes::between(&self.shown, &newest.image);
+        let changes = Changes::between(&self.delivered, &newest.image);
         self.waiting.clear();
         self.waiting.push_back(Published { changes, ..newest });
     }
@@ -87,7 +87,7 @@ mod tests {
         TopicRecord { name: format!("t{id}"), topic_id: Uuid([id; 16]) }.into()
     }
 
-    /// The topics of the next image, and those that its changes name.
+    /// Pops an image and returns its topic names and changed topic ids.
     fn next(queue: &mut PublicationQueue) -> Option<(Vec<String>, Vec<u8>)> {
         let Published { image, changes } = queue.pop()?;
         let topics = image.topics.iter().map(|topic| topic.name.to_string()).collect();
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_broker_is_given_the_newest_image_first_and_then_each() {
+    fn delivery_starts_with_the_newest_image() {
         let (mut queue, mut loader) = (PublicationQueue::default(), Loader::default());
         let mut commit = |queue: &mut PublicationQueue, record| {
             queue.push(loader.apply(0, 1, 0, &[record]).unwrap().unwrap());
@@ -104,7 +104,7 @@ mod tests {
         commit(&mut queue, topic(1));
         commit(&mut queue, topic(2));
         assert!(!queue.is_waiting());
-        assert_eq!(next(&mut queue), None, "what was committed before is not known to be all");
+        assert_eq!(next(&mut queue), None, "not caught up yet");
         queue.open();
         commit(&mut queue, topic(3));
         assert_eq!(next(&mut queue), Some((vec!["t1".into(), "t2".into()], vec![1, 2])));
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn images_that_a_busy_broker_has_no_room_for_become_one() {
+    fn coalesces_images_for_a_busy_broker() {
         let (mut queue, mut loader) = (PublicationQueue::default(), Loader::default());
         queue.open();
         let removal = RemoveTopicRecord { topic_id: Uuid([1; 16]) };
@@ -121,8 +121,8 @@ mod tests {
             queue.push(loader.apply(0, 1, 0, &[record]).unwrap().unwrap());
         }
         next(&mut queue).unwrap();
-        let refused = queue.pop().unwrap();
-        queue.put_back(refused);
+        let rejected = queue.pop().unwrap();
+        queue.put_back(rejected);
         let merged = queue.pop().unwrap();
         assert!(matches!(merged.changes.topics[&[1; 16]], TopicChange::Removed(_)));
         assert!(matches!(merged.changes.topics[&[2; 16]], TopicChange::Changed(_)));

@@ -7,7 +7,8 @@ use imbl::OrdMap;
 
 use crate::record::{ClientQuotaRecord, EntityData, MetadataRecord};
 
-/// Whom a quota is for: entity type (`user`, `client-id`, `ip`) to name, none = the default.
+/// A quota entity: maps entity type (`user`, `client-id`, `ip`) to a name, or `None` for the
+/// default.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
 /// Quota values by entity and key (Kafka: `ClientQuotasImage`). Never holds an empty set.

@@ -1,4 +1,4 @@
-//! An image as records, and back.
+//! Conversion between images and snapshot records.
 
 use crate::record::MetadataRecord;
 
@@ -23,10 +23,11 @@ impl Image {
         records
     }
 
-    /// The image of a snapshot's records.
+    /// Builds an image from a snapshot's records.
     ///
     /// # Errors
-    /// [`ReplayError`] for a record that refers to something that no earlier one created.
+    ///
+    /// Fails if a record is inconsistent with the preceding records.
     pub fn from_records<'a>(
         records: impl IntoIterator<Item = &'a MetadataRecord>,
         provenance: Provenance,

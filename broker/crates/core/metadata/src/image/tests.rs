@@ -43,13 +43,13 @@ fn broker(id: i32, epoch: i64) -> MetadataRecord {
 fn apply(base: &Image, records: &[MetadataRecord]) -> (Image, Changes) {
     let mut delta = Delta::new(base);
     for record in records {
-        delta.replay(record).expect("fits");
+        delta.replay(record).expect("valid");
     }
     delta.finish(Provenance::default())
 }
 
 #[test]
-fn what_differs_between_images_is_what_the_records_changed() {
+fn image_diff_matches_replayed_changes() {
     let named = |number: u64| {
         let configs = ConfigRecord {
             resource_type: ConfigResourceType::Topic.value(),
@@ -76,7 +76,7 @@ fn what_differs_between_images_is_what_the_records_changed() {
 }
 
 #[test]
-fn one_topic_more_shares_all_others() {
+fn adding_a_topic_shares_existing_topics() {
     let records: Vec<_> = (0..10_000).flat_map(|number| topic(number, 1)).collect();
     let (base, _) = apply(&Image::default(), &records);
     let (next, changes) = apply(&base, &topic(10_000, 3));
@@ -92,7 +92,7 @@ fn one_topic_more_shares_all_others() {
 }
 
 #[test]
-fn a_leader_in_a_change_bumps_the_leader_epoch_even_if_it_is_the_same() {
+fn setting_the_same_leader_bumps_the_leader_epoch() {
     let (base, _) = apply(&Image::default(), &topic(1, 2));
     let change = |leader| PartitionChangeRecord {
         partition_id: 1,
@@ -132,7 +132,7 @@ fn new_replicas_have_no_directory_until_they_report_one() {
 }
 
 #[test]
-fn a_removed_topic_takes_its_configs_with_it() {
+fn removing_a_topic_removes_its_configs() {
     let config = ConfigRecord {
         resource_type: 2,
         resource_name: "topic-1".to_owned(),
@@ -151,16 +151,21 @@ fn a_removed_topic_takes_its_configs_with_it() {
 }
 
 #[test]
-fn records_that_do_not_fit_are_refused() {
+fn rejects_inconsistent_records() {
     let (base, _) = apply(&Image::default(), &[topic(1, 1), vec![broker(1, 5)]].concat());
-    let refused = |record: MetadataRecord| Delta::new(&base).replay(&record).unwrap_err();
+    let replay_error = |record: MetadataRecord| Delta::new(&base).replay(&record).unwrap_err();
     assert!(matches!(
-        refused(TopicRecord { name: "topic-1".to_owned(), topic_id: uuid(2) }.into()),
+        replay_error(TopicRecord { name: "topic-1".to_owned(), topic_id: uuid(2) }.into()),
         ReplayError::DuplicateTopic { .. }
     ));
-    assert!(matches!(refused(partition(uuid(7), 0).into()), ReplayError::UnknownTopicId { .. }));
     assert!(matches!(
-        refused(PartitionRecord { directories: vec![uuid(1); 2], ..partition(uuid(1), 1) }.into()),
+        replay_error(partition(uuid(7), 0).into()),
+        ReplayError::UnknownTopicId { .. }
+    ));
+    assert!(matches!(
+        replay_error(
+            PartitionRecord { directories: vec![uuid(1); 2], ..partition(uuid(1), 1) }.into()
+        ),
         ReplayError::DirectoryCount { replicas: 1, directories: 2, .. }
     ));
     let change = BrokerRegistrationChangeRecord {
@@ -169,17 +174,17 @@ fn records_that_do_not_fit_are_refused() {
         ..BrokerRegistrationChangeRecord::default()
     };
     assert!(matches!(
-        refused(change.into()),
+        replay_error(change.into()),
         ReplayError::BrokerEpoch { expected: 5, found: 4, .. }
     ));
     assert!(matches!(
-        refused(UnregisterBrokerRecord { broker_id: 2, broker_epoch: 0 }.into()),
+        replay_error(UnregisterBrokerRecord { broker_id: 2, broker_epoch: 0 }.into()),
         ReplayError::UnknownBroker { broker_id: 2, .. }
     ));
 }
 
 #[test]
-fn clearing_elr_touches_only_who_had_one() {
+fn clearing_elr_skips_topics_without_elr() {
     let mut with_elr = partition(uuid(1), 0);
     with_elr.eligible_leader_replicas = Some(vec![3]);
     let records = [
@@ -196,13 +201,13 @@ fn clearing_elr_touches_only_who_had_one() {
 }
 
 #[test]
-fn a_log_transaction_is_published_whole_or_not_at_all() {
+fn publishes_transactions_atomically() {
     let begin = || MetadataRecord::from(BeginTransactionRecord { name: None });
     let mut loader = Loader::default();
     let first = [vec![begin()], topic(1, 1)].concat();
-    assert!(loader.apply(0, 1, 100, &first).expect("fits").is_none());
+    assert!(loader.apply(0, 1, 100, &first).expect("valid").is_none());
     let second = [topic(2, 1), vec![EndTransactionRecord {}.into()]].concat();
-    let published = loader.apply(3, 1, 101, &second).expect("fits").expect("ended");
+    let published = loader.apply(3, 1, 101, &second).expect("valid").expect("ended");
     assert_eq!(published.image.topics.len(), 2);
     assert_eq!(published.image.provenance.end_offset(), 6);
     assert_eq!(published.changes.topics.len(), 2);
@@ -214,7 +219,7 @@ fn a_log_transaction_is_published_whole_or_not_at_all() {
         vec![AbortTransactionRecord { reason: None }.into()],
     ]
     .concat();
-    let published = loader.apply(6, 2, 102, &dropped).expect("fits").expect("aborted");
+    let published = loader.apply(6, 2, 102, &dropped).expect("valid").expect("aborted");
     assert!(published.image.topics.by_name("topic-3").is_some());
     assert!(published.image.topics.by_name("topic-4").is_none());
     assert_eq!(
@@ -224,7 +229,7 @@ fn a_log_transaction_is_published_whole_or_not_at_all() {
 }
 
 #[test]
-fn a_token_may_be_removed_twice_as_by_apache_kafka() {
+fn tolerates_duplicate_token_removal() {
     let token = |id: &str| DelegationTokenRecord {
         token_id: id.to_owned(),
         ..DelegationTokenRecord::default()
@@ -253,12 +258,12 @@ fn topics_can_be_paged_by_name() {
     assert!(names(Some("topic-3")).is_empty());
 }
 
-/// A value of a record type as random as its fields, at its latest version.
+/// A random record at its latest version.
 fn random<R: Message + Arbitrary>(source: &mut Source) -> R {
     R::arbitrary(source, R::version(R::VERSIONS.max))
 }
 
-/// Records that fit each other, with random contents.
+/// A consistent sequence of records with random contents.
 fn random_records(source: &mut Source) -> Vec<MetadataRecord> {
     let mut records = vec![
         FeatureLevelRecord { name: "metadata.version".to_owned(), feature_level: 30 }.into(),
@@ -300,7 +305,7 @@ fn random_records(source: &mut Source) -> Vec<MetadataRecord> {
 
 proptest! {
     #[test]
-    fn an_image_is_the_image_of_its_snapshot(seed: u64) {
+    fn snapshot_round_trips(seed: u64) {
         let (image, _) = apply(&Image::default(), &random_records(&mut Source::new(seed)));
         let records = image.records();
         let again = Image::from_records(&records, image.provenance);
@@ -310,7 +315,7 @@ proptest! {
 }
 
 #[test]
-fn a_replica_is_online_where_its_directory_is() {
+fn replica_is_online_if_its_directory_is() {
     let dir = |number| Uuid([number; 16]);
     let mut delta = Delta::new(&Image::default());
     let registered = RegisterBrokerRecord {
@@ -319,10 +324,10 @@ fn a_replica_is_online_where_its_directory_is() {
         log_dirs: vec![dir(7), dir(8)],
         ..RegisterBrokerRecord::default()
     };
-    delta.replay(&MetadataRecord::from(registered)).expect("fits");
+    delta.replay(&MetadataRecord::from(registered)).expect("valid");
     let image = delta.image().clone();
     let broker = image.cluster.broker(1).expect("registered");
     assert!(broker.has_online_dir(dir(8)) && !broker.has_online_dir(dir(9)));
-    assert!(broker.has_online_dir(Uuid::UNASSIGNED_DIR), "it may be anywhere");
+    assert!(broker.has_online_dir(Uuid::UNASSIGNED_DIR), "unassigned is treated as online");
     assert!(!broker.has_online_dir(Uuid::LOST_DIR));
 }

@@ -25,20 +25,20 @@ impl TokensImage {
         self.tokens.values().map(AsRef::as_ref)
     }
 
-    /// How many there are.
+    /// The number of tokens.
     #[must_use]
     pub fn len(&self) -> usize {
         self.tokens.len()
     }
 
-    /// Whether there is none.
+    /// Whether there are no tokens.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.tokens.is_empty()
     }
 
-    /// The tokens that only one of two images has: those of the earlier one, then those of this
-    /// one. A token that was renewed is in neither. It costs what the changes cost.
+    /// Returns the tokens removed and added since `earlier`, in time proportional to the number of
+    /// changes. Renewed tokens are in neither list.
     #[must_use]
     pub fn changes_since<'a>(
         &'a self,
@@ -59,8 +59,8 @@ impl TokensImage {
         self.tokens.insert(record.token_id.clone(), Arc::new(record.clone()));
     }
 
-    /// Apache Kafka may write that a token is removed which it has removed already: its controller
-    /// checks against what is committed, not against what it has written.
+    /// Ignores unknown ids. Apache Kafka may write duplicate removals, because its controller
+    /// checks only committed state.
     pub(super) fn remove(&mut self, token_id: &str) {
         self.tokens.remove(token_id);
     }

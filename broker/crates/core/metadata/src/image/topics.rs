@@ -24,7 +24,7 @@ pub struct TopicsImage {
 pub struct TopicImage {
     /// Name: 1 to 249 of `[a-zA-Z0-9._-]`.
     pub name: Arc<str>,
-    /// Id, unique for ever.
+    /// Topic id, never reused.
     pub id: Uuid,
     /// Partitions by number.
     pub partitions: BTreeMap<i32, Arc<PartitionImage>>,
@@ -60,7 +60,7 @@ impl TopicsImage {
         self.by_name.values()
     }
 
-    /// Topics in name order whose name is above `name`, or from the first one.
+    /// Topics in name order, starting after `name` if given.
     pub fn after<'a>(
         &'a self,
         name: Option<&str>,
@@ -124,7 +124,7 @@ impl TopicsImage {
         })
     }
 
-    /// Forgets the eligible leader replicas of one topic or of all; returns whose changed.
+    /// Clears the ELR of one topic or all topics, and returns the affected topic ids.
     pub(super) fn clear_elr(&mut self, record: &ClearElrRecord) -> Result<Vec<Uuid>, ReplayError> {
         let ids: Vec<Uuid> = if record.topic_name.is_empty() {
             self.iter().filter(|topic| topic.has_elr()).map(|topic| topic.id).collect()
@@ -189,10 +189,10 @@ impl TopicsImage {
     }
 }
 
-/// Topics of the brokers' own (`Topic.isInternal`).
+/// Internal topics (`Topic.isInternal`).
 const INTERNAL: [&str; 3] = ["__consumer_offsets", "__share_group_state", "__transaction_state"];
 
-/// Whether a topic belongs to the brokers themselves.
+/// Whether `topic` is an internal topic.
 #[must_use]
 pub fn is_internal(topic: &str) -> bool {
     INTERNAL.contains(&topic)

@@ -2,11 +2,11 @@
 
 use barnabas_wire::Message;
 
-/// The open log transaction is dropped.
+/// Aborts the open metadata transaction.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct AbortTransactionRecord {
-    /// Why, for people.
+    /// A human-readable reason.
     #[field(tag = 0, default = None)]
     pub reason: Option<String>,
 }

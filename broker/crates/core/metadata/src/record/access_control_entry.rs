@@ -25,7 +25,7 @@ pub struct AccessControlEntryRecord {
 }
 
 impl AccessControlEntryRecord {
-    /// What the entry says, whatever its id. This order has those of a resource beside each other.
+    /// A sort key of all fields except the id. Entries of the same resource are adjacent.
     #[must_use]
     pub fn content(&self) -> impl Ord + '_ {
         (

@@ -2,7 +2,7 @@
 
 use barnabas_wire::Message;
 
-/// Eligible leader replicas were forgotten (KIP-966).
+/// Eligible leader replicas were cleared (KIP-966).
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ClearElrRecord {

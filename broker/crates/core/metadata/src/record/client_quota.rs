@@ -6,7 +6,7 @@ use barnabas_wire::Message;
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ClientQuotaRecord {
-    /// Whom the quota is for.
+    /// The quota entity.
     pub entity: Vec<EntityData>,
     /// Quota name.
     pub key: String,
@@ -16,7 +16,7 @@ pub struct ClientQuotaRecord {
     pub remove: bool,
 }
 
-/// One part of whom a quota is for.
+/// One component of a quota entity.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct EntityData {
     /// `user`, `client-id` or `ip`.

@@ -6,15 +6,15 @@ use barnabas_wire::Message;
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct DelegationTokenRecord {
-    /// Principal that the token stands for.
+    /// Principal that the token authenticates as.
     pub owner: String,
-    /// Principal that asked for the token.
+    /// Principal that requested the token.
     pub requester: String,
     /// Principals that may renew the token.
     pub renewers: Vec<String>,
     /// Time of issue, ms.
     pub issue_timestamp: i64,
-    /// End of life, ms.
+    /// Time beyond which the token cannot be renewed, ms.
     pub max_timestamp: i64,
     /// Expiry unless renewed, ms.
     pub expiration_timestamp: i64,
@@ -23,13 +23,13 @@ pub struct DelegationTokenRecord {
 }
 
 impl DelegationTokenRecord {
-    /// For how long the token is still valid, ms; below 0 when it has expired.
+    /// The remaining lifetime in milliseconds; negative if the token has expired.
     #[must_use]
     pub fn life_ms(&self, now_ms: i64) -> i64 {
         self.max_timestamp.min(self.expiration_timestamp).saturating_sub(now_ms)
     }
 
-    /// Whether the token is not valid any more.
+    /// Whether the token has expired.
     #[must_use]
     pub fn has_expired(&self, now_ms: i64) -> bool {
         self.life_ms(now_ms) < 0

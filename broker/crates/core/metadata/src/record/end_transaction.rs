@@ -2,7 +2,7 @@
 
 use barnabas_wire::Message;
 
-/// The open log transaction applies.
+/// Commits the open metadata transaction.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct EndTransactionRecord {}

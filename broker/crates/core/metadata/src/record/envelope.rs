@@ -16,7 +16,7 @@ pub const FRAME_VERSION: u32 = 1;
 #[derive(Clone, Debug, Error, PartialEq)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// Another frame version than [`FRAME_VERSION`].
+    /// A frame version other than [`FRAME_VERSION`].
     #[error("metadata record has frame version {0}, only {FRAME_VERSION} is known")]
     UnknownFrame(u32),
     /// A key that no record type of Apache Kafka 4.3 has.
@@ -24,8 +24,8 @@ pub enum RecordError {
     UnknownKey(u32),
     /// A version above those of Apache Kafka 4.3.
     #[error(
-        "{name} has version {version}, known are {min} to {max}: \
-         the log was written by newer software"
+        "{name} has version {version}, expected {min} to {max}: the log was written by newer \
+         software"
     )]
     UnknownVersion {
         /// Record type.
@@ -40,16 +40,17 @@ pub enum RecordError {
     /// Bytes after the record.
     #[error("{0} bytes follow the metadata record")]
     TrailingBytes(usize),
-    /// The message does not decode.
-    #[error("metadata record does not decode: {0}")]
+    /// The message is malformed.
+    #[error("failed to decode metadata record: {0}")]
     Malformed(#[from] DecodeError),
 }
 
 impl MetadataRecord {
-    /// Decodes a record's value.
+    /// Decodes a record's value. Never panics.
     ///
     /// # Errors
-    /// [`RecordError`]; never panics.
+    ///
+    /// Fails if the value is malformed or has an unknown key or version.
     pub fn decode(value: Bytes) -> Result<Self, RecordError> {
         let mut decoder = Decoder::new(value);
         let frame = decoder.uvarint()?;
@@ -58,7 +59,7 @@ impl MetadataRecord {
         }
         let key = decoder.uvarint()?;
         let version = decoder.uvarint()?;
-        // No version is that high: the body's check names the record type.
+        // Saturate, so that the version check below reports the error with the record type.
         let version = i16::try_from(version).unwrap_or(i16::MAX);
         let record = Self::decode_body(key, version, &mut decoder)?;
         match decoder.remaining() {
@@ -67,10 +68,11 @@ impl MetadataRecord {
         }
     }
 
-    /// Encodes a record's value, in the version that a `metadata.version` asks for.
+    /// Encodes a record's value in the version that `metadata_version` requires.
     ///
     /// # Errors
-    /// [`EncodeError`] when a field is set that this version does not have.
+    ///
+    /// Fails if a field is set that this version does not have.
     pub fn encode(&self, metadata_version: MetadataVersion) -> Result<Bytes, EncodeError> {
         let version = self.version(metadata_version);
         let mut encoder = Encoder::new();

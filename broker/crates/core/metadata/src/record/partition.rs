@@ -28,7 +28,7 @@ pub struct PartitionRecord {
     /// Leader epoch.
     #[field(default = -1)]
     pub leader_epoch: i32,
-    /// Grows with every change.
+    /// Incremented on every change.
     #[field(default = -1)]
     pub partition_epoch: i32,
     /// Log directory of each replica (KIP-858).

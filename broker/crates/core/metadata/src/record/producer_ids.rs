@@ -2,7 +2,7 @@
 
 use barnabas_wire::Message;
 
-/// A block of producer ids was given out.
+/// A block of producer ids was allocated.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(versions = "0", flexible = "0+")]
 pub struct ProducerIdsRecord {

@@ -1,4 +1,4 @@
-//! Bytes against Apache Kafka 4.3.1's `MetadataRecordSerde`, and round trips.
+//! Encoding tests against Apache Kafka 4.3.1's `MetadataRecordSerde`, and round trips.
 
 use barnabas_wire::{Arbitrary, Source, Uuid};
 use bytes::Bytes;
@@ -20,7 +20,7 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Encodes as Kafka does, and back.
+/// Checks that the record encodes to Kafka's bytes and round-trips.
 fn check(record: impl Into<MetadataRecord>, kafka: &str) {
     let record = record.into();
     let bytes = record.encode(LATEST).expect("encodes");
@@ -29,7 +29,7 @@ fn check(record: impl Into<MetadataRecord>, kafka: &str) {
 }
 
 #[test]
-fn register_broker_is_kafkas() {
+fn register_broker_matches_kafka() {
     let record = RegisterBrokerRecord {
         broker_id: 1,
         incarnation_id: id(),
@@ -59,7 +59,7 @@ fn register_broker_is_kafkas() {
 }
 
 #[test]
-fn partition_records_are_kafkas() {
+fn partition_records_match_kafka() {
     let record = PartitionRecord {
         partition_id: 3,
         topic_id: id(),
@@ -95,7 +95,7 @@ fn partition_records_are_kafkas() {
 }
 
 #[test]
-fn other_records_are_kafkas() {
+fn other_records_match_kafka() {
     let change = BrokerRegistrationChangeRecord {
         broker_id: 1,
         broker_epoch: 7,
@@ -186,7 +186,7 @@ fn a_field_that_a_version_lacks_is_not_dropped_silently() {
 }
 
 #[test]
-fn foreign_envelopes_are_refused_by_name() {
+fn rejects_invalid_envelopes() {
     let decode = |bytes: &'static [u8]| MetadataRecord::decode(Bytes::from_static(bytes));
     assert_eq!(decode(&[0, 20, 0, 0]), Err(RecordError::UnknownFrame(0)));
     assert_eq!(decode(&[2, 20, 0, 0]), Err(RecordError::UnknownFrame(2)));
@@ -217,7 +217,7 @@ where
 
 proptest! {
     #[test]
-    fn every_record_survives_its_envelope(seed: u64) {
+    fn every_record_round_trips(seed: u64) {
         let source = &mut Source::new(seed);
         round_trip::<RegisterBrokerRecord>(source)?;
         round_trip::<UnregisterBrokerRecord>(source)?;

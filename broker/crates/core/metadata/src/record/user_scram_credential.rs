@@ -23,7 +23,7 @@ pub struct UserScramCredentialRecord {
     pub iterations: i32,
 }
 
-/// Passwords can be guessed from salt and keys: neither is shown.
+/// Hides the salt and keys, which would allow offline password guessing.
 impl fmt::Debug for UserScramCredentialRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("UserScramCredentialRecord")

@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.consumer.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a group, ms.",
+        "Minimum time between assignments of a group, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -23,7 +23,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.consumer.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1),
     def(
@@ -51,14 +51,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.consumer.max.size",
         ConfigType::Int,
         "2147483647",
-        "Members that a consumer group may have.",
+        "Maximum number of members in a consumer group.",
     )
     .at_least(1),
     def(
         "group.consumer.migration.policy",
         ConfigType::String,
         "bidirectional",
-        "Which way groups may change between the classic and the consumer protocol.",
+        "Allowed directions of migration between the classic and consumer protocols.",
     )
     .check(Validator::OneOfIgnoreCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"])),
     def(
@@ -86,7 +86,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.consumer.regex.refresh.interval.ms",
         ConfigType::Int,
         "600000",
-        "Time between two evaluations of subscribed patterns, ms.",
+        "Interval between evaluations of subscribed patterns, in ms.",
     )
     .at_least(10_000)
     .internal(),
@@ -94,14 +94,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.consumer.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1),
     def(
         "group.coordinator.append.linger.ms",
         ConfigType::Int,
         "-1",
-        "How long group writes are collected, ms; -1 = as load asks.",
+        "How long group writes are batched, in ms; -1 = adaptive.",
     )
     .at_least(-1)
     .inert(reason::ASYNC),
@@ -118,7 +118,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.coordinator.cached.buffer.max.bytes",
         ConfigType::Int,
         "1048588",
-        "Largest write buffer that is kept, bytes.",
+        "Maximum size of a write buffer that is kept, in bytes.",
     )
     .at_least(524_288)
     .cluster_wide()
@@ -127,7 +127,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.coordinator.rebalance.protocols",
         ConfigType::List,
         "classic,consumer,streams",
-        "Group protocols that are offered; here all of them, always.",
+        "Enabled group protocols. Barnabas always enables all of them.",
     )
     .check(Validator::AtLeastOneOf(&["consumer", "classic", "share", "streams"]))
     .inert(reason::FEATURES),
@@ -139,34 +139,39 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.initial.rebalance.delay.ms",
         ConfigType::Int,
         "3000",
-        "How long the first rebalance of a new group waits for more members, ms.",
+        "How long the first rebalance of a new group waits for more members, in ms.",
     ),
     def(
         "group.max.session.timeout.ms",
         ConfigType::Int,
         "1800000",
-        "Longest session timeout that a member may ask for, ms.",
+        "Maximum session timeout that a member may request, in ms.",
     ),
-    def("group.max.size", ConfigType::Int, "2147483647", "Members that a classic group may have.")
-        .at_least(1),
+    def(
+        "group.max.size",
+        ConfigType::Int,
+        "2147483647",
+        "Maximum number of members in a classic group.",
+    )
+    .at_least(1),
     def(
         "group.min.session.timeout.ms",
         ConfigType::Int,
         "6000",
-        "Shortest session timeout that a member may ask for, ms.",
+        "Minimum session timeout that a member may request, in ms.",
     ),
     def(
         "offset.metadata.max.bytes",
         ConfigType::Int,
         "4096",
-        "Longest metadata of a committed offset, bytes.",
+        "Maximum size of the metadata of a committed offset, in bytes.",
     )
     .high(),
     def(
         "offsets.commit.timeout.ms",
         ConfigType::Int,
         "5000",
-        "Longest wait for an offset commit to replicate, ms.",
+        "Maximum wait for an offset commit to replicate, in ms.",
     )
     .at_least(1)
     .high(),
@@ -182,7 +187,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "offsets.retention.check.interval.ms",
         ConfigType::Long,
         "600000",
-        "Time between two looks for expired offsets, ms.",
+        "Interval between checks for expired offsets, in ms.",
     )
     .at_least(1)
     .high(),
@@ -190,7 +195,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "offsets.retention.minutes",
         ConfigType::Int,
         "10080",
-        "How long offsets of an empty group are kept, minutes.",
+        "How long offsets of an empty group are kept, in minutes.",
     )
     .at_least(1)
     .high(),
@@ -213,7 +218,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "offsets.topic.replication.factor",
         ConfigType::Short,
         "3",
-        "Replicas of `__consumer_offsets`.",
+        "Replication factor of `__consumer_offsets`.",
     )
     .at_least(1)
     .high(),
@@ -221,7 +226,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "offsets.topic.segment.bytes",
         ConfigType::Int,
         "104857600",
-        "Segment size of `__consumer_offsets`, bytes.",
+        "Segment size of `__consumer_offsets`, in bytes.",
     )
     .at_least(1)
     .high(),

@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "auto.create.topics.enable",
         ConfigType::Boolean,
         "true",
-        "Whether asking for an unknown topic creates it.",
+        "Whether a request for an unknown topic creates it.",
     )
     .high(),
     def("background.threads", ConfigType::Int, "10", "Threads for background work.")
@@ -36,7 +36,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "default.replication.factor",
         ConfigType::Int,
         "1",
-        "Replicas of a topic created without saying how many.",
+        "Default replication factor of new topics.",
     )
     .between(1, 32_767),
     def("delete.topic.enable", ConfigType::Boolean, "true", "Whether topics can be deleted.")
@@ -45,14 +45,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "max.request.partition.size.limit",
         ConfigType::Int,
         "2000",
-        "Most partitions in one DescribeTopicPartitions answer.",
+        "Maximum number of partitions in a DescribeTopicPartitions response.",
     )
     .at_least(1),
     def(
         "message.max.bytes",
         ConfigType::Int,
         "1048588",
-        "Largest record batch, after compression, bytes.",
+        "Maximum size of a record batch, after compression, in bytes.",
     )
     .at_least(0)
     .high()
@@ -75,13 +75,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         .high()
         .cluster_wide()
         .inert(reason::ASYNC),
-    def(
-        "num.partitions",
-        ConfigType::Int,
-        "1",
-        "Partitions of a topic created without saying how many.",
-    )
-    .at_least(1),
+    def("num.partitions", ConfigType::Int, "1", "Default number of partitions of new topics.")
+        .at_least(1),
     null("process.roles", ConfigType::List, "Roles of this node: `broker`, `controller` or both.")
         .required()
         .check(Validator::AtLeastOneOf(&["broker", "controller"]))
@@ -90,7 +85,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "request.timeout.ms",
         ConfigType::Int,
         "30000",
-        "How long a broker waits for the controller or another broker, ms. Requests of \
+        "How long a broker waits for the controller or another broker, in ms. Requests of \
          coordinators wait at least 30000.",
     )
     .high(),
@@ -98,7 +93,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "server.max.startup.time.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Longest time that a start may take, ms.",
+        "Maximum startup time, in ms.",
     )
     .at_least(0)
     .internal()
@@ -107,7 +102,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "unstable.api.versions.enable",
         ConfigType::Boolean,
         "false",
-        "Whether unfinished API versions are offered.",
+        "Whether unstable API versions are offered.",
     )
     .high()
     .internal()
@@ -116,7 +111,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "unstable.feature.versions.enable",
         ConfigType::Boolean,
         "false",
-        "Whether unfinished feature levels are offered.",
+        "Whether unstable feature levels are offered.",
     )
     .high()
     .internal()

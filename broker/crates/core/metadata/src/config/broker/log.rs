@@ -33,7 +33,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.backoff.ms",
         ConfigType::Long,
         "15000",
-        "Pause of the cleaner when there is nothing to do, ms.",
+        "Cleaner backoff when there are no logs to clean, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -41,14 +41,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.dedupe.buffer.size",
         ConfigType::Long,
         "134217728",
-        "Memory of all cleaners for keys, bytes.",
+        "Total size of the cleaners' deduplication buffers, in bytes.",
     )
     .cluster_wide(),
     def(
         "log.cleaner.delete.retention.ms",
         ConfigType::Long,
         "86400000",
-        "How long a tombstone stays in a compacted log, ms.",
+        "How long a tombstone stays in a compacted log, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -57,14 +57,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.io.buffer.load.factor",
         ConfigType::Double,
         "0.9",
-        "How full the key memory may get.",
+        "Load factor of the deduplication buffer.",
     )
     .cluster_wide(),
     def(
         "log.cleaner.io.buffer.size",
         ConfigType::Int,
         "524288",
-        "Memory of all cleaners for input and output, bytes.",
+        "Total size of the cleaners' I/O buffers, in bytes.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -79,7 +79,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.max.compaction.lag.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Longest time that a record may stay uncompacted, ms.",
+        "Maximum time that a record may stay uncompacted, in ms.",
     )
     .at_least(1)
     .cluster_wide(),
@@ -87,7 +87,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.min.cleanable.ratio",
         ConfigType::Double,
         "0.5",
-        "Share of a compacted log that must be dirty before it is cleaned.",
+        "Fraction of a compacted log that must be dirty before it is cleaned.",
     )
     .check(Validator::Fraction { min: 0.0, max: 1.0 })
     .cluster_wide(),
@@ -95,7 +95,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleaner.min.compaction.lag.ms",
         ConfigType::Long,
         "0",
-        "Shortest time that a record stays uncompacted, ms.",
+        "Minimum time that a record stays uncompacted, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -104,7 +104,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.cleanup.policy",
         ConfigType::List,
         "delete",
-        "What happens to old segments: `delete`, `compact`, both or nothing.",
+        "Cleanup policy: `delete`, `compact`, both or nothing.",
     )
     .check(Validator::SomeOf(&["compact", "delete"]))
     .cluster_wide(),
@@ -119,7 +119,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.dir.failure.timeout.ms",
         ConfigType::Long,
         "30000",
-        "How long a broker may fail to report a failed directory, ms.",
+        "How long a broker may fail to report a failed directory, in ms.",
     )
     .at_least(1)
     .low(),
@@ -136,7 +136,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "log.flush.interval.ms",
         ConfigType::Long,
-        "Time after which appended records are fsynced, ms.",
+        "Time after which appended records are fsynced, in ms.",
     )
     .high()
     .cluster_wide(),
@@ -144,7 +144,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.flush.offset.checkpoint.interval.ms",
         ConfigType::Int,
         "60000",
-        "Time between two checkpoints of recovery points, ms.",
+        "Interval between checkpoints of recovery points, in ms.",
     )
     .at_least(0)
     .high(),
@@ -152,14 +152,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.flush.scheduler.interval.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Time between two looks for logs to fsync, ms.",
+        "Interval between checks for logs to fsync, in ms.",
     )
     .high(),
     def(
         "log.flush.start.offset.checkpoint.interval.ms",
         ConfigType::Int,
         "60000",
-        "Time between two checkpoints of log start offsets, ms.",
+        "Interval between checkpoints of log start offsets, in ms.",
     )
     .at_least(0)
     .high(),
@@ -167,7 +167,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.index.interval.bytes",
         ConfigType::Int,
         "4096",
-        "Bytes between two entries of the offset index.",
+        "Bytes between entries of the offset index.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -175,7 +175,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.index.size.max.bytes",
         ConfigType::Int,
         "10485760",
-        "Largest size of a segment's offset index, bytes.",
+        "Maximum size of a segment's offset index, in bytes.",
     )
     .at_least(4)
     .cluster_wide(),
@@ -183,7 +183,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.initial.task.delay.ms",
         ConfigType::Long,
         "30000",
-        "Delay of the first background task after start, ms.",
+        "Delay of the first background task after start, in ms.",
     )
     .at_least(0)
     .low()
@@ -202,7 +202,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.local.retention.ms",
         ConfigType::Long,
         "-2",
-        "Time that a tiered log stays on the broker, ms; -2 = `log.retention.ms`.",
+        "Time that a tiered log stays on the broker, in ms; -2 = `log.retention.ms`.",
     )
     .at_least(-2)
     .cluster_wide()
@@ -211,7 +211,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.message.timestamp.after.max.ms",
         ConfigType::Long,
         "3600000",
-        "How far a record's timestamp may lie in the future, ms.",
+        "How far a record's timestamp may be in the future, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -219,7 +219,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.message.timestamp.before.max.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "How far a record's timestamp may lie in the past, ms.",
+        "How far a record's timestamp may be in the past, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -227,7 +227,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.message.timestamp.type",
         ConfigType::String,
         "CreateTime",
-        "Whose clock stamps records: `CreateTime` or `LogAppendTime`.",
+        "Source of record timestamps: `CreateTime` or `LogAppendTime`.",
     )
     .check(Validator::OneOf(&["CreateTime", "LogAppendTime"]))
     .cluster_wide(),
@@ -251,26 +251,26 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.retention.check.interval.ms",
         ConfigType::Long,
         "300000",
-        "Time between two looks for segments to delete, ms.",
+        "Interval between checks for segments to delete, in ms.",
     )
     .at_least(1),
     def(
         "log.retention.hours",
         ConfigType::Int,
         "168",
-        "Age above which segments are deleted, hours; yields to the minutes and ms forms.",
+        "Age above which segments are deleted, in hours; overridden by the minutes and ms forms.",
     )
     .high(),
     null(
         "log.retention.minutes",
         ConfigType::Int,
-        "Age above which segments are deleted, minutes; yields to the ms form.",
+        "Age above which segments are deleted, in minutes; overridden by the ms form.",
     )
     .high(),
     null(
         "log.retention.ms",
         ConfigType::Long,
-        "Age above which segments are deleted, ms; -1 = no limit.",
+        "Age above which segments are deleted, in ms; -1 = no limit.",
     )
     .high()
     .cluster_wide(),
@@ -278,7 +278,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.roll.hours",
         ConfigType::Int,
         "168",
-        "Age at which a new segment starts, hours; yields to the ms form.",
+        "Age at which a new segment starts, in hours; overridden by the ms form.",
     )
     .at_least(1)
     .high(),
@@ -286,21 +286,25 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.roll.jitter.hours",
         ConfigType::Int,
         "0",
-        "Random part taken off `log.roll.hours`, hours; yields to the ms form.",
+        "Maximum jitter subtracted from `log.roll.hours`, in hours; overridden by the ms form.",
     )
     .at_least(0)
     .high(),
-    null("log.roll.jitter.ms", ConfigType::Long, "Random part taken off `log.roll.ms`, ms.")
-        .high()
-        .cluster_wide(),
-    null("log.roll.ms", ConfigType::Long, "Age at which a new segment starts, ms.")
+    null(
+        "log.roll.jitter.ms",
+        ConfigType::Long,
+        "Maximum jitter subtracted from `log.roll.ms`, in ms.",
+    )
+    .high()
+    .cluster_wide(),
+    null("log.roll.ms", ConfigType::Long, "Age at which a new segment starts, in ms.")
         .high()
         .cluster_wide(),
     def(
         "log.segment.bytes",
         ConfigType::Int,
         "1073741824",
-        "Size at which a new segment starts, bytes.",
+        "Size at which a new segment starts, in bytes.",
     )
     .at_least(1_048_576)
     .high()
@@ -309,7 +313,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.segment.delete.delay.ms",
         ConfigType::Long,
         "60000",
-        "How long a removed segment stays on disk, ms.",
+        "How long a removed segment stays on disk, in ms.",
     )
     .at_least(0)
     .high()
@@ -318,7 +322,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "num.recovery.threads.per.data.dir",
         ConfigType::Int,
         "2",
-        "Threads per log directory that recover logs at start, and as many that sync and delete.",
+        "Threads per log directory for recovery at startup. The same number is used to sync and \
+         delete.",
     )
     .at_least(1)
     .high(),
@@ -333,7 +338,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "producer.id.expiration.check.interval.ms",
         ConfigType::Int,
         "600000",
-        "Time between two looks for expired producer ids, ms.",
+        "Interval between checks for expired producer ids, in ms.",
     )
     .at_least(1)
     .low()
@@ -343,7 +348,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "producer.id.expiration.ms",
         ConfigType::Int,
         "86400000",
-        "Silence after which a producer's sequence is forgotten, ms.",
+        "Idle time after which a producer id expires, in ms.",
     )
     .at_least(1)
     .low()

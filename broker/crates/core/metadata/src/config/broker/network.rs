@@ -7,7 +7,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "advertised.listeners",
         ConfigType::List,
-        "Addresses that clients get; those of `listeners` when not set.",
+        "Addresses advertised to clients. Defaults to `listeners`.",
     )
     .high(),
     def(
@@ -22,15 +22,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.migration.protocol.map",
         ConfigType::List,
         "",
-        "Second security protocols of listeners, for the time of a migration: `NAME:PROTOCOL`, as \
-         in `listener.security.protocol.map`. Not a config of Apache Kafka.",
+        "Additional security protocols that listeners accept during a migration: \
+         `NAME:PROTOCOL`, as in `listener.security.protocol.map`. Not a config of Apache Kafka.",
     )
     .internal(),
     def(
         "connection.failed.authentication.delay.ms",
         ConfigType::Int,
         "100",
-        "How long the answer to a failed authentication is delayed, ms.",
+        "Delay before responding to a failed authentication, in ms.",
     )
     .at_least(0)
     .low(),
@@ -38,13 +38,13 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "connections.max.idle.ms",
         ConfigType::Long,
         "600000",
-        "Idle time after which a connection is closed, ms; -1 = never.",
+        "Idle time after which a connection is closed, in ms; -1 = never.",
     ),
     def(
         "connections.max.reauth.ms",
         ConfigType::Long,
         "0",
-        "Time after which a client must authenticate again, ms; 0 = never. \
+        "Time after which a client must authenticate again, in ms; 0 = never. \
          `listener.name.<listener>.connections.max.reauth.ms` is for a single listener.",
     ),
     null(
@@ -54,11 +54,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .high()
     .inert(reason::EARLY),
-    null(
-        "inter.broker.listener.name",
-        ConfigType::String,
-        "Listener that brokers use among themselves.",
-    ),
+    null("inter.broker.listener.name", ConfigType::String, "Listener for inter-broker traffic."),
     def(
         "listener.security.protocol.map",
         ConfigType::String,
@@ -86,10 +82,10 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "max.connections",
         ConfigType::Int,
         "2147483647",
-        "Connections that clients may have at once, at most three quarters of the files that the \
-         broker may open. Those of other nodes have their place in any case, if they use a \
-         listener of their own (`inter.broker.listener.name`). \
-         `listener.name.<listener>.max.connections` is for a single listener.",
+        "Maximum number of client connections, capped at three quarters of the open file limit. \
+         Connections from other nodes are always accepted on a dedicated listener \
+         (`inter.broker.listener.name`). `listener.name.<listener>.max.connections` is for a \
+         single listener.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -97,7 +93,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "max.connections.per.ip",
         ConfigType::Int,
         "2147483647",
-        "Connections that the clients of one address may have.",
+        "Maximum number of connections per IP address.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -105,7 +101,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "max.connections.per.ip.overrides",
         ConfigType::String,
         "",
-        "Exceptions from `max.connections.per.ip`.",
+        "Per-address overrides of `max.connections.per.ip`.",
     )
     .check(Validator::AddressLimits)
     .cluster_wide(),
@@ -118,9 +114,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "queued.max.request.bytes",
         ConfigType::Long,
         "104857600",
-        "Memory for the requests of all clients that are arriving, bytes; those up to 64 KiB need \
-         none. When it is used up, larger ones are read later. There is always enough for one of \
-         `socket.request.max.bytes`. -1 = no limit (the default of Apache Kafka).",
+        "Total memory for incoming client requests, in bytes; requests up to 64 KiB are exempt. \
+         Larger requests wait while it is exhausted. One request of `socket.request.max.bytes` \
+         always fits. -1 = no limit (the default of Apache Kafka).",
     ),
     def("queued.max.requests", ConfigType::Int, "500", "Requests that may wait for a thread.")
         .at_least(1)
@@ -137,13 +133,13 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "socket.connection.setup.timeout.max.ms",
         ConfigType::Long,
         "30000",
-        "Longest time for one attempt to connect to another node, ms.",
+        "Maximum time for one attempt to connect to another node, in ms.",
     ),
     def(
         "socket.connection.setup.timeout.ms",
         ConfigType::Long,
         "10000",
-        "How long a request waits for a connection to another node, ms. 2000 unless set.",
+        "How long a request waits for a connection to another node, in ms. 2000 unless set.",
     ),
     def(
         "socket.listen.backlog.size",
@@ -157,18 +153,23 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "socket.receive.buffer.bytes",
         ConfigType::Int,
         "-1",
-        "SO_RCVBUF of connections, bytes; -1: sized by the kernel (Apache Kafka: 102400).",
+        "SO_RCVBUF of connections, in bytes; -1: sized by the kernel (Apache Kafka: 102400).",
     )
     .at_least(-1)
     .high(),
-    def("socket.request.max.bytes", ConfigType::Int, "104857600", "Largest request, bytes.")
-        .at_least(1)
-        .high(),
+    def(
+        "socket.request.max.bytes",
+        ConfigType::Int,
+        "104857600",
+        "Maximum request size, in bytes.",
+    )
+    .at_least(1)
+    .high(),
     def(
         "socket.send.buffer.bytes",
         ConfigType::Int,
         "262144",
-        "SO_SNDBUF of connections, bytes; -1: sized by the kernel (Apache Kafka: 102400).",
+        "SO_SNDBUF of connections, in bytes; -1: sized by the kernel (Apache Kafka: 102400).",
     )
     .at_least(-1)
     .high(),

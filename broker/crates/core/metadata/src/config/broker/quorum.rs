@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "broker.heartbeat.interval.ms",
         ConfigType::Int,
         "2000",
-        "Time between a broker's heartbeats to the controller, ms.",
+        "Interval between a broker's heartbeats to the controller, in ms.",
     )
     .at_least(1),
     null("broker.rack", ConfigType::String, "Rack of this broker."),
@@ -16,9 +16,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.broker.silence.timeout.ms",
         ConfigType::Int,
         "2000",
-        "Time without an answer after which the active controller fences a broker that it can \
-         connect to, ms; above broker.session.timeout.ms only that counts. Not a config of Apache \
-         Kafka.",
+        "Time without a response after which the active controller fences a broker that it can \
+         connect to, in ms; broker.session.timeout.ms applies if it is lower. Not a config of \
+         Apache Kafka.",
     )
     .at_least(1000)
     .internal(),
@@ -26,7 +26,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "broker.session.timeout.ms",
         ConfigType::Int,
         "9000",
-        "Silence after which a broker is fenced, ms.",
+        "Time without a heartbeat after which a broker is fenced, in ms.",
     )
     .at_least(1),
     null(
@@ -40,7 +40,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.performance.always.log.threshold.ms",
         ConfigType::Long,
         "2000",
-        "Controller events slower than this are logged, ms.",
+        "Controller events slower than this are logged, in ms.",
     )
     .at_least(0)
     .internal()
@@ -49,7 +49,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.performance.sample.period.ms",
         ConfigType::Long,
         "60000",
-        "Time between two samples of controller events, ms.",
+        "Interval between samples of controller events, in ms.",
     )
     .at_least(100)
     .internal()
@@ -58,7 +58,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.append.linger.ms",
         ConfigType::Int,
         "25",
-        "How long the leader collects records before it writes them, ms.",
+        "How long the leader collects records before it writes them, in ms.",
     )
     .at_least(0)
     .inert(reason::LINGER),
@@ -73,14 +73,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.bootstrap.servers",
         ConfigType::List,
         "",
-        "Addresses of controllers to start from.",
+        "Controller addresses used to discover the quorum.",
     )
     .high(),
     def(
         "controller.quorum.election.backoff.max.ms",
         ConfigType::Int,
         "1000",
-        "Longest pause after a lost election, ms.",
+        "Maximum backoff after a lost election, in ms.",
     )
     .at_least(0)
     .high(),
@@ -88,7 +88,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.election.timeout.ms",
         ConfigType::Int,
         "1000",
-        "Wait for votes before a new election starts, ms.",
+        "Wait for votes before a new election starts, in ms.",
     )
     .at_least(0)
     .high(),
@@ -96,7 +96,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.fetch.max.bytes",
         ConfigType::Int,
         "1048576",
-        "Most bytes in a metadata fetch.",
+        "Maximum bytes in a metadata fetch.",
     )
     .at_least(1)
     .low(),
@@ -104,7 +104,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.fetch.snapshot.max.bytes",
         ConfigType::Int,
         "1048576",
-        "Most bytes in a part of a snapshot.",
+        "Maximum bytes in a part of a snapshot.",
     )
     .at_least(1)
     .low(),
@@ -112,7 +112,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.fetch.timeout.ms",
         ConfigType::Int,
         "2000",
-        "Silence of the leader after which an election starts, ms.",
+        "Time without a fetch response from the leader after which an election starts, in ms.",
     )
     .at_least(0)
     .high(),
@@ -120,14 +120,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quorum.request.timeout.ms",
         ConfigType::Int,
         "2000",
-        "Longest wait for an answer among controllers, ms.",
+        "Timeout of requests between controllers, in ms.",
     )
     .at_least(0),
     def(
         "controller.quorum.retry.backoff.ms",
         ConfigType::Int,
         "20",
-        "Pause before a request among controllers is repeated, ms.",
+        "Backoff before retrying a request between controllers, in ms.",
     )
     .at_least(0)
     .low(),
@@ -137,14 +137,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "initial.broker.registration.timeout.ms",
         ConfigType::Int,
         "60000",
-        "How long the first registration may take before the process gives up, ms.",
+        "Timeout of the initial registration, after which the process exits, in ms.",
     )
     .at_least(1),
     def(
         "internal.metadata.delete.delay.millis",
         ConfigType::Long,
         "60000",
-        "How long removed metadata segments stay on disk, ms.",
+        "How long removed metadata segments stay on disk, in ms.",
     )
     .low()
     .internal()
@@ -161,7 +161,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "internal.metadata.max.batch.size.in.bytes",
         ConfigType::Int,
         "8388608",
-        "Largest batch of metadata records, bytes.",
+        "Maximum size of a batch of metadata records, in bytes.",
     )
     .low()
     .internal()
@@ -184,7 +184,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "metadata.log.max.snapshot.interval.ms",
         ConfigType::Long,
         "3600000",
-        "Time after which a snapshot is made if there was a change, ms; 0 = never by time.",
+        "Time after which a snapshot is made if there was a change, in ms; 0 = never by time.",
     )
     .at_least(0)
     .high(),
@@ -192,7 +192,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "metadata.log.segment.bytes",
         ConfigType::Int,
         "1073741824",
-        "Size at which a new metadata segment starts, bytes.",
+        "Size at which a new metadata segment starts, in bytes.",
     )
     .at_least(8_388_608)
     .high(),
@@ -200,14 +200,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "metadata.log.segment.ms",
         ConfigType::Long,
         "604800000",
-        "Age at which a new metadata segment starts, ms.",
+        "Age at which a new metadata segment starts, in ms.",
     )
     .high(),
     def(
         "metadata.max.idle.interval.ms",
         ConfigType::Int,
         "500",
-        "Time after which an idle controller writes a no-op record, ms; 0 = never.",
+        "Time after which an idle controller writes a no-op record, in ms; 0 = never.",
     )
     .at_least(0)
     .low(),
@@ -215,14 +215,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "metadata.max.retention.bytes",
         ConfigType::Long,
         "104857600",
-        "Bytes of metadata log and snapshots above which old ones go.",
+        "Total size of the metadata log and snapshots above which old files are deleted, in bytes.",
     )
     .high(),
     def(
         "metadata.max.retention.ms",
         ConfigType::Long,
         "604800000",
-        "Age above which metadata log and snapshots go, ms.",
+        "Age after which metadata segments and snapshots are deleted, in ms.",
     )
     .high(),
 ];

@@ -17,7 +17,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "alter.log.dirs.replication.quota.window.size.seconds",
         ConfigType::Int,
         "1",
-        "Length of such a sample, s.",
+        "Duration of each sample, in seconds.",
     )
     .at_least(1)
     .low()
@@ -41,7 +41,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.quota.window.size.seconds",
         ConfigType::Int,
         "1",
-        "Length of such a sample, s.",
+        "Duration of each sample, in seconds.",
     )
     .at_least(1)
     .low(),
@@ -64,7 +64,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def("quota.window.num", ConfigType::Int, "11", "Samples kept for client quotas.")
         .at_least(1)
         .low(),
-    def("quota.window.size.seconds", ConfigType::Int, "1", "Length of such a sample, s.")
+    def("quota.window.size.seconds", ConfigType::Int, "1", "Duration of each sample, in seconds.")
         .at_least(1)
         .low(),
     def(
@@ -88,7 +88,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "replication.quota.window.size.seconds",
         ConfigType::Int,
         "1",
-        "Length of such a sample, s.",
+        "Duration of each sample, in seconds.",
     )
     .at_least(1)
     .low()

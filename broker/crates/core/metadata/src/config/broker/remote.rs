@@ -16,7 +16,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.fetch.max.wait.ms",
         ConfigType::Int,
         "500",
-        "Longest wait for tiered data in a fetch, ms.",
+        "Maximum wait for tiered data in a fetch, in ms.",
     )
     .at_least(1)
     .cluster_wide()
@@ -25,7 +25,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.list.offsets.request.timeout.ms",
         ConfigType::Long,
         "30000",
-        "Longest wait for tiered data in ListOffsets, ms.",
+        "Maximum wait for tiered data in ListOffsets, in ms.",
     )
     .at_least(1)
     .cluster_wide()
@@ -34,7 +34,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.index.file.cache.total.size.bytes",
         ConfigType::Long,
         "1073741824",
-        "Disk space for cached tiered indexes, bytes.",
+        "Disk space for cached tiered indexes, in bytes.",
     )
     .at_least(1)
     .low()
@@ -44,7 +44,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.index.file.cache.ttl.ms",
         ConfigType::Long,
         "900000",
-        "Time that a cached tiered index is kept, ms.",
+        "Time that a cached tiered index is kept, in ms.",
     )
     .at_least(-1)
     .low()
@@ -80,7 +80,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.copy.quota.window.size.seconds",
         ConfigType::Int,
         "1",
-        "Length of such a sample, s.",
+        "Duration of each sample, in seconds.",
     )
     .at_least(1)
     .inert(reason::TIERED),
@@ -114,7 +114,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.fetch.quota.window.size.seconds",
         ConfigType::Int,
         "1",
-        "Length of such a sample, s.",
+        "Duration of each sample, in seconds.",
     )
     .at_least(1)
     .inert(reason::TIERED),
@@ -131,7 +131,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.task.interval.ms",
         ConfigType::Long,
         "30000",
-        "Time between two rounds of tiering, ms.",
+        "Interval between rounds of tiering, in ms.",
     )
     .at_least(1)
     .low()
@@ -140,7 +140,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.task.retry.backoff.max.ms",
         ConfigType::Long,
         "30000",
-        "Longest pause after a failure, ms.",
+        "Maximum backoff after a failure, in ms.",
     )
     .at_least(1)
     .low()
@@ -150,7 +150,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.task.retry.backoff.ms",
         ConfigType::Long,
         "500",
-        "First pause after a failure, ms.",
+        "Initial backoff after a failure, in ms.",
     )
     .at_least(1)
     .low()
@@ -160,7 +160,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.task.retry.jitter",
         ConfigType::Double,
         "0.2",
-        "Random part of the pause.",
+        "Jitter of the backoff.",
     )
     .check(Validator::Fraction { min: 0.0, max: 0.5 })
     .low()
@@ -178,7 +178,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.metadata.custom.metadata.max.bytes",
         ConfigType::Int,
         "128",
-        "Largest custom metadata of a segment, bytes.",
+        "Maximum size of the custom metadata of a segment, in bytes.",
     )
     .at_least(0)
     .low()
@@ -194,21 +194,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "remote.log.metadata.manager.class.path",
         ConfigType::String,
-        "Where that class is loaded from.",
+        "Class path of the remote log metadata manager.",
     )
     .default_only(reason::JVM),
     def(
         "remote.log.metadata.manager.impl.prefix",
         ConfigType::String,
         "rlmm.config.",
-        "Prefix of that class's configs.",
+        "Config prefix of the remote log metadata manager.",
     )
     .check(Validator::NonEmpty)
     .inert(reason::TIERED),
     null(
         "remote.log.metadata.manager.listener.name",
         ConfigType::String,
-        "Listener that it connects to.",
+        "Listener that the remote log metadata manager connects to.",
     )
     .check(Validator::NonEmpty)
     .inert(reason::TIERED),
@@ -234,14 +234,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "remote.log.storage.manager.class.path",
         ConfigType::String,
-        "Where that class is loaded from.",
+        "Class path of the remote storage manager.",
     )
     .default_only(reason::JVM),
     def(
         "remote.log.storage.manager.impl.prefix",
         ConfigType::String,
         "rsm.config.",
-        "Prefix of that class's configs.",
+        "Config prefix of the remote storage manager.",
     )
     .check(Validator::NonEmpty)
     .inert(reason::TIERED),

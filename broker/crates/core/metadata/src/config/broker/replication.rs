@@ -15,30 +15,30 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "controller.socket.timeout.ms",
         ConfigType::Int,
         "30000",
-        "Socket timeout between controller and brokers, ms.",
+        "Socket timeout between controller and brokers, in ms.",
     )
     .inert(reason::PEERS),
     def(
         "delete.records.purgatory.purge.interval.requests",
         ConfigType::Int,
         "1",
-        "Requests between two purges of waiting DeleteRecords.",
+        "Requests between purges of waiting DeleteRecords.",
     )
     .inert(reason::PURGATORY),
-    def("fetch.max.bytes", ConfigType::Int, "57671680", "Most bytes in one Fetch answer.")
+    def("fetch.max.bytes", ConfigType::Int, "57671680", "Maximum bytes in a Fetch response.")
         .at_least(1024),
     def(
         "fetch.purgatory.purge.interval.requests",
         ConfigType::Int,
         "1000",
-        "Requests between two purges of waiting fetches.",
+        "Requests between purges of waiting fetches.",
     )
     .inert(reason::PURGATORY),
     def(
         "leader.imbalance.check.interval.seconds",
         ConfigType::Long,
         "300",
-        "Time between two looks at leader balance, s.",
+        "Interval between leader imbalance checks, in seconds.",
     )
     .at_least(1)
     .high(),
@@ -57,14 +57,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "producer.purgatory.purge.interval.requests",
         ConfigType::Int,
         "1000",
-        "Requests between two purges of waiting produces.",
+        "Requests between purges of waiting produces.",
     )
     .inert(reason::PURGATORY),
     def(
         "replica.fetch.backoff.ms",
         ConfigType::Int,
         "1000",
-        "Pause after a failed fetch of a partition, ms.",
+        "Backoff after a failed fetch of a partition, in ms.",
     )
     .at_least(0),
     def(
@@ -85,21 +85,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "replica.fetch.response.max.bytes",
         ConfigType::Int,
         "10485760",
-        "Most bytes in a follower's fetch.",
+        "Maximum bytes in a follower's fetch.",
     )
     .at_least(0),
     def(
         "replica.fetch.wait.max.ms",
         ConfigType::Int,
         "500",
-        "Longest wait of a follower's fetch, ms.",
+        "Maximum wait of a follower's fetch, in ms.",
     )
     .high(),
     def(
         "replica.high.watermark.checkpoint.interval.ms",
         ConfigType::Long,
         "5000",
-        "Time between two checkpoints of high watermarks, ms.",
+        "Interval between checkpoints of high watermarks, in ms.",
     )
     .at_least(1)
     .high(),
@@ -107,13 +107,13 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "replica.lag.time.max.ms",
         ConfigType::Long,
         "30000",
-        "Lag after which a follower leaves the ISR, ms.",
+        "Lag after which a follower leaves the ISR, in ms.",
     )
     .high(),
     null(
         "replica.selector.class",
         ConfigType::String,
-        "What picks the replica that a consumer reads from: by rack, or always the leader.",
+        "Selects the replica that a consumer reads from: by rack, or always the leader.",
     )
     .check(Validator::OneOf(&[
         "org.apache.kafka.common.replica.LeaderSelector",
@@ -131,8 +131,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "replica.socket.timeout.ms",
         ConfigType::Int,
         "30000",
-        "How long a follower waits for a silent leader, ms. Unless set, 5000 at first and twice as \
-         long after each timeout.",
+        "How long a follower waits for a response from the leader, in ms. Unless set, starts at \
+         5000 and doubles after each timeout.",
     )
     .high(),
     def(
@@ -147,7 +147,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "unclean.leader.election.interval.ms",
         ConfigType::Long,
         "300000",
-        "Time between two looks for leaderless partitions, ms.",
+        "Interval between checks for leaderless partitions, in ms.",
     )
     .at_least(1)
     .internal(),

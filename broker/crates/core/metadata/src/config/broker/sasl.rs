@@ -3,13 +3,13 @@
 use crate::config::define::{def, null, reason};
 use crate::config::{ConfigDef, ConfigType, Validator};
 
-/// What Apache Kafka calls the part that checks tokens, now and in versions 3.
+/// Apache Kafka's token validator class, under its current and 3.x names.
 const TOKEN_VALIDATORS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
 ];
 
-/// What Apache Kafka calls the part that gets the token of a node, now and in versions 3.
+/// Apache Kafka's token login handler class, under its current and 3.x names.
 const TOKEN_RETRIEVERS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
@@ -19,17 +19,17 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "barnabas.sasl.oauthbearer.jwks.endpoint.token.file",
         ConfigType::String,
-        "File with a token that the endpoint of `sasl.oauthbearer.jwks.endpoint.url` wants to see, \
-         as Kubernetes does. Not a config of Apache Kafka.",
+        "File with a bearer token for a `sasl.oauthbearer.jwks.endpoint.url` that requires one, \
+         such as Kubernetes. Not a config of Apache Kafka.",
     )
     .internal(),
     def(
         "org.apache.kafka.sasl.oauthbearer.allowed.urls",
         ConfigType::List,
         "",
-        "Addresses that `sasl.oauthbearer.jwks.endpoint.url` and \
-         `sasl.oauthbearer.token.endpoint.url` may have, beside files. In Apache Kafka it is a \
-         system property of the JVM.",
+        "URLs allowed in `sasl.oauthbearer.jwks.endpoint.url` and \
+         `sasl.oauthbearer.token.endpoint.url`, in addition to files. In Apache Kafka this is a \
+         JVM system property.",
     )
     .internal(),
     null(
@@ -48,9 +48,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.jaas.config",
         ConfigType::Password,
-        "Login module, as `listener.name.<listener>.<mechanism>.sasl.jaas.config`: the users of \
-         PLAIN, and the name and password that this node has at others. Without the prefix it is \
-         ignored.",
+        "Login module, as `listener.name.<listener>.<mechanism>.sasl.jaas.config`: the PLAIN \
+         users, and the credentials with which this node authenticates to other nodes. Ignored \
+         without the prefix.",
     ),
     def("sasl.kerberos.kinit.cmd", ConfigType::String, "/usr/bin/kinit", "Path of kinit.")
         .per_broker()
@@ -59,7 +59,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.kerberos.min.time.before.relogin",
         ConfigType::Long,
         "60000",
-        "Shortest time between two logins, ms.",
+        "Minimum time between logins, in ms.",
     )
     .per_broker()
     .inert(reason::KERBEROS),
@@ -78,7 +78,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.kerberos.ticket.renew.jitter",
         ConfigType::Double,
         "0.05",
-        "Random part of the renewal time.",
+        "Jitter of the renewal time.",
     )
     .per_broker()
     .inert(reason::KERBEROS),
@@ -86,14 +86,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.kerberos.ticket.renew.window.factor",
         ConfigType::Double,
         "0.8",
-        "Share of a ticket's life after which it is renewed.",
+        "Fraction of a ticket's lifetime after which it is renewed.",
     )
     .per_broker()
     .inert(reason::KERBEROS),
     null(
         "sasl.login.callback.handler.class",
         ConfigType::Class,
-        "Who gets the token of this node: the node itself, whichever of these is set.",
+        "Handler that obtains this node's token. All accepted values select the built-in one.",
     )
     .check(Validator::OneOf(TOKEN_RETRIEVERS)),
     null("sasl.login.class", ConfigType::Class, "Java class of the login.")
@@ -101,14 +101,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.login.connect.timeout.ms",
         ConfigType::Int,
-        "Longest wait for a connection to the OAuth server, ms.",
+        "Maximum wait for a connection to the OAuth server, in ms.",
     )
     .low()
     .inert(reason::TOKENS),
     null(
         "sasl.login.read.timeout.ms",
         ConfigType::Int,
-        "Longest wait for an answer of the OAuth server, ms.",
+        "Timeout for a response from the OAuth server, in ms.",
     )
     .low()
     .inert(reason::TOKENS),
@@ -116,7 +116,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.login.refresh.buffer.seconds",
         ConfigType::Short,
         "300",
-        "Time before expiry that a token is refreshed, s.",
+        "Time before expiry that a token is refreshed, in seconds.",
     )
     .per_broker()
     .inert(reason::TOKENS),
@@ -124,7 +124,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.login.refresh.min.period.seconds",
         ConfigType::Short,
         "60",
-        "Shortest time between two refreshes, s.",
+        "Minimum time between refreshes, in seconds.",
     )
     .per_broker()
     .inert(reason::TOKENS),
@@ -132,7 +132,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.login.refresh.window.factor",
         ConfigType::Double,
         "0.8",
-        "Share of a token's life after which it is refreshed.",
+        "Fraction of a token's lifetime after which it is refreshed.",
     )
     .per_broker()
     .inert(reason::TOKENS),
@@ -140,7 +140,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.login.refresh.window.jitter",
         ConfigType::Double,
         "0.05",
-        "Random part of the refresh time.",
+        "Jitter of the refresh time.",
     )
     .per_broker()
     .inert(reason::TOKENS),
@@ -148,14 +148,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.login.retry.backoff.max.ms",
         ConfigType::Long,
         "10000",
-        "Longest pause between two requests for a token, ms.",
+        "Maximum backoff between requests for a token, in ms.",
     )
     .low(),
     def(
         "sasl.login.retry.backoff.ms",
         ConfigType::Long,
         "100",
-        "Pause after a request for a token that failed, ms. It doubles with each further one.",
+        "Initial backoff after a failed token request, in ms. Doubles after each failure.",
     )
     .low(),
     def(
@@ -185,7 +185,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.assertion.claim.exp.seconds",
         ConfigType::Int,
         "300",
-        "Life of assertions, s.",
+        "Lifetime of assertions, in seconds.",
     )
     .between(0, 86_400)
     .low()
@@ -203,15 +203,19 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.assertion.claim.nbf.seconds",
         ConfigType::Int,
         "60",
-        "How far assertions are valid in the past, s.",
+        "How far assertions are valid in the past, in seconds.",
     )
     .between(0, 3600)
     .low()
     .inert(reason::OAUTH),
     null("sasl.oauthbearer.assertion.claim.sub", ConfigType::String, "Subject of assertions.")
         .inert(reason::OAUTH),
-    null("sasl.oauthbearer.assertion.file", ConfigType::String, "File with a ready assertion.")
-        .inert(reason::OAUTH),
+    null(
+        "sasl.oauthbearer.assertion.file",
+        ConfigType::String,
+        "File with a pre-generated assertion.",
+    )
+    .inert(reason::OAUTH),
     null(
         "sasl.oauthbearer.assertion.private.key.file",
         ConfigType::String,
@@ -221,7 +225,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.oauthbearer.assertion.private.key.passphrase",
         ConfigType::Password,
-        "Passphrase of that key.",
+        "Passphrase of the assertion signing key.",
     )
     .inert(reason::OAUTH),
     null("sasl.oauthbearer.assertion.template.file", ConfigType::String, "Template of assertions.")
@@ -229,35 +233,29 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.oauthbearer.client.credentials.client.id",
         ConfigType::String,
-        "Client id with which this node asks an OAuth server for its token. Without it, `clientId` \
-         of the login module counts.",
+        "OAuth client id with which this node requests its token. Defaults to `clientId` of the \
+         login module.",
     ),
     null(
         "sasl.oauthbearer.client.credentials.client.secret",
         ConfigType::Password,
-        "The secret of that client. Without it, `clientSecret` of the login module counts.",
+        "OAuth client secret. Defaults to `clientSecret` of the login module.",
     ),
     def(
         "sasl.oauthbearer.clock.skew.seconds",
         ConfigType::Int,
         "30",
-        "Clock difference that is tolerated, s.",
+        "Clock difference that is tolerated, in seconds.",
     )
     .low(),
-    def(
-        "sasl.oauthbearer.expected.audience",
-        ConfigType::List,
-        "",
-        "Audiences that a token may name.",
-    )
-    .high(),
-    null("sasl.oauthbearer.expected.issuer", ConfigType::String, "Issuer that a token must name.")
+    def("sasl.oauthbearer.expected.audience", ConfigType::List, "", "Accepted token audiences.")
         .high(),
+    null("sasl.oauthbearer.expected.issuer", ConfigType::String, "Required token issuer.").high(),
     def(
         "sasl.oauthbearer.jwks.endpoint.refresh.ms",
         ConfigType::Long,
         "3600000",
-        "Time between two refreshes of the keys, ms.",
+        "Interval between refreshes of the keys, in ms.",
     )
     .at_least(1)
     .low(),
@@ -265,7 +263,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         ConfigType::Long,
         "10000",
-        "Longest pause after a failed refresh, ms.",
+        "Maximum backoff after a failed refresh, in ms.",
     )
     .at_least(1)
     .low(),
@@ -273,21 +271,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
         ConfigType::Long,
         "100",
-        "First pause after a failed refresh, ms.",
+        "Initial backoff after a failed refresh, in ms.",
     )
     .at_least(1)
     .low(),
     null(
         "sasl.oauthbearer.jwks.endpoint.url",
         ConfigType::String,
-        "Where the keys are that sign tokens: `file:///path`, or an `https://` address among \
+        "Location of the JWKS: `file:///path`, or an `https://` URL listed in \
          `org.apache.kafka.sasl.oauthbearer.allowed.urls`.",
     ),
     def(
         "sasl.oauthbearer.jwt.retriever.class",
         ConfigType::Class,
         "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
-        "Who gets the token of this node: the node itself, whichever of these is set.",
+        "Retriever of this node's token. All accepted values select the built-in one.",
     )
     .check(Validator::OneOf(&[
         "org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever",
@@ -298,7 +296,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.jwt.validator.class",
         ConfigType::Class,
         "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
-        "Who checks tokens: the broker itself, whichever of these is set.",
+        "JWT validator. All accepted values select the built-in one.",
     )
     .check(Validator::OneOf(&[
         "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
@@ -307,7 +305,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.oauthbearer.scope",
         ConfigType::String,
-        "What this node asks an OAuth server for. Without it, `scope` of the login module counts.",
+        "Scope of this node's token requests. Defaults to `scope` of the login module.",
     ),
     def(
         "sasl.oauthbearer.scope.claim.name",
@@ -327,19 +325,19 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "sasl.oauthbearer.token.endpoint.url",
         ConfigType::String,
-        "Where the token is from that this node shows to others: `file:///path`, or the `https://` \
-         address of an OAuth server, among `org.apache.kafka.sasl.oauthbearer.allowed.urls`.",
+        "Source of this node's token: `file:///path`, or the `https://` URL of an OAuth server \
+         listed in `org.apache.kafka.sasl.oauthbearer.allowed.urls`.",
     ),
     null(
         "sasl.server.callback.handler.class",
         ConfigType::Class,
-        "Who checks tokens of OAUTHBEARER: the broker itself, whichever of these is set.",
+        "Handler that validates OAUTHBEARER tokens. All accepted values select the built-in one.",
     )
     .check(Validator::OneOf(TOKEN_VALIDATORS)),
     def(
         "sasl.server.max.receive.size",
         ConfigType::Int,
         "524288",
-        "Largest request of a client that has not authenticated, bytes; -1 = no limit of its own.",
+        "Maximum request size before authentication, in bytes; -1 = no separate limit.",
     ),
 ];

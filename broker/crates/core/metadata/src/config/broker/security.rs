@@ -17,7 +17,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "alter.config.policy.class.name",
         ConfigType::Class,
-        "Java class that vets config changes.",
+        "Java class that validates config changes.",
     )
     .low()
     .default_only(reason::JVM),
@@ -25,18 +25,22 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "authorizer.class.name",
         ConfigType::String,
         "",
-        "Access control: by ACLs or, if empty, none: everyone may do everything.",
+        "The ACL authorizer. If empty, all requests are allowed.",
     )
     .check(Validator::OneOf(&["", STANDARD_AUTHORIZER]))
     .low(),
-    null("create.topic.policy.class.name", ConfigType::Class, "Java class that vets new topics.")
-        .low()
-        .default_only(reason::JVM),
+    null(
+        "create.topic.policy.class.name",
+        ConfigType::Class,
+        "Java class that validates new topics.",
+    )
+    .low()
+    .default_only(reason::JVM),
     def(
         "delegation.token.expiry.check.interval.ms",
         ConfigType::Long,
         "3600000",
-        "Time between two looks for expired delegation tokens, ms.",
+        "Interval between checks for expired delegation tokens, in ms.",
     )
     .at_least(1)
     .low(),
@@ -44,21 +48,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "delegation.token.expiry.time.ms",
         ConfigType::Long,
         "86400000",
-        "Time after which a delegation token expires unless it is renewed, ms.",
+        "Time after which a delegation token expires unless it is renewed, in ms.",
     )
     .at_least(1),
     def(
         "delegation.token.max.lifetime.ms",
         ConfigType::Long,
         "604800000",
-        "Longest life of a delegation token, however often it is renewed, ms.",
+        "Maximum lifetime of a delegation token, including renewals, in ms.",
     )
     .at_least(1),
     null(
         "delegation.token.secret.key",
         ConfigType::Password,
-        "Secret that delegation tokens are made with, the same on every node. Without it there are \
-         none.",
+        "Secret key for delegation tokens; must be the same on every node. Tokens are disabled \
+         if unset.",
     ),
     def(
         "principal.builder.class",
@@ -75,7 +79,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "super.users",
         ConfigType::String,
         "",
-        "Principals that may do everything, separated by semicolons.",
+        "Principals that bypass ACLs, separated by semicolons.",
     )
     .internal(),
 ];

@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.share.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a group, ms.",
+        "Minimum time between assignments of a group, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -25,14 +25,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.share.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1),
     def(
         "group.share.initialize.retry.interval.ms",
         ConfigType::Int,
         "30000",
-        "Pause before a share partition is initialized again, ms.",
+        "Backoff before a share partition is initialized again, in ms.",
     )
     .at_least(1)
     .low()
@@ -81,8 +81,13 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     .at_least(1),
     def("group.share.max.share.sessions", ConfigType::Int, "2000", "Share sessions per broker.")
         .at_least(1),
-    def("group.share.max.size", ConfigType::Int, "200", "Members that a share group may have.")
-        .between(1, 1000),
+    def(
+        "group.share.max.size",
+        ConfigType::Int,
+        "200",
+        "Maximum number of members in a share group.",
+    )
+    .between(1, 1000),
     def(
         "group.share.min.assignment.interval.ms",
         ConfigType::Int,
@@ -144,21 +149,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.share.record.lock.duration.ms",
         ConfigType::Int,
         "30000",
-        "How long an acquired record stays locked, ms.",
+        "How long an acquired record stays locked, in ms.",
     )
     .between(1000, 3_600_000),
     def(
         "group.share.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1),
     def(
         "share.coordinator.append.linger.ms",
         ConfigType::Int,
         "-1",
-        "How long writes are collected, ms; -1 = as load asks.",
+        "How long writes are batched, in ms; -1 = adaptive.",
     )
     .at_least(-1)
     .inert(reason::ASYNC),
@@ -166,7 +171,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.cached.buffer.max.bytes",
         ConfigType::Int,
         "1048588",
-        "Largest write buffer that is kept, bytes.",
+        "Maximum size of a write buffer that is kept, in bytes.",
     )
     .at_least(524_288)
     .cluster_wide()
@@ -175,7 +180,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.cold.partition.snapshot.interval.ms",
         ConfigType::Int,
         "300000",
-        "Time after which a quiet share partition gets a snapshot, ms.",
+        "Time after which a quiet share partition gets a snapshot, in ms.",
     )
     .at_least(1)
     .low()
@@ -192,7 +197,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.snapshot.update.records.per.snapshot",
         ConfigType::Int,
         "500",
-        "Updates between two snapshots of a share partition.",
+        "Updates between snapshots of a share partition.",
     )
     .between(0, 500),
     def(
@@ -222,7 +227,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.state.topic.prune.interval.ms",
         ConfigType::Int,
         "300000",
-        "Time between two prunings of `__share_group_state`, ms.",
+        "Interval between prunings of `__share_group_state`, in ms.",
     )
     .at_least(1)
     .low()
@@ -231,7 +236,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.state.topic.replication.factor",
         ConfigType::Short,
         "3",
-        "Replicas of `__share_group_state`; `offsets.topic.replication.factor` if it is not set.",
+        "Replication factor of `__share_group_state`; `offsets.topic.replication.factor` if it \
+         is not set.",
     )
     .at_least(1)
     .high(),
@@ -239,7 +245,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.state.topic.segment.bytes",
         ConfigType::Int,
         "104857600",
-        "Segment size of `__share_group_state`, bytes.",
+        "Segment size of `__share_group_state`, in bytes.",
     )
     .at_least(1)
     .high(),
@@ -250,7 +256,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.coordinator.write.timeout.ms",
         ConfigType::Int,
         "5000",
-        "Longest wait for a write of share state, ms.",
+        "Maximum wait for a write of share state, in ms.",
     )
     .at_least(1)
     .high(),
@@ -258,7 +264,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "share.fetch.purgatory.purge.interval.requests",
         ConfigType::Int,
         "1000",
-        "Requests between two purges of waiting share fetches.",
+        "Requests between purges of waiting share fetches.",
     )
     .inert(reason::PURGATORY),
 ];

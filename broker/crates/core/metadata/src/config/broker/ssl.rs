@@ -18,15 +18,20 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Whether a new certificate may have other alternative names.",
     )
     .low(),
-    def("ssl.cipher.suites", ConfigType::List, "", "Cipher suites that are offered.").per_broker(),
-    def("ssl.client.auth", ConfigType::String, "none", "Whether clients must show a certificate.")
-        .check(Validator::OneOf(&["required", "requested", "none"]))
-        .per_broker(),
+    def("ssl.cipher.suites", ConfigType::List, "", "Cipher suites that are enabled.").per_broker(),
+    def(
+        "ssl.client.auth",
+        ConfigType::String,
+        "none",
+        "Whether clients must present a certificate.",
+    )
+    .check(Validator::OneOf(&["required", "requested", "none"]))
+    .per_broker(),
     def(
         "ssl.enabled.protocols",
         ConfigType::List,
         "TLSv1.2,TLSv1.3",
-        "TLS versions that are offered.",
+        "TLS versions that are enabled.",
     )
     .per_broker(),
     def(
@@ -37,7 +42,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .low()
     .per_broker(),
-    null("ssl.engine.factory.class", ConfigType::Class, "Java class that makes TLS engines.")
+    null("ssl.engine.factory.class", ConfigType::Class, "Java class that creates TLS engines.")
         .low()
         .per_broker()
         .default_only(reason::JVM),
@@ -50,8 +55,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null("ssl.keystore.key", ConfigType::Password, "Private key, PEM.").per_broker(),
     null("ssl.keystore.location", ConfigType::String, "File with key and certificate.")
         .per_broker(),
-    null("ssl.keystore.password", ConfigType::Password, "Password of that file.").per_broker(),
-    def("ssl.keystore.type", ConfigType::String, "JKS", "Format of that file.")
+    null("ssl.keystore.password", ConfigType::Password, "Keystore password.").per_broker(),
+    def("ssl.keystore.type", ConfigType::String, "JKS", "Keystore format.")
         .per_broker()
         .inert(reason::STORE),
     def(
@@ -64,7 +69,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def("ssl.protocol", ConfigType::String, "TLSv1.3", "TLS version of the Java context.")
         .per_broker()
         .inert(reason::PROTOCOL),
-    // Whoever names another one wants more than TLS: certified cryptography, for example.
+    // Other providers are rejected: they imply requirements such as certified cryptography.
     null("ssl.provider", ConfigType::String, "Java security provider.")
         .check(Validator::OneOf(&["", "SunJSSE"]))
         .per_broker()
@@ -80,8 +85,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         .per_broker(),
     null("ssl.truststore.location", ConfigType::String, "File with trusted certificates.")
         .per_broker(),
-    null("ssl.truststore.password", ConfigType::Password, "Password of that file.").per_broker(),
-    def("ssl.truststore.type", ConfigType::String, "JKS", "Format of that file.")
+    null("ssl.truststore.password", ConfigType::Password, "Truststore password.").per_broker(),
+    def("ssl.truststore.type", ConfigType::String, "JKS", "Truststore format.")
         .per_broker()
         .inert(reason::STORE),
 ];

@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.streams.assignment.interval.ms",
         ConfigType::Int,
         "1000",
-        "Shortest time between two assignments of a group, ms.",
+        "Minimum time between assignments of a group, in ms.",
     )
     .at_least(0)
     .cluster_wide(),
@@ -16,14 +16,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.streams.heartbeat.interval.ms",
         ConfigType::Int,
         "5000",
-        "Time between heartbeats of a member, ms.",
+        "Interval between heartbeats of a member, in ms.",
     )
     .at_least(1),
     def(
         "group.streams.initial.rebalance.delay.ms",
         ConfigType::Int,
         "3000",
-        "How long a new group waits for more members, ms.",
+        "How long a new group waits for more members, in ms.",
     )
     .at_least(0),
     def(
@@ -51,7 +51,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.streams.max.size",
         ConfigType::Int,
         "2147483647",
-        "Members that a streams group may have.",
+        "Maximum number of members in a streams group.",
     )
     .at_least(1),
     def(
@@ -93,7 +93,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "group.streams.session.timeout.ms",
         ConfigType::Int,
         "45000",
-        "Silence after which a member is removed, ms.",
+        "Time without a heartbeat after which a member is removed, in ms.",
     )
     .at_least(1),
 ];

@@ -14,15 +14,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "barnabas.telemetry.otlp.truststore.location",
         ConfigType::String,
-        "File with the authorities that a collector at an `https` address is trusted by; without \
-         it, those that the machine trusts. Not a config of Apache Kafka.",
+        "File with the CA certificates that verify an `https` collector. Defaults to the system \
+         CAs. Not a config of Apache Kafka.",
     )
     .internal(),
     def(
         "kafka.metrics.polling.interval.secs",
         ConfigType::Int,
         "10",
-        "Time between two rounds of metric reporters, s.",
+        "Interval between rounds of metric reporters, in seconds.",
     )
     .at_least(1)
     .low()
@@ -46,7 +46,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def("metrics.recording.level", ConfigType::String, "INFO", "Level of detail of metrics.")
         .low()
         .inert(reason::JMX),
-    def("metrics.sample.window.ms", ConfigType::Long, "30000", "Length of such a sample, ms.")
+    def("metrics.sample.window.ms", ConfigType::Long, "30000", "Duration of each sample, in ms.")
         .at_least(1)
         .low()
         .inert(reason::JMX),
@@ -54,7 +54,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "telemetry.max.bytes",
         ConfigType::Int,
         "1048576",
-        "Largest push of client metrics, decompressed, bytes.",
+        "Maximum size of a push of client metrics, decompressed, in bytes.",
     )
     .at_least(1)
     .low(),

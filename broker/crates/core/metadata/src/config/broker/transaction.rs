@@ -8,7 +8,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "add.partitions.to.txn.retry.backoff.max.ms",
         ConfigType::Int,
         "100",
-        "Longest time that the broker retries to verify a transaction, ms.",
+        "Maximum time that the broker retries to verify a transaction, in ms.",
     )
     .at_least(0)
     .high(),
@@ -16,7 +16,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "add.partitions.to.txn.retry.backoff.ms",
         ConfigType::Int,
         "20",
-        "Pause between two tries to verify a transaction, ms.",
+        "Backoff between tries to verify a transaction, in ms.",
     )
     .at_least(1)
     .high(),
@@ -24,7 +24,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         ConfigType::Int,
         "10000",
-        "Time between two looks for transactions that timed out, ms.",
+        "Interval between checks for transactions that timed out, in ms.",
     )
     .at_least(1)
     .low()
@@ -33,7 +33,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.max.timeout.ms",
         ConfigType::Int,
         "900000",
-        "Longest timeout that a transaction may ask for, ms.",
+        "Maximum timeout that a transaction may request, in ms.",
     )
     .at_least(1)
     .high(),
@@ -41,7 +41,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.partition.verification.enable",
         ConfigType::Boolean,
         "true",
-        "Whether a partition's leader asks the coordinator about a transaction first.",
+        "Whether a partition leader verifies a transaction with the coordinator before appending.",
     )
     .low()
     .cluster_wide(),
@@ -49,7 +49,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         ConfigType::Int,
         "3600000",
-        "Time between two looks for expired transactional ids, ms.",
+        "Interval between checks for expired transactional ids, in ms.",
     )
     .at_least(1)
     .low()
@@ -82,7 +82,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.state.log.replication.factor",
         ConfigType::Short,
         "3",
-        "Replicas of `__transaction_state`; `offsets.topic.replication.factor` if it is not set.",
+        "Replication factor of `__transaction_state`; `offsets.topic.replication.factor` if it \
+         is not set.",
     )
     .at_least(1)
     .high(),
@@ -90,7 +91,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transaction.state.log.segment.bytes",
         ConfigType::Int,
         "104857600",
-        "Segment size of `__transaction_state`, bytes.",
+        "Segment size of `__transaction_state`, in bytes.",
     )
     .at_least(1)
     .high(),
@@ -106,7 +107,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "transactional.id.expiration.ms",
         ConfigType::Int,
         "604800000",
-        "Silence after which a transactional id is forgotten, ms.",
+        "Idle time after which a transactional id expires, in ms.",
     )
     .at_least(1)
     .high(),
