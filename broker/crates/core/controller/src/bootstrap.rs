@@ -12,8 +12,8 @@ use crate::feature::ELR_VERSION;
 /// Kafka's name of the transaction around the bootstrap records.
 const TRANSACTION_NAME: &str = "Bootstrap records";
 
-/// What `format` writes to `bootstrap.checkpoint`: metadata.version, then the other features by
-/// name, at their defaults (kraft.version is never among them).
+/// The records that `format` writes to `bootstrap.checkpoint`: metadata.version, then the other
+/// features in name order at their default levels. Never includes kraft.version.
 #[must_use]
 pub fn bootstrap_records(version: MetadataVersion) -> Vec<MetadataRecord> {
     let features = FEATURES.iter().map(|feature| (feature.name, feature.default_level(version)));
@@ -64,7 +64,7 @@ impl Controller {
         }
         records.append(&mut bootstrap);
         if elr {
-            // With ELR the cluster-wide value decides, never one of a single broker (KIP-966).
+            // With ELR, only the cluster-wide value applies, never a per-broker value (KIP-966).
             records.push(
                 ConfigRecord {
                     resource_type: 4,
@@ -81,7 +81,7 @@ impl Controller {
         records
     }
 
-    /// What ends a transaction that an earlier controller left open: its records never count.
+    /// The record that aborts a transaction left open by a previous controller.
     #[must_use]
     pub fn abort_record() -> MetadataRecord {
         AbortTransactionRecord { reason: Some("the controller changed".to_owned()) }.into()

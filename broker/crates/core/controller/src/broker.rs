@@ -16,7 +16,7 @@ use crate::partition::Departure;
 use crate::{ApiError, Controller};
 
 impl Controller {
-    /// A request of a broker counts only from its registered process.
+    /// Checks that `epoch` is the broker's registered epoch.
     pub(crate) fn check_broker_epoch(&self, broker: i32, epoch: i64) -> Result<(), ApiError> {
         match self.state.cluster.broker(broker) {
             Some(registration) if registration.epoch == epoch => Ok(()),
@@ -34,8 +34,8 @@ impl Controller {
         }
     }
 
-    /// Fences a broker: it leads nothing and is in no ISR until it comes back. That it is fenced
-    /// is the last record: with it everything else is done.
+    /// Returns the records that fence a broker and remove it from all leaderships and ISRs. The
+    /// fencing record is last, so its presence implies that the others were written.
     pub(crate) fn fence_records(
         &self,
         image: &Image,

@@ -18,7 +18,7 @@ use crate::duplicates::duplicates;
 use crate::record_budget::RecordBudget;
 use crate::{ApiError, Controller, Outcome};
 
-/// What a whole number may be off by.
+/// The largest fractional part tolerated in an integer quota.
 const FRACTION_MAX: f64 = 1e-6;
 
 impl Controller {
@@ -28,12 +28,12 @@ impl Controller {
     ) -> Outcome<AlterClientQuotasResponse> {
         let mut budget = RecordBudget::default();
         let named: Vec<_> = request.entries.iter().map(|entry| entity(&entry.entity)).collect();
-        let twice = duplicates(named.iter().flatten());
+        let duplicated = duplicates(named.iter().flatten());
         let mut entries = Vec::with_capacity(named.len());
         for (entry, named) in request.entries.iter().zip(&named) {
             let result = match named {
-                Ok(entity) if twice.contains(entity) => {
-                    Err(invalid("the request names this entity twice"))
+                Ok(entity) if duplicated.contains(entity) => {
+                    Err(invalid("duplicate entity in the request"))
                 }
                 Ok(entity) => self.alter_quotas_of(entity, &entry.ops),
                 Err(error) => Err(error.clone()),
@@ -56,7 +56,7 @@ impl Controller {
         let mut records = Vec::new();
         for op in ops {
             if !named.insert(&op.key) {
-                return Err(invalid(format!("{} is named twice for one entity", op.key)));
+                return Err(invalid(format!("duplicate quota key {} for one entity", op.key)));
             }
             if !op.remove {
                 check(entity, op)?;
@@ -70,12 +70,12 @@ impl Controller {
     }
 }
 
-/// Whom the quotas are for.
+/// Parses and validates a quota entity.
 fn entity(parts: &[EntityData]) -> Result<QuotaEntity, ApiError> {
     let mut entity = QuotaEntity::new();
     for EntityData { entity_type, entity_name } in parts {
         if ![quota::USER, quota::CLIENT_ID, quota::IP].contains(&entity_type.as_str()) {
-            let known = "quotas are for entities of type user, client-id and ip";
+            let known = "the entity type must be user, client-id or ip";
             return Err(invalid(format!("{known}, not {entity_type:?}")));
         }
         if entity_name.as_ref().is_some_and(String::is_empty) {
@@ -87,43 +87,45 @@ fn entity(parts: &[EntityData]) -> Result<QuotaEntity, ApiError> {
         }
     }
     match entity.get(quota::IP) {
-        None if entity.is_empty() => Err(invalid("the entity is empty: name a user, say")),
+        None if entity.is_empty() => {
+            Err(invalid("the entity is empty: specify a user, client-id or ip"))
+        }
         Some(_) if entity.len() > 1 => {
-            Err(invalid("quotas of an ip are for all its users and client ids together"))
+            Err(invalid("an ip entity cannot be combined with a user or client-id"))
         }
         Some(Some(ip)) if ip.parse::<IpAddr>().is_err() => {
-            Err(invalid(format!("{ip:?} is no IP address")))
+            Err(invalid(format!("{ip:?} is not a valid IP address")))
         }
         _ => Ok(entity),
     }
 }
 
-/// Refuses a key that the entity cannot have, and a value that the key cannot have.
+/// Checks that the key applies to the entity and that the value is in range.
 fn check(entity: &QuotaEntity, op: &OpData) -> Result<(), ApiError> {
     let OpData { key, value, .. } = op;
-    let of_address = &[quota::CONNECTION_CREATION_RATE];
-    let of_client = &[
+    let ip_keys = &[quota::CONNECTION_CREATION_RATE];
+    let client_keys = &[
         quota::PRODUCER_BYTE_RATE,
         quota::CONSUMER_BYTE_RATE,
         quota::REQUEST_PERCENTAGE,
         quota::CONTROLLER_MUTATION_RATE,
     ];
-    let known: &[&str] = if entity.contains_key(quota::IP) { of_address } else { of_client };
+    let known: &[&str] = if entity.contains_key(quota::IP) { ip_keys } else { client_keys };
     if !known.contains(&key.as_str()) {
         let known = known.join(", ");
         return Err(invalid(format!("this entity cannot have the quota {key:?}, only: {known}")));
     }
-    let most = match key.as_str() {
+    let max = match key.as_str() {
         quota::PRODUCER_BYTE_RATE | quota::CONSUMER_BYTE_RATE => i64::MAX as f64,
         quota::CONNECTION_CREATION_RATE => f64::from(i32::MAX),
         _ => f64::INFINITY,
     };
-    if !(*value > 0.0 && *value <= most) {
-        let most = if most.is_finite() { format!(" and at most {most}") } else { String::new() };
-        return Err(invalid(format!("{key} has to be greater than 0{most}, not {value}")));
+    if !(*value > 0.0 && *value <= max) {
+        let max = if max.is_finite() { format!(" and at most {max}") } else { String::new() };
+        return Err(invalid(format!("{key} must be greater than 0{max}, not {value}")));
     }
-    if most.is_finite() && value.fract() > FRACTION_MAX {
-        return Err(invalid(format!("{key} has to be a whole number, not {value}")));
+    if max.is_finite() && value.fract() > FRACTION_MAX {
+        return Err(invalid(format!("{key} must be an integer, not {value}")));
     }
     Ok(())
 }

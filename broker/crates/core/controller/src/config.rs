@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_security::sasl::DelegationKey;
 
-/// What the controller has to know of the quorum, which keeps it outside of the metadata.
+/// Quorum state that the controller needs but that is not part of the metadata image.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Quorum {
     /// The finalized kraft.version.
     pub kraft_version: i16,
     /// The ids of the voters.
     pub voters: Vec<i32>,
-    /// Why the kraft.version cannot be raised now.
+    /// The reason that kraft.version cannot be upgraded now, if any.
     pub obstacle: Option<String>,
 }
 
@@ -67,13 +67,13 @@ pub struct ControllerConfig {
     pub unclean_election_interval_ms: u64,
     /// `delegation.token.*`.
     pub tokens: TokenConfig,
-    /// The properties file of this node: what topics inherit from.
+    /// This node's static configuration, from which topics inherit defaults.
     pub file: BTreeMap<String, String>,
     /// The records of `bootstrap.checkpoint`.
     pub bootstrap: Vec<MetadataRecord>,
-    /// What the quorum reports about itself.
+    /// The current quorum state.
     pub quorum: Quorum,
-    /// The node that this controller is.
+    /// `node.id`.
     pub node_id: i32,
     /// Seed of topic ids and placement.
     pub seed: u64,

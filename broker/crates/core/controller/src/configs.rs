@@ -1,4 +1,4 @@
-//! IncrementalAlterConfigs and AlterConfigs, and what the controller itself reads of configs.
+//! IncrementalAlterConfigs, AlterConfigs and the controller's own config lookups.
 
 #[cfg(test)]
 mod tests;
@@ -38,13 +38,14 @@ impl Controller {
     ) -> Outcome<IncrementalAlterConfigsResponse> {
         let mut budget = RecordBudget::default();
         let resources = request.resources.iter();
-        let twice = duplicates(resources.map(|it| (it.resource_type, it.resource_name.as_str())));
+        let duplicated =
+            duplicates(resources.map(|it| (it.resource_type, it.resource_name.as_str())));
         let mut responses = Vec::with_capacity(request.resources.len());
         for resource in &request.resources {
             let name = &resource.resource_name;
             let result = resource_of(resource.resource_type, name).and_then(|resource_id| {
-                if twice.contains(&(resource.resource_type, name.as_str())) {
-                    return Err(invalid_request("the resource is named twice in the request"));
+                if duplicated.contains(&(resource.resource_type, name.as_str())) {
+                    return Err(invalid_request("duplicate resource in the request"));
                 }
                 let operations = resource.configs.iter().map(|change| {
                     let op = AlterOp::from_value(change.config_operation).ok_or_else(|| {
@@ -71,31 +72,32 @@ impl Controller {
         budget.finish(request.validate_only, response)
     }
 
-    /// The legacy call replaces: what is not named goes back to its default.
+    /// Handles the legacy API, which resets every omitted config to its default.
     pub(crate) fn alter_configs(
         &mut self,
         request: &AlterConfigsRequest,
     ) -> Outcome<AlterConfigsResponse> {
         let mut budget = RecordBudget::default();
         let resources = request.resources.iter();
-        let twice = duplicates(resources.map(|it| (it.resource_type, it.resource_name.as_str())));
+        let duplicated =
+            duplicates(resources.map(|it| (it.resource_type, it.resource_name.as_str())));
         let mut responses = Vec::with_capacity(request.resources.len());
         for resource in &request.resources {
             let name = &resource.resource_name;
             let result = resource_of(resource.resource_type, name).and_then(|resource_id| {
-                if twice.contains(&(resource.resource_type, name.as_str())) {
-                    return Err(invalid_request("the resource is named twice in the request"));
+                if duplicated.contains(&(resource.resource_type, name.as_str())) {
+                    return Err(invalid_request("duplicate resource in the request"));
                 }
                 let stored = self.state.configs.get(&resource_id).cloned().unwrap_or_default();
                 let named: BTreeSet<&str> =
                     resource.configs.iter().map(|change| change.name.as_str()).collect();
-                let gone = stored.keys().map(String::as_str).filter(|key| !named.contains(key));
+                let omitted = stored.keys().map(String::as_str).filter(|key| !named.contains(key));
                 let mut operations: Vec<Operation<'_>> = resource
                     .configs
                     .iter()
                     .map(|change| (change.name.as_str(), AlterOp::Set, change.value.as_deref()))
                     .collect();
-                operations.extend(gone.map(|name| (name, AlterOp::Delete, None)));
+                operations.extend(omitted.map(|name| (name, AlterOp::Delete, None)));
                 self.alter_resource(&resource_id, &operations)
             });
             let (error_code, error_message) = budget.take(result);
@@ -122,7 +124,7 @@ impl Controller {
         let mut records = Vec::with_capacity(operations.len());
         for (name, op, value) in operations {
             if !named.insert(*name) {
-                return Err(invalid_request(&format!("{name} is named twice for one resource")));
+                return Err(invalid_request(&format!("duplicate config {name} for one resource")));
             }
             let value = self.alter_one(resource, (*name, *op, *value), &stored)?;
             let old = stored.get(*name);
@@ -130,7 +132,7 @@ impl Controller {
                 Some(value) => after.insert((*name).to_owned(), value.clone()),
                 None => after.remove(*name),
             };
-            // Brokers re-read files (a renewed certificate) on a record that changes nothing.
+            // A record with an unchanged value makes brokers reload files, such as certificates.
             let reloads = resource.resource_type == ConfigResourceType::Broker;
             if old != value.as_ref() || (reloads && value.is_some()) {
                 records.push(record(resource, name, value));
@@ -157,18 +159,18 @@ impl Controller {
         (name, op, value): Operation<'_>,
         stored: &ResourceConfigs,
     ) -> Result<Option<String>, ApiError> {
-        let default_of_all = resource.name.is_empty();
+        let is_cluster_default = resource.name.is_empty();
         let scope = scope(resource.resource_type);
-        let refused =
+        let to_api_error =
             |error: config::ConfigError| ApiError::new(error.code(scope), error.to_string());
         if scope == Scope::Broker {
             if op != AlterOp::Delete {
-                config::check_dynamic(name, default_of_all).map_err(refused)?;
+                config::check_dynamic(name, is_cluster_default).map_err(to_api_error)?;
             }
-            self.check_broker_min_isr(name, op, default_of_all)?;
+            self.check_broker_min_isr(name, op, is_cluster_default)?;
         }
         let current = stored.get(name).map(String::as_str);
-        config::alter(scope, name, op, value, current).map_err(refused)
+        config::alter(scope, name, op, value, current).map_err(to_api_error)
     }
 
     /// With ELR every leader has to agree with the controller on the minimum (KIP-966).
@@ -176,12 +178,12 @@ impl Controller {
         &self,
         name: &str,
         op: AlterOp,
-        default_of_all: bool,
+        is_cluster_default: bool,
     ) -> Result<(), ApiError> {
         if name != MIN_ISR || !self.elr_enabled() {
             return Ok(());
         }
-        let message = match (default_of_all, op) {
+        let message = match (is_cluster_default, op) {
             (false, AlterOp::Delete) => return Ok(()),
             (false, _) => {
                 "min.insync.replicas of a single broker cannot be set while eligible \
@@ -196,9 +198,11 @@ impl Controller {
         Err(ApiError::new(ErrorCode::INVALID_CONFIG, message))
     }
 
-    /// Another minimum changes who is eligible: the lists start anew. But where nobody is in sync,
-    /// the list is all that is known of who may lead, and nothing was committed since: it stays.
-    /// Apache Kafka forgets it, and such a partition never gets a leader again.
+    /// Clears the ELR after a change of `min.insync.replicas`.
+    ///
+    /// Partitions with an empty ISR keep their ELR: it is the only record of the safe candidates,
+    /// and nothing has been committed since. Apache Kafka clears it, which leaves such a partition
+    /// leaderless forever.
     fn clear_elr(
         &self,
         resource: &ConfigResource,
@@ -220,9 +224,9 @@ impl Controller {
             let own = ConfigResource::topic(&*topic.name);
             let has_own = self.state.configs.value(&own, MIN_ISR).is_some();
             let old = self.min_isr(&self.state, &topic.name);
-            let stays = topic_name.is_empty() && has_own;
-            // Without a value, that of all brokers counts, which may be one.
-            let min_isr = if stays { old } else { minimum.unwrap_or(1) };
+            let is_unchanged = topic_name.is_empty() && has_own;
+            // Without a value the cluster-wide default applies, which may be 1.
+            let min_isr = if is_unchanged { old } else { minimum.unwrap_or(1) };
             let leaderless = topic.partitions.iter().filter(|(_, partition)| {
                 let is_known = !partition.elr.is_empty() || !partition.last_known_elr.is_empty();
                 partition.isr.is_empty() && is_known
@@ -255,7 +259,7 @@ impl Controller {
                     Err(ApiError::new(ErrorCode::BROKER_ID_NOT_REGISTERED, message))
                 }
                 Err(_) => Err(invalid_request(&format!(
-                    "{name} is no broker id; the empty name stands for all brokers"
+                    "{name} is not a broker id; use an empty name for all brokers"
                 ))),
             },
             ConfigResourceType::Group if name.is_empty() => {
@@ -268,7 +272,7 @@ impl Controller {
         }
     }
 
-    /// Checks the configs of a topic that is being created; the records that store them.
+    /// Validates the configs of a new topic and returns them with their records.
     pub(crate) fn new_topic_configs(
         &self,
         topic: &str,
@@ -280,7 +284,7 @@ impl Controller {
             let value = config::alter(Scope::Topic, name, AlterOp::Set, *value, None)
                 .map_err(invalid_config)?;
             if overrides.insert((*name).to_owned(), value.unwrap_or_default()).is_some() {
-                return Err(invalid_request(&format!("config {name} is given twice")));
+                return Err(invalid_request(&format!("duplicate config {name}")));
             }
         }
         config::check_topic(&overrides, self.layers()).map_err(invalid_config)?;
@@ -290,7 +294,7 @@ impl Controller {
         Ok((overrides, records))
     }
 
-    /// What topics inherit, as this controller sees it.
+    /// The config layers from which topics inherit on this controller.
     pub(crate) fn layers(&self) -> Layers<'_> {
         static NONE: ResourceConfigs = ResourceConfigs::new();
         let default_broker = self.state.configs.get(&ConfigResource::default_broker());
@@ -313,8 +317,8 @@ impl Controller {
     }
 }
 
-/// Who may lead a partition without a leader under another minimum. Where one in sync is enough,
-/// the first that leads commits what the others lack: only one stays, if possible the last leader.
+/// The ELR of a leaderless partition under a new `min_isr`. With a minimum of 1, the first leader
+/// commits records that the others lack, so only one replica is kept, preferably the last leader.
 fn still_eligible(partition: &PartitionImage, min_isr: usize) -> Vec<i32> {
     if partition.min_isr(min_isr) > 1 {
         return partition.elr.clone();
@@ -323,7 +327,7 @@ fn still_eligible(partition: &PartitionImage, min_isr: usize) -> Vec<i32> {
     last.or(partition.elr.first()).copied().into_iter().collect()
 }
 
-/// The topic's own value, or else that of all brokers.
+/// The topic override, or else the cluster-wide default.
 fn effective<'a>(image: &'a Image, topic: &str, name: &str) -> Option<&'a str> {
     let own = image.configs.value(&ConfigResource::topic(topic), name);
     own.or_else(|| image.configs.value(&ConfigResource::default_broker(), name))

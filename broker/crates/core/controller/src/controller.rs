@@ -1,4 +1,4 @@
-//! The active controller and what it keeps.
+//! The active controller and its state.
 
 use barnabas_metadata::image::{Delta, Image};
 use barnabas_metadata::record::MetadataRecord;
@@ -14,7 +14,7 @@ use crate::{ControllerConfig, Quorum};
 
 /// The active controller.
 ///
-/// Its state is the metadata with everything that it wrote applied, committed or not.
+/// Its state includes every record that it has written, committed or not.
 #[derive(Debug)]
 pub struct Controller {
     pub(crate) config: ControllerConfig,
@@ -28,25 +28,26 @@ pub struct Controller {
     pub(crate) wall_ms: i64,
     /// The offset of the next record.
     pub(crate) next_offset: i64,
-    /// Leaders that were elected though they were not in sync, and are not reported yet.
+    /// Number of elections from the ELR that have not been reported yet.
     eligible_elections: u64,
 }
 
 impl Controller {
-    /// A controller that takes over at `now_ms`, when everything before its epoch is committed
-    /// and in `state`. Every unfenced broker gets a full session from now, except `ended`: a
-    /// broker whose earlier process certainly ended, because this process holds its directories.
+    /// Creates a controller that becomes active at `now_ms`. `state` must contain all records of
+    /// earlier epochs, committed. Every unfenced broker gets a new session, except `exited`: a
+    /// broker whose previous incarnation must have exited because this process holds its
+    /// directories.
     #[must_use]
     pub fn new(
         config: ControllerConfig,
         state: Image,
         next_offset: i64,
         now_ms: u64,
-        ended: Option<i32>,
+        exited: Option<i32>,
     ) -> Self {
         let mut sessions = Sessions::default();
         for broker in state.cluster.brokers() {
-            if !broker.fenced && Some(broker.id) != ended {
+            if !broker.fenced && Some(broker.id) != exited {
                 sessions.touch(broker.id, broker.epoch, now_ms);
             }
         }
@@ -66,8 +67,8 @@ impl Controller {
         }
     }
 
-    /// Sets the offset of the next record. The controller is not the only writer: voters are
-    /// records of the same log.
+    /// Sets the offset of the next record. Needed because the quorum writes voter records to the
+    /// same log.
     pub fn set_next_offset(&mut self, offset: i64) {
         self.next_offset = offset;
     }
@@ -116,7 +117,7 @@ impl Controller {
         Ok(())
     }
 
-    /// The state as it would be with records that are not written yet.
+    /// Returns the state that would result from applying `records`.
     pub(crate) fn preview(&self, records: &[MetadataRecord]) -> Result<Image, Fault> {
         let mut delta = Delta::new(&self.state);
         for record in records {

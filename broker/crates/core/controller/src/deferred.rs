@@ -1,8 +1,8 @@
-//! Answers that wait until the records that they rest on are committed (`DeferredEventQueue`).
+//! Responses deferred until the records they depend on are committed (`DeferredEventQueue`).
 
 use std::collections::VecDeque;
 
-/// Answers in the order of their offsets.
+/// Deferred responses in offset order.
 #[derive(Debug)]
 pub struct DeferredAnswers<T> {
     waiting: VecDeque<(i64, T)>,
@@ -15,30 +15,30 @@ impl<T> Default for DeferredAnswers<T> {
 }
 
 impl<T> DeferredAnswers<T> {
-    /// The offset below which everything has to be committed before an answer without records may
-    /// leave: it was decided with the records of those that wait. -1 if nothing waits.
+    /// The end offset of the last deferred response, or -1 if there is none. A response without
+    /// records must also wait for this offset, because it was computed from uncommitted state.
     #[must_use]
     pub fn end_offset(&self) -> i64 {
         self.waiting.back().map_or(-1, |(end_offset, _)| *end_offset)
     }
 
-    /// Keeps an answer that rests on everything below `end_offset`; returns it if that is committed
-    /// already.
-    pub fn defer(&mut self, end_offset: i64, high_watermark: i64, answer: T) -> Option<T> {
+    /// Defers a response until all records below `end_offset` are committed. Returns it immediately
+    /// if they already are.
+    pub fn defer(&mut self, end_offset: i64, high_watermark: i64, response: T) -> Option<T> {
         if end_offset <= high_watermark {
-            return Some(answer);
+            return Some(response);
         }
-        self.waiting.push_back((end_offset, answer));
+        self.waiting.push_back((end_offset, response));
         None
     }
 
-    /// Takes the next answer that may leave when everything below `high_watermark` is committed.
+    /// Removes the next response whose records are all below `high_watermark`.
     pub fn pop_committed(&mut self, high_watermark: i64) -> Option<T> {
         let is_committed = |(end_offset, _): &mut (i64, T)| *end_offset <= high_watermark;
-        self.waiting.pop_front_if(is_committed).map(|(_, answer)| answer)
+        self.waiting.pop_front_if(is_committed).map(|(_, response)| response)
     }
 
-    /// Drops all answers: another controller decides whether their records count.
+    /// Drops all responses. The next controller determines whether their records commit.
     pub fn clear(&mut self) {
         self.waiting.clear();
     }
@@ -49,18 +49,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_waits_for_its_records_and_all_before_them() {
-        let mut answers = DeferredAnswers::default();
-        assert_eq!(answers.defer(5, 5, "committed"), Some("committed"));
-        assert_eq!(answers.defer(7, 5, "first"), None);
-        assert_eq!(answers.defer(answers.end_offset(), 5, "looked at the first"), None);
-        assert_eq!(answers.defer(9, 5, "second"), None);
-        assert_eq!(answers.pop_committed(6), None);
-        assert_eq!(answers.pop_committed(8), Some("first"));
-        assert_eq!(answers.pop_committed(8), Some("looked at the first"));
-        assert_eq!(answers.pop_committed(8), None);
-        assert_eq!(answers.end_offset(), 9);
-        answers.clear();
-        assert_eq!((answers.end_offset(), answers.pop_committed(9)), (-1, None));
+    fn response_waits_for_its_own_and_earlier_records() {
+        let mut responses = DeferredAnswers::default();
+        assert_eq!(responses.defer(5, 5, "committed"), Some("committed"));
+        assert_eq!(responses.defer(7, 5, "first"), None);
+        assert_eq!(responses.defer(responses.end_offset(), 5, "depends on first"), None);
+        assert_eq!(responses.defer(9, 5, "second"), None);
+        assert_eq!(responses.pop_committed(6), None);
+        assert_eq!(responses.pop_committed(8), Some("first"));
+        assert_eq!(responses.pop_committed(8), Some("depends on first"));
+        assert_eq!(responses.pop_committed(8), None);
+        assert_eq!(responses.end_offset(), 9);
+        responses.clear();
+        assert_eq!((responses.end_offset(), responses.pop_committed(9)), (-1, None));
     }
 }

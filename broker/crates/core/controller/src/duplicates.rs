@@ -1,8 +1,8 @@
-//! What a request names more than once: nothing is done to it, since nobody knows which is meant.
+//! Detects duplicate entries in a request. They are ambiguous, so none of them is applied.
 
 use std::collections::BTreeSet;
 
-/// The items that come more than once.
+/// Returns the items that occur more than once.
 pub(crate) fn duplicates<T: Ord + Clone>(items: impl Iterator<Item = T>) -> BTreeSet<T> {
     let mut seen = BTreeSet::new();
     items.filter(|item| !seen.insert(item.clone())).collect()

@@ -1,24 +1,24 @@
-//! What is wrong with a request, and what is wrong with us.
+//! Request errors and internal controller faults.
 
 use barnabas_metadata::image::ReplayError;
 use barnabas_wire::ErrorCode;
 
-/// Longest message, bytes.
+/// Maximum message length in bytes.
 const MESSAGE_MAX: usize = 1_000;
 
-/// A refusal: the code, and words for a person.
+/// An error code and a human-readable message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct ApiError {
     /// Kafka's code.
     pub code: ErrorCode,
-    /// What is wrong and what to do.
+    /// The cause and, if possible, the fix.
     pub message: String,
 }
 
 impl ApiError {
-    /// A refusal with its words. They may quote the request: what is too long is cut, for a
-    /// response whose texts do not fit cannot be sent.
+    /// Creates an error. A long message is truncated: it may quote the request, and a response with
+    /// an oversized string cannot be encoded.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         let mut message = message.into();
         if message.len() > MESSAGE_MAX {
@@ -30,7 +30,7 @@ impl ApiError {
     }
 }
 
-/// The controller made a record that does not fit its own state: it must resign.
+/// The controller generated a record that it cannot replay, and must resign.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a record of the controller does not fit its own state: {0}")]
+#[error("the controller failed to replay its own record: {0}")]
 pub struct Fault(#[from] pub ReplayError);

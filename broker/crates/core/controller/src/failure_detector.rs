@@ -1,179 +1,178 @@
-//! Which brokers count as gone before their sessions end.
+//! Detects failed brokers before their sessions expire.
 //!
-//! The active controller has a connection to each broker. It breaks the moment the process ends;
-//! when its machine then refuses another, nobody has to wait for heartbeats. A process that stands
-//! still (SIGSTOP, a disk that hangs all threads) does not answer in time. What a report means is
-//! decided by the [`Controller`](crate::Controller).
+//! The active controller keeps a connection to each broker. The connection breaks when the process
+//! exits, and a refused reconnect confirms the failure without waiting for missed heartbeats. A
+//! stalled process (SIGSTOP, a hung disk) is detected by a response timeout. The
+//! [`Controller`](crate::Controller) decides how to act on a report.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Pause between questions to a broker that answers.
+/// Interval between probes of a responsive broker.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How long a broker that has just entered the cluster may take for its first answer: it opens its
-/// partitions.
-const FIRST_ANSWER: Duration = Duration::from_secs(30);
-/// Pause between two refused connections; one alone may be an accident.
-const REFUSED_PAUSE: Duration = Duration::from_millis(20);
-/// Refusals in a row that count.
-const REFUSALS: u32 = 2;
-/// Pause after a report, and after what says nothing about the broker.
-const PAUSE: Duration = Duration::from_secs(1);
+/// Timeout for the first response of a newly joined broker, which is still opening its partitions.
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
+/// Backoff after a refused connection. A single failure may be transient.
+const REFUSED_BACKOFF: Duration = Duration::from_millis(20);
+/// Number of consecutive refused connections that triggers a report.
+const REFUSED_THRESHOLD: u32 = 2;
+/// Backoff after a report or an inconclusive probe.
+const BACKOFF: Duration = Duration::from_secs(1);
 
-/// What an attempt to reach a broker led to.
+/// The result of probing a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProbeEvent {
-    /// The broker answered over a new connection.
+    /// The broker responded on a new connection.
     Answered,
-    /// It did not answer in time. Its machine may have accepted the connection.
+    /// The probe timed out. The host may have accepted the connection.
     Silent,
-    /// Its machine refused the connection.
+    /// The connection was refused.
     Refused,
-    /// The connection broke, or was lost on the way.
+    /// The connection broke or failed in the network.
     Lost,
-    /// The controller has heard that the broker is gone.
+    /// The failure was reported to the controller.
     Reported,
 }
 
-/// What to do next about a broker.
+/// The next action of a broker probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProbeAction {
-    /// Open a new connection, after a pause.
+    /// Open a new connection after a delay.
     Connect {
-        /// The pause before the connection is opened.
+        /// The delay before connecting.
         after: Duration,
-        /// How long the broker may take to answer.
+        /// The response timeout.
         limit: Duration,
     },
-    /// Ask over the connection until it breaks, or an answer does not come in time.
+    /// Send probes on the connection until it breaks or a response times out.
     Attend {
-        /// Pause between two questions.
+        /// The interval between probes.
         interval: Duration,
-        /// How long each answer may take.
+        /// The response timeout.
         limit: Duration,
     },
-    /// Report to the controller that the broker is gone.
+    /// Report the broker to the controller as unreachable.
     Report {
         /// Whether connections were refused.
         refused: bool,
     },
 }
 
-/// What is known of one broker process.
+/// Probe state for one broker incarnation.
 #[derive(Debug)]
 pub struct BrokerProbe {
     id: i32,
     epoch: i64,
-    /// How long the broker may be silent before it has answered once.
-    first_limit: Duration,
-    has_answered: bool,
+    /// Timeout for the first response.
+    first_timeout: Duration,
+    has_responded: bool,
     is_connected: bool,
-    refusals: u32,
+    refused_count: u32,
 }
 
-/// Decides for all brokers. It lives as long as the node, whoever leads.
+/// The failure detector for all brokers. Its state survives quorum leader changes.
 #[derive(Debug)]
 pub struct FailureDetector {
     node_id: i32,
     /// `barnabas.broker.silence.timeout.ms`.
-    silence: Duration,
+    timeout: Duration,
     leader: Option<i32>,
-    /// The leader before that.
-    deposed: Option<i32>,
-    /// Whether this node leads since the last change.
-    takes_over: bool,
-    /// Brokers that were reported before they had answered once, with their epochs. One that comes
-    /// back in the same epoch lives, and only this controller cannot reach it: its session has to
-    /// decide.
-    unanswered: BTreeMap<i32, i64>,
+    /// The previous quorum leader.
+    previous_leader: Option<i32>,
+    /// Whether the last `set_leader` call made this node the leader.
+    just_elected: bool,
+    /// Epochs of brokers that were reported before their first response. If such a broker returns
+    /// in the same epoch, it is alive but unreachable from here, so only its session timeout
+    /// applies.
+    never_reached: BTreeMap<i32, i64>,
 }
 
 impl FailureDetector {
-    /// The failure detector of a controller. A broker that is silent for `silence` counts as gone.
+    /// Creates a detector that reports brokers that do not respond within `timeout`.
     #[must_use]
-    pub fn new(node_id: i32, silence: Duration) -> Self {
+    pub fn new(node_id: i32, timeout: Duration) -> Self {
         Self {
             node_id,
-            silence,
+            timeout,
             leader: None,
-            deposed: None,
-            takes_over: false,
-            unanswered: BTreeMap::new(),
+            previous_leader: None,
+            just_elected: false,
+            never_reached: BTreeMap::new(),
         }
     }
 
-    /// Notes who leads the metadata quorum, before brokers are watched that were not before.
+    /// Sets the leader of the metadata quorum. Call this before watching new brokers.
     pub fn set_leader(&mut self, leader: Option<i32>) {
-        self.takes_over = leader != self.leader && leader == Some(self.node_id);
+        self.just_elected = leader != self.leader && leader == Some(self.node_id);
         if leader != self.leader && leader.is_some() {
-            self.deposed = self.leader;
+            self.previous_leader = self.leader;
             self.leader = leader;
         }
     }
 
-    /// Begins to watch a broker process.
+    /// Starts watching a broker incarnation.
     #[must_use]
     pub fn watch(&self, id: i32, epoch: i64) -> (BrokerProbe, ProbeAction) {
-        let first_limit = if self.takes_over && self.deposed == Some(id) {
-            // Its controller fell silent, too, and was replaced for that: by now it has said
-            // nothing for half the time already.
-            self.silence / 2
-        } else if self.takes_over {
-            self.silence
+        let first_timeout = if self.just_elected && self.previous_leader == Some(id) {
+            // This node was just replaced as quorum leader for being unresponsive, so half of the
+            // timeout has already elapsed.
+            self.timeout / 2
+        } else if self.just_elected {
+            self.timeout
         } else {
-            self.silence.max(FIRST_ANSWER)
+            self.timeout.max(STARTUP_TIMEOUT)
         };
         let probe = BrokerProbe {
             id,
             epoch,
-            first_limit,
-            has_answered: false,
+            first_timeout,
+            has_responded: false,
             is_connected: false,
-            refusals: 0,
+            refused_count: 0,
         };
-        let begin = self.connect(&probe, Duration::ZERO);
-        (probe, begin)
+        let action = self.connect(&probe, Duration::ZERO);
+        (probe, action)
     }
 
-    /// Decides what follows from an event.
+    /// Returns the next action after `event`.
     pub fn step(&mut self, probe: &mut BrokerProbe, event: ProbeEvent) -> ProbeAction {
         let was_connected = probe.is_connected;
         probe.is_connected = event == ProbeEvent::Answered;
         match event {
             ProbeEvent::Answered => {
-                probe.refusals = 0;
-                probe.has_answered = true;
-                self.unanswered.remove(&probe.id);
-                ProbeAction::Attend { interval: INTERVAL, limit: self.silence }
+                probe.refused_count = 0;
+                probe.has_responded = true;
+                self.never_reached.remove(&probe.id);
+                ProbeAction::Attend { interval: INTERVAL, limit: self.timeout }
             }
             ProbeEvent::Lost | ProbeEvent::Refused if was_connected => {
                 self.connect(probe, Duration::ZERO)
             }
             ProbeEvent::Refused => {
-                probe.refusals += 1;
-                if probe.refusals < REFUSALS {
-                    return self.connect(probe, REFUSED_PAUSE);
+                probe.refused_count += 1;
+                if probe.refused_count < REFUSED_THRESHOLD {
+                    return self.connect(probe, REFUSED_BACKOFF);
                 }
                 self.report(probe)
             }
             ProbeEvent::Silent => self.report(probe),
-            // A connection that is lost on the way is for the session to decide.
-            ProbeEvent::Lost | ProbeEvent::Reported => self.connect(probe, PAUSE),
+            // Network failures are left to the session timeout.
+            ProbeEvent::Lost | ProbeEvent::Reported => self.connect(probe, BACKOFF),
         }
     }
 
     fn connect(&self, probe: &BrokerProbe, after: Duration) -> ProbeAction {
-        let limit = if probe.has_answered { self.silence } else { probe.first_limit };
+        let limit = if probe.has_responded { self.timeout } else { probe.first_timeout };
         ProbeAction::Connect { after, limit }
     }
 
     fn report(&mut self, probe: &BrokerProbe) -> ProbeAction {
-        let is_first = probe.has_answered
-            || self.unanswered.insert(probe.id, probe.epoch) != Some(probe.epoch);
+        let is_first = probe.has_responded
+            || self.never_reached.insert(probe.id, probe.epoch) != Some(probe.epoch);
         if is_first {
-            ProbeAction::Report { refused: probe.refusals > 0 }
+            ProbeAction::Report { refused: probe.refused_count > 0 }
         } else {
-            self.connect(probe, PAUSE)
+            self.connect(probe, BACKOFF)
         }
     }
 }
@@ -182,12 +181,12 @@ impl FailureDetector {
 mod tests {
     use super::*;
 
-    const SILENCE: Duration = Duration::from_secs(2);
+    const TIMEOUT: Duration = Duration::from_secs(2);
     const NOW: Duration = Duration::ZERO;
 
-    /// The detector of node 1, which leads since it was started.
+    /// A detector on node 1, which has been the leader since startup.
     fn leading() -> FailureDetector {
-        let mut detector = FailureDetector::new(1, SILENCE);
+        let mut detector = FailureDetector::new(1, TIMEOUT);
         detector.set_leader(Some(1));
         detector.set_leader(Some(1));
         detector
@@ -198,31 +197,31 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_ended_is_reported_after_two_refusals() {
+    fn reports_broker_after_two_refused_connections() {
         let mut detector = leading();
         let (mut probe, _) = detector.watch(2, 7);
-        let attend = ProbeAction::Attend { interval: INTERVAL, limit: SILENCE };
+        let attend = ProbeAction::Attend { interval: INTERVAL, limit: TIMEOUT };
         assert_eq!(detector.step(&mut probe, ProbeEvent::Answered), attend);
-        assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(NOW, SILENCE));
+        assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(NOW, TIMEOUT));
         let refused = detector.step(&mut probe, ProbeEvent::Refused);
-        assert_eq!(refused, connect(REFUSED_PAUSE, SILENCE));
+        assert_eq!(refused, connect(REFUSED_BACKOFF, TIMEOUT));
         let refused = detector.step(&mut probe, ProbeEvent::Refused);
         assert_eq!(refused, ProbeAction::Report { refused: true });
-        assert_eq!(detector.step(&mut probe, ProbeEvent::Reported), connect(PAUSE, SILENCE));
+        assert_eq!(detector.step(&mut probe, ProbeEvent::Reported), connect(BACKOFF, TIMEOUT));
     }
 
     #[test]
-    fn a_process_that_stands_still_is_reported_and_a_bad_way_is_not() {
+    fn reports_stalled_broker_but_not_network_failure() {
         let mut detector = leading();
         let (mut probe, _) = detector.watch(2, 7);
-        assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(PAUSE, FIRST_ANSWER));
+        assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(BACKOFF, STARTUP_TIMEOUT));
         detector.step(&mut probe, ProbeEvent::Answered);
         let silent = detector.step(&mut probe, ProbeEvent::Silent);
         assert_eq!(silent, ProbeAction::Report { refused: false });
     }
 
     #[test]
-    fn a_broker_that_never_answered_is_reported_once_for_each_of_its_processes() {
+    fn reports_never_reached_broker_once_per_epoch() {
         let mut detector = leading();
         let is_reported = |detector: &mut FailureDetector, epoch| {
             let (mut probe, _) = detector.watch(2, epoch);
@@ -238,16 +237,16 @@ mod tests {
     }
 
     #[test]
-    fn a_new_controller_expects_answers_at_once_and_of_its_predecessor_sooner() {
-        let mut detector = FailureDetector::new(1, SILENCE);
+    fn new_controller_uses_shorter_initial_timeouts() {
+        let mut detector = FailureDetector::new(1, TIMEOUT);
         detector.set_leader(Some(2));
         detector.set_leader(None);
         detector.set_leader(Some(1));
         let first = |detector: &FailureDetector, id| detector.watch(id, 7).1;
-        assert_eq!(first(&detector, 2), connect(NOW, SILENCE / 2));
-        assert_eq!(first(&detector, 3), connect(NOW, SILENCE));
+        assert_eq!(first(&detector, 2), connect(NOW, TIMEOUT / 2));
+        assert_eq!(first(&detector, 3), connect(NOW, TIMEOUT));
         detector.set_leader(Some(1));
-        assert_eq!(first(&detector, 3), connect(NOW, FIRST_ANSWER), "it has just entered");
-        assert_eq!(first(&detector, 2), connect(NOW, FIRST_ANSWER), "it was restarted since");
+        assert_eq!(first(&detector, 3), connect(NOW, STARTUP_TIMEOUT), "newly joined");
+        assert_eq!(first(&detector, 2), connect(NOW, STARTUP_TIMEOUT), "restarted");
     }
 }

@@ -1,4 +1,4 @@
-//! One request at a time.
+//! Controller activation and request dispatch.
 
 use barnabas_metadata::record::MetadataRecord;
 
@@ -7,11 +7,12 @@ use crate::error::Fault;
 use crate::{Controller, Outcome, Request, Response};
 
 impl Controller {
-    /// The records that a new active controller writes first: those of the bootstrap checkpoint
-    /// when the log holds none yet, or else what an earlier controller did not get to.
+    /// Returns the first records of a newly active controller: the bootstrap records if the log has
+    /// none, or else the partition changes that the previous controller left unfinished.
     ///
     /// # Errors
-    /// [`Fault`] when the bootstrap records do not fit together.
+    ///
+    /// Fails if the bootstrap records are inconsistent.
     pub fn activate(&mut self) -> Result<Vec<MetadataRecord>, Fault> {
         let mut records = self.activation_records();
         if records.is_empty() {
@@ -21,12 +22,13 @@ impl Controller {
         Ok(records)
     }
 
-    /// Handles one request. The records in the outcome are part of the state already.
+    /// Handles one request. The returned records are already applied to the state.
     ///
     /// # Errors
-    /// [`Fault`] when this controller must resign.
+    ///
+    /// Fails if the records cannot be replayed. The controller must then resign.
     pub fn handle(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
-        let outcome = self.decide(now_ms, request)?;
+        let outcome = self.dispatch(now_ms, request)?;
         self.apply(&outcome.records)?;
         match request {
             Request::BrokerHeartbeat(request) => self.note_space(now_ms, request),
@@ -42,7 +44,7 @@ impl Controller {
         Ok(outcome)
     }
 
-    fn decide(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
+    fn dispatch(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
         Ok(match request {
             Request::AllocateProducerIds(request) => {
                 self.allocate_producer_ids(request).map(Response::AllocateProducerIds)
@@ -78,7 +80,7 @@ impl Controller {
                 self.register_controller(request).map(Response::ControllerRegistration)
             }
             Request::CreateAcls(request) => self.create_acls(request).map(Response::CreateAcls),
-            Request::CreateDelegationToken(asked) => self.create_token(asked).map(Into::into),
+            Request::CreateDelegationToken(request) => self.create_token(request).map(Into::into),
             Request::CreatePartitions(request) => {
                 self.create_partitions(request).map(Response::CreatePartitions)
             }
@@ -92,14 +94,14 @@ impl Controller {
             Request::ElectLeaders(request) => {
                 self.elect_leaders(request).map(Response::ElectLeaders)
             }
-            Request::ExpireDelegationToken(asked) => self.expire_token(asked).map(Into::into),
+            Request::ExpireDelegationToken(request) => self.expire_token(request).map(Into::into),
             Request::IncrementalAlterConfigs(request) => {
                 self.incremental_alter_configs(request).map(Response::IncrementalAlterConfigs)
             }
             Request::ListPartitionReassignments(request) => {
                 self.list_partition_reassignments(request).map(Response::ListPartitionReassignments)
             }
-            Request::RenewDelegationToken(asked) => self.renew_token(asked).map(Into::into),
+            Request::RenewDelegationToken(request) => self.renew_token(request).map(Into::into),
             Request::UnregisterBroker(request) => {
                 self.unregister_broker(request).map(Response::UnregisterBroker)
             }

@@ -1,12 +1,11 @@
 //! The controller: topics, placement, registrations, elections and configs as metadata records.
 //!
-//! [`Controller`] turns one request, or the time, into metadata records and an answer. It reads
-//! no clock and writes nowhere: the driver appends the records as one batch and answers when
-//! they are committed. Each decision is made against the state with everything appended so far,
-//! committed or not; a controller that loses its leadership is dropped, and with it what never
-//! committed.
+//! [`Controller`] turns a request or a timer tick into metadata records and a response. It reads no
+//! clock and does no I/O: the driver appends the records as one batch and responds once they are
+//! committed. Decisions use all appended records, committed or not. A controller that loses
+//! leadership is dropped along with its uncommitted state.
 //!
-//! It does not authorize, route or know about sockets, and it does not elect itself.
+//! Authorization, routing, networking and quorum elections are outside this crate.
 
 mod acl;
 mod bootstrap;
@@ -52,12 +51,12 @@ pub use request::{ByUser, Question, Request, Response};
 pub use tokens::TokenPrincipal;
 pub use topic::validate_name as validate_topic_name;
 
-/// Records of one user operation at most; one operation is one batch (Kafka: `QuorumController`).
+/// Maximum records per user operation, which is written as one batch (Kafka: `QuorumController`).
 pub const RECORDS_PER_OPERATION_MAX: usize = 10_000;
 
-/// Records of one batch at most. What is more than a user operation, as when a broker with many
-/// partitions is fenced, becomes several: each record is complete for its partition.
+/// Maximum records per batch. Larger internal operations, such as fencing a broker with many
+/// partitions, are split: each record is self-contained for its partition.
 pub const RECORDS_PER_BATCH_MAX: usize = RECORDS_PER_OPERATION_MAX;
 
-/// Partitions that one request may create at most (Kafka: `ReplicationControlManager`).
+/// Maximum partitions created by one request (Kafka: `ReplicationControlManager`).
 pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;

@@ -1,16 +1,16 @@
-//! What the controller answers its driver.
+//! The result of a controller operation.
 
 use barnabas_metadata::record::MetadataRecord;
 
-/// What one event leads to: records to append as one batch, and the answer to give when they are
-/// committed (at once if there are none and nothing before is pending).
+/// Records to append as one batch, and the response to send once they are committed. The response
+/// is sent immediately if there are no records and no earlier writes are pending.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome<T> {
-    /// In order; empty when nothing changes.
+    /// The records in log order. Empty if nothing changes.
     pub records: Vec<MetadataRecord>,
-    /// The kraft.version that the quorum has to set before, if it changes.
+    /// The new kraft.version, if any. The quorum must set it before the records are appended.
     pub kraft_version: Option<i16>,
-    /// The answer to give when the records are committed.
+    /// The response to send once the records are committed.
     pub response: T,
 }
 

@@ -1,4 +1,4 @@
-//! What the active controller does by itself.
+//! Periodic tasks of the active controller.
 
 use barnabas_metadata::record::{MetadataRecord, NoOpRecord};
 
@@ -6,10 +6,10 @@ use crate::Controller;
 use crate::error::Fault;
 use crate::partition::Election;
 
-/// Elections of one run at most, and tokens that it removes.
+/// Maximum elections or token removals per run.
 const CHANGES_PER_RUN_MAX: usize = 1_000;
 
-/// How soon a run that was cut short goes on.
+/// Delay before resuming a run that hit its limit.
 const CONTINUE_MS: u64 = 10;
 
 impl Controller {
@@ -22,11 +22,11 @@ impl Controller {
         others.into_iter().chain([schedule.handover_ms, schedule.no_op_ms, fence]).flatten().min()
     }
 
-    /// Runs the tasks that are due. The records of each are one batch; they are part of the state
-    /// already.
+    /// Runs the due tasks and returns one batch per task, already applied to the state.
     ///
     /// # Errors
-    /// [`Fault`] when this controller must resign.
+    ///
+    /// Fails if the records cannot be replayed. The controller must then resign.
     pub fn tick(&mut self, now_ms: u64) -> Result<Vec<Vec<MetadataRecord>>, Fault> {
         let mut batches = Vec::new();
         let due = |at: Option<u64>| at.is_some_and(|at| at <= now_ms);
@@ -34,39 +34,39 @@ impl Controller {
             && let Some(records) = self.fence_stale_broker(now_ms)
         {
             self.schedule.fence_ms = now_ms + CONTINUE_MS;
-            self.take(&mut batches, now_ms, records)?;
+            self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.handover_ms) {
             let records = self.hand_over(CHANGES_PER_RUN_MAX);
-            let is_cut_short = records.len() >= CHANGES_PER_RUN_MAX;
-            self.schedule.handover_ms = is_cut_short.then_some(now_ms + CONTINUE_MS);
-            self.take(&mut batches, now_ms, records)?;
+            let hit_limit = records.len() >= CHANGES_PER_RUN_MAX;
+            self.schedule.handover_ms = hit_limit.then_some(now_ms + CONTINUE_MS);
+            self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.preferred_ms) {
             let records = self.elect_preferred();
             let period_ms = self.config.leader_imbalance_check_ms;
             self.schedule.preferred_ms = Some(now_ms + next_run(&records, period_ms));
-            self.take(&mut batches, now_ms, records)?;
+            self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.unclean_ms) {
             let records = self.elect_unclean();
             let period_ms = self.config.unclean_election_interval_ms;
             self.schedule.unclean_ms = Some(now_ms + next_run(&records, period_ms));
-            self.take(&mut batches, now_ms, records)?;
+            self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.tokens_ms) {
             let records = self.remove_expired_tokens(CHANGES_PER_RUN_MAX);
             let period_ms = self.config.tokens.check_interval_ms;
             self.schedule.tokens_ms = Some(now_ms + next_run(&records, period_ms));
-            self.take(&mut batches, now_ms, records)?;
+            self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.no_op_ms) {
-            self.take(&mut batches, now_ms, vec![NoOpRecord {}.into()])?;
+            self.push_batch(&mut batches, now_ms, vec![NoOpRecord {}.into()])?;
         }
         Ok(batches)
     }
 
-    fn take(
+    fn push_batch(
         &mut self,
         batches: &mut Vec<Vec<MetadataRecord>>,
         now_ms: u64,
@@ -80,14 +80,14 @@ impl Controller {
         Ok(())
     }
 
-    /// When the next session ends if nothing is heard of its broker.
+    /// The earliest session expiry among unfenced brokers.
     fn next_expiry_ms(&self) -> Option<u64> {
         let timeout_ms = self.config.session_timeout_ms;
         let unfenced = self.state.cluster.brokers().filter(|broker| !broker.fenced);
         unfenced.map(|broker| self.sessions.expiry_ms(broker.id, broker.epoch, timeout_ms)).min()
     }
 
-    /// One broker per run, so that others have a chance to be heard before their turn.
+    /// Fences at most one broker per run, so that pending heartbeats of others are processed first.
     fn fence_stale_broker(&self, now_ms: u64) -> Option<Vec<MetadataRecord>> {
         let timeout_ms = self.config.session_timeout_ms;
         let stale = self.state.cluster.brokers().find(|broker| {

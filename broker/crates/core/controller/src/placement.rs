@@ -1,15 +1,15 @@
-//! Where new replicas go: spread over racks, even over brokers.
+//! Rack-aware, balanced placement of new replicas.
 //!
-//! The guarantees of Kafka's `StripedReplicaPlacer` hold: no broker twice in a partition, leaders
-//! on unfenced brokers, replicas over as many racks as there are. Beyond them
+//! The guarantees of Kafka's `StripedReplicaPlacer` hold: distinct brokers per partition, leaders
+//! on unfenced brokers, and replicas on as many racks as possible. In addition:
 //!
-//! * leaders are even over brokers also when racks have different sizes, and replicas are as even
-//!   as the racks admit;
-//! * those that follow the same leader differ in who is next in line, so that the partitions of a
-//!   broker that fails go to many others;
-//! * partitions added to a topic, and topics of few partitions, fill up what is empty: among
-//!   brokers that have as much of the topic, the one that has less in total is taken;
-//! * a fenced broker is taken only where the racks leave no other.
+//! * Leaders are balanced across brokers even if racks differ in size, and replicas are as balanced
+//!   as the racks allow.
+//! * Partitions with the same leader have different second replicas, so that a failed broker's
+//!   leaderships are spread over many brokers.
+//! * Among brokers with an equal share of the topic, the one with the lowest total load is chosen,
+//!   so small topics and added partitions fill underused brokers.
+//! * A fenced broker is chosen only if rack awareness leaves no alternative.
 
 #[cfg(test)]
 mod tests;
@@ -29,26 +29,26 @@ pub(crate) struct UsableBroker<'a> {
     pub(crate) fenced: bool,
 }
 
-/// What a broker holds already.
+/// The leader and replica counts of a broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Load {
     pub(crate) leaders: usize,
     pub(crate) replicas: usize,
 }
 
-/// What there is before the new partitions.
+/// Broker loads before the new partitions are placed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Loads {
-    /// Brokers that are registered, usable or not.
+    /// Number of registered brokers, usable or not.
     pub(crate) registered: usize,
-    /// Of the same topic, by broker.
+    /// Load from this topic, by broker.
     pub(crate) topic: BTreeMap<i32, Load>,
-    /// Of all topics, by broker.
+    /// Load from all topics, by broker.
     pub(crate) total: BTreeMap<i32, Load>,
 }
 
 impl Loads {
-    /// Counts the replicas of a partition, the preferred leader first.
+    /// Adds a partition to `loads`. The first replica is the preferred leader.
     pub(crate) fn count(loads: &mut BTreeMap<i32, Load>, replicas: &[i32]) {
         for (n, broker) in replicas.iter().enumerate() {
             let load = loads.entry(*broker).or_default();
@@ -58,40 +58,40 @@ impl Loads {
     }
 }
 
-/// Replicas of `count` new partitions, the leader first. The same cluster gets the same answer.
+/// Returns the replicas of `count` new partitions, leader first. Deterministic.
 pub(crate) fn place<'a>(
     brokers: impl IntoIterator<Item = UsableBroker<'a>>,
     loads: &Loads,
     count: usize,
     replication_factor: i16,
 ) -> Result<Vec<Vec<i32>>, ApiError> {
-    let refuse =
+    let reject =
         |message: String| Err(ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
-    let wanted = usize::try_from(replication_factor).unwrap_or(0);
-    if wanted == 0 {
-        return refuse("the replication factor has to be at least 1".to_owned());
+    let factor = usize::try_from(replication_factor).unwrap_or(0);
+    if factor == 0 {
+        return reject("the replication factor must be at least 1".to_owned());
     }
-    let mut board = Board::new(brokers, loads);
-    let usable = board.brokers.len();
-    if wanted > usable {
-        return refuse(format!(
-            "a replication factor of {wanted} needs {wanted} brokers, but only {usable} can take \
-             replicas: {} are registered, and one that shuts down or whose log directories are \
-             all cordoned takes none",
+    let mut placer = Placer::new(brokers, loads);
+    let usable = placer.brokers.len();
+    if factor > usable {
+        return reject(format!(
+            "a replication factor of {factor} needs {factor} brokers, but only {usable} can take \
+             replicas: {} are registered, and brokers that are shutting down or fully cordoned \
+             are excluded",
             loads.registered
         ));
     }
-    if board.brokers.iter().all(|broker| broker.fenced) {
-        return refuse(format!(
+    if placer.brokers.iter().all(|broker| broker.fenced) {
+        return reject(format!(
             "all {usable} brokers are fenced: none can lead a new partition now"
         ));
     }
     let partitions: usize = loads.total.values().map(|load| load.leaders).sum();
-    board.brokers.rotate_left(partitions % usable);
-    Ok((0..count).map(|_| board.place(wanted)).collect())
+    placer.brokers.rotate_left(partitions % usable);
+    Ok((0..count).map(|_| placer.place(factor)).collect())
 }
 
-/// A broker, and what it has.
+/// A broker and its load.
 #[derive(Debug)]
 struct Candidate {
     id: i32,
@@ -99,23 +99,22 @@ struct Candidate {
     fenced: bool,
     topic: Load,
     total: Load,
-    /// Partitions of this request in which it is next in line, by leader.
+    /// Number of partitions in this request for which the broker is the second replica, by leader.
     next_after: BTreeMap<i32, usize>,
 }
 
-/// All brokers, in an order that begins with another one each time, so that ties are broken in
-/// turns.
+/// Placement state. The broker order is rotated between requests to break ties round-robin.
 #[derive(Debug)]
-struct Board {
+struct Placer {
     brokers: Vec<Candidate>,
     racks: usize,
 }
 
-impl Board {
+impl Placer {
     fn new<'a>(brokers: impl IntoIterator<Item = UsableBroker<'a>>, loads: &Loads) -> Self {
         let mut brokers: Vec<UsableBroker<'a>> = brokers.into_iter().collect();
         brokers.sort_unstable_by_key(|broker| broker.id);
-        // Brokers without a rack form one.
+        // Brokers without a rack are treated as one rack.
         let mut racks: Vec<&str> =
             brokers.iter().map(|broker| broker.rack.unwrap_or_default()).collect();
         racks.sort_unstable();
@@ -132,10 +131,10 @@ impl Board {
         Self { brokers: candidates.collect(), racks: racks.len() }
     }
 
-    /// `wanted` is at most the number of brokers.
-    fn place(&mut self, wanted: usize) -> Vec<i32> {
+    /// `factor` is at most the number of brokers.
+    fn place(&mut self, factor: usize) -> Vec<i32> {
         let mut in_rack = vec![0_usize; self.racks];
-        let mut chosen: Vec<usize> = Vec::with_capacity(wanted);
+        let mut chosen: Vec<usize> = Vec::with_capacity(factor);
         let leader = self.pick(&chosen, |broker| {
             (
                 broker.fenced,
@@ -146,23 +145,23 @@ impl Board {
             )
         });
         let Some(leader) = leader else { return Vec::new() };
-        self.take(leader, &mut in_rack);
+        self.add_replica(leader, &mut in_rack);
         chosen.push(leader);
-        while chosen.len() < wanted {
+        while chosen.len() < factor {
             let follower = self.pick(&chosen, |broker| {
                 let (topic, total) = (broker.topic.replicas, broker.total.replicas);
-                // With equal replicas the one that leads least has its turns to lead before it.
+                // On a tie, spare the broker with fewer leaders: it will get replicas as a leader.
                 (in_rack[broker.rack], broker.fenced, topic, Reverse(broker.topic.leaders), total)
             });
             let Some(follower) = follower else { break };
-            self.take(follower, &mut in_rack);
+            self.add_replica(follower, &mut in_rack);
             chosen.push(follower);
         }
         let leader = &mut self.brokers[leader];
         leader.topic.leaders += 1;
         leader.total.leaders += 1;
         let leader = leader.id;
-        self.line_up(leader, &mut chosen[1..]);
+        self.order_followers(leader, &mut chosen[1..]);
         chosen.iter().map(|index| self.brokers[*index].id).collect()
     }
 
@@ -172,15 +171,15 @@ impl Board {
         free.min_by_key(|(_, broker)| key(broker)).map(|(index, _)| index)
     }
 
-    fn take(&mut self, index: usize, in_rack: &mut [usize]) {
+    fn add_replica(&mut self, index: usize, in_rack: &mut [usize]) {
         let broker = &mut self.brokers[index];
         broker.topic.replicas += 1;
         broker.total.replicas += 1;
         in_rack[broker.rack] += 1;
     }
 
-    /// Who is next in line after this leader takes turns; fenced brokers come last.
-    fn line_up(&mut self, leader: i32, followers: &mut [usize]) {
+    /// Orders the followers so that the second replica rotates per leader. Fenced brokers are last.
+    fn order_followers(&mut self, leader: i32, followers: &mut [usize]) {
         followers.sort_by_key(|index| {
             let broker = &self.brokers[*index];
             (broker.fenced, broker.next_after.get(&leader).copied().unwrap_or(0))

@@ -17,18 +17,18 @@ impl Controller {
         &mut self,
         request: &AllocateProducerIdsRequest,
     ) -> Outcome<AllocateProducerIdsResponse> {
-        let refused = |error_code| {
+        let reject = |error_code| {
             Outcome::new(
                 Vec::new(),
                 AllocateProducerIdsResponse { error_code, ..Default::default() },
             )
         };
         if let Err(error) = self.check_broker_epoch(request.broker_id, request.broker_epoch) {
-            return refused(error.code);
+            return reject(error.code);
         }
         let start = self.state.producer_ids.next_producer_id.max(0);
         let Some(next_producer_id) = start.checked_add(i64::from(BLOCK_LEN)) else {
-            return refused(ErrorCode::UNKNOWN_SERVER_ERROR);
+            return reject(ErrorCode::UNKNOWN_SERVER_ERROR);
         };
         let next_producer_id =
             if is_seeded(Bug::ReuseProducerIds) { start } else { next_producer_id };

@@ -1,20 +1,20 @@
-//! The records that one request makes of configs, quotas and topics. They are one batch, which the
-//! other controllers have to be able to fetch.
+//! Limits the config, quota and topic records of one request. They form one batch, which the other
+//! controllers must be able to fetch.
 
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::ErrorCode;
 
 use crate::{ApiError, Outcome, RECORDS_PER_OPERATION_MAX};
 
-/// Bytes that they take at most (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`).
+/// Maximum size of a request's records (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`).
 pub(crate) const BYTES_PER_OPERATION_MAX: usize = 8 << 20;
-/// What a record takes in a batch besides its texts, bytes.
+/// Size of a record in a batch, excluding its strings, in bytes.
 const RECORD_OVERHEAD: usize = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct RecordBudget {
     records: Vec<MetadataRecord>,
-    /// Of configs and quotas: all else is small, and bounded by the number of records.
+    /// Size of config and quota records only. Other records are small and limited by count.
     bytes: usize,
 }
 
@@ -23,12 +23,13 @@ impl RecordBudget {
         self.records.len()
     }
 
-    /// Refuses configs that there is no room for.
+    /// Rejects configs that exceed the remaining budget.
     pub(crate) fn check_bytes(&self, configs: &[MetadataRecord]) -> Result<(), ApiError> {
         if self.bytes + bytes_of(configs) <= BYTES_PER_OPERATION_MAX {
             return Ok(());
         }
-        let message = format!("one request sets at most {BYTES_PER_OPERATION_MAX} bytes");
+        let message =
+            format!("the changes in a request must not exceed {BYTES_PER_OPERATION_MAX} bytes");
         Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
     }
 
@@ -37,7 +38,7 @@ impl RecordBudget {
         self.records.append(&mut records);
     }
 
-    /// A resource is changed whole or not at all.
+    /// Adds all records of one resource or none, and returns the error code and message for it.
     pub(crate) fn take(
         &mut self,
         result: Result<Vec<MetadataRecord>, ApiError>,
@@ -45,7 +46,7 @@ impl RecordBudget {
         let fits = result.and_then(|new| {
             if self.len() + new.len() > RECORDS_PER_OPERATION_MAX {
                 let limit =
-                    format!("one request makes at most {RECORDS_PER_OPERATION_MAX} records");
+                    format!("a request can write at most {RECORDS_PER_OPERATION_MAX} records");
                 return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, limit));
             }
             self.check_bytes(&new).map(|()| new)

@@ -1,4 +1,4 @@
-//! What the controller can be asked.
+//! Controller requests and responses.
 
 use barnabas_security::Principal;
 use barnabas_wire::api::{
@@ -23,16 +23,16 @@ type CreateToken = ByUser<CreateDelegationTokenRequest>;
 type ExpireToken = ByUser<ExpireDelegationTokenRequest>;
 type RenewToken = ByUser<RenewDelegationTokenRequest>;
 
-/// A request whose answer depends on who sends it.
+/// A request together with the principal that sent it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ByUser<R> {
-    /// Who sends it.
+    /// The authenticated sender.
     pub user: Principal,
-    /// What is asked.
+    /// The request body.
     pub request: R,
 }
 
-/// A request to the controller, authorized already.
+/// An already authorized request to the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// Hands out a block of producer ids.
@@ -49,19 +49,18 @@ pub enum Request {
     AlterUserScramCredentials(AlterUserScramCredentialsRequest),
     /// A broker reports where it keeps its replicas.
     AssignReplicasToDirs(AssignReplicasToDirsRequest),
-    /// A broker is alive, or wants to stop.
+    /// Renews a broker's session or requests a controlled shutdown.
     BrokerHeartbeat(BrokerHeartbeatRequest),
-    /// A broker process starts.
+    /// Registers a broker.
     BrokerRegistration(BrokerRegistrationRequest),
-    /// The process registered under this epoch ended, as far as its peers can see (not an API of
-    /// Kafka's: it comes from the controller's own process).
+    /// Reports a broker as unreachable. Sent by the local failure detector; not a Kafka API.
     BrokerUnreachable {
-        /// The broker whose process seems to have ended.
+        /// The unreachable broker.
         broker_id: i32,
-        /// The broker epoch under which that process registered.
+        /// The broker epoch that was probed.
         broker_epoch: i64,
     },
-    /// A controller process starts.
+    /// Registers a controller.
     ControllerRegistration(ControllerRegistrationRequest),
     /// Adds access control entries.
     CreateAcls(CreateAclsRequest),
@@ -75,114 +74,114 @@ pub enum Request {
     DeleteAcls(DeleteAclsRequest),
     /// Deletes topics.
     DeleteTopics(DeleteTopicsRequest),
-    /// Elects leaders that an operator wants.
+    /// Triggers preferred or unclean leader elections.
     ElectLeaders(ElectLeadersRequest),
-    /// Lets a delegation token expire at another time, or removes it.
+    /// Changes the expiry time of a delegation token, or removes the token.
     ExpireDelegationToken(ByUser<ExpireDelegationTokenRequest>),
     /// Changes configs one by one.
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
-    /// Lists the replicas that move.
+    /// Lists ongoing reassignments.
     ListPartitionReassignments(ListPartitionReassignmentsRequest),
-    /// Lets a delegation token expire later.
+    /// Renews a delegation token.
     RenewDelegationToken(ByUser<RenewDelegationTokenRequest>),
-    /// Forgets a broker.
+    /// Removes a broker's registration.
     UnregisterBroker(UnregisterBrokerRequest),
     /// Raises or lowers feature levels.
     UpdateFeatures(UpdateFeaturesRequest),
 }
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Response {
-    /// To AllocateProducerIds.
+    /// Response to AllocateProducerIds.
     AllocateProducerIds(AllocateProducerIdsResponse),
-    /// To AlterClientQuotas.
+    /// Response to AlterClientQuotas.
     AlterClientQuotas(AlterClientQuotasResponse),
-    /// To AlterConfigs.
+    /// Response to AlterConfigs.
     AlterConfigs(AlterConfigsResponse),
-    /// To AlterPartition.
+    /// Response to AlterPartition.
     AlterPartition(AlterPartitionResponse),
-    /// To AlterPartitionReassignments.
+    /// Response to AlterPartitionReassignments.
     AlterPartitionReassignments(AlterPartitionReassignmentsResponse),
-    /// To AlterUserScramCredentials.
+    /// Response to AlterUserScramCredentials.
     AlterUserScramCredentials(AlterUserScramCredentialsResponse),
-    /// To AssignReplicasToDirs.
+    /// Response to AssignReplicasToDirs.
     AssignReplicasToDirs(AssignReplicasToDirsResponse),
-    /// To BrokerHeartbeat.
+    /// Response to BrokerHeartbeat.
     BrokerHeartbeat(BrokerHeartbeatResponse),
-    /// To BrokerRegistration.
+    /// Response to BrokerRegistration.
     BrokerRegistration(BrokerRegistrationResponse),
-    /// To BrokerUnreachable: whether the broker was fenced.
+    /// Response to BrokerUnreachable: whether the broker was fenced.
     BrokerUnreachable(bool),
-    /// To ControllerRegistration.
+    /// Response to ControllerRegistration.
     ControllerRegistration(ControllerRegistrationResponse),
-    /// To CreateAcls.
+    /// Response to CreateAcls.
     CreateAcls(CreateAclsResponse),
-    /// To CreateDelegationToken.
+    /// Response to CreateDelegationToken.
     CreateDelegationToken(CreateDelegationTokenResponse),
-    /// To CreatePartitions.
+    /// Response to CreatePartitions.
     CreatePartitions(CreatePartitionsResponse),
-    /// To CreateTopics.
+    /// Response to CreateTopics.
     CreateTopics(CreateTopicsResponse),
-    /// To DeleteAcls.
+    /// Response to DeleteAcls.
     DeleteAcls(DeleteAclsResponse),
-    /// To DeleteTopics.
+    /// Response to DeleteTopics.
     DeleteTopics(DeleteTopicsResponse),
-    /// To ElectLeaders.
+    /// Response to ElectLeaders.
     ElectLeaders(ElectLeadersResponse),
-    /// To ExpireDelegationToken.
+    /// Response to ExpireDelegationToken.
     ExpireDelegationToken(ExpireDelegationTokenResponse),
-    /// To IncrementalAlterConfigs.
+    /// Response to IncrementalAlterConfigs.
     IncrementalAlterConfigs(IncrementalAlterConfigsResponse),
-    /// To ListPartitionReassignments.
+    /// Response to ListPartitionReassignments.
     ListPartitionReassignments(ListPartitionReassignmentsResponse),
-    /// To RenewDelegationToken.
+    /// Response to RenewDelegationToken.
     RenewDelegationToken(RenewDelegationTokenResponse),
-    /// To UnregisterBroker.
+    /// Response to UnregisterBroker.
     UnregisterBroker(UnregisterBrokerResponse),
-    /// To UpdateFeatures.
+    /// Response to UpdateFeatures.
     UpdateFeatures(UpdateFeaturesResponse),
 }
 
-/// What the controller can be asked, with the type of the answer.
+/// A typed controller request and its response type.
 pub trait Question: Into<Request> {
-    /// The type of the controller's answer to this question.
+    /// The matching response type.
     type Answer: Into<Response>;
 
-    /// The question in a request; none in a request for something else.
+    /// Extracts the typed request. Returns `None` for another API.
     fn question(request: Request) -> Option<Self>;
 
-    /// The answer in a response; none in a response to something else.
+    /// Extracts the typed response. Returns `None` for another API.
     fn answer(response: Response) -> Option<Self::Answer>;
 }
 
-macro_rules! questions {
-    ($($api:ident($question:ident) -> $answer:ident,)*) => {$(
-        impl From<$question> for Request {
-            fn from(question: $question) -> Self {
-                Self::$api(question)
+macro_rules! typed_requests {
+    ($($api:ident($request:ident) -> $response:ident,)*) => {$(
+        impl From<$request> for Request {
+            fn from(request: $request) -> Self {
+                Self::$api(request)
             }
         }
 
-        impl From<$answer> for Response {
-            fn from(answer: $answer) -> Self {
-                Self::$api(answer)
+        impl From<$response> for Response {
+            fn from(response: $response) -> Self {
+                Self::$api(response)
             }
         }
 
-        impl Question for $question {
-            type Answer = $answer;
+        impl Question for $request {
+            type Answer = $response;
 
             fn question(request: Request) -> Option<Self> {
                 match request {
-                    Request::$api(question) => Some(question),
+                    Request::$api(request) => Some(request),
                     _ => None,
                 }
             }
 
-            fn answer(response: Response) -> Option<$answer> {
+            fn answer(response: Response) -> Option<$response> {
                 match response {
-                    Response::$api(answer) => Some(answer),
+                    Response::$api(response) => Some(response),
                     _ => None,
                 }
             }
@@ -190,7 +189,7 @@ macro_rules! questions {
     )*};
 }
 
-questions! {
+typed_requests! {
     AllocateProducerIds(AllocateProducerIdsRequest) -> AllocateProducerIdsResponse,
     AlterClientQuotas(AlterClientQuotasRequest) -> AlterClientQuotasResponse,
     AlterConfigs(AlterConfigsRequest) -> AlterConfigsResponse,

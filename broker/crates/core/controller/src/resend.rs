@@ -1,9 +1,9 @@
-//! Requests that are sent once more because nobody knows whether the controller heard them.
+//! Retries of controller requests whose first attempt has an unknown outcome.
 //!
-//! The first attempt may have done its work: a controller that fails after the records are
-//! replicated answers nobody, and its successor commits them. Apache Kafka's brokers send the
-//! request again, and the client gets "already exists" for the topic that it created. Here a
-//! refusal that the first attempt explains counts as its success.
+//! The first attempt may have succeeded: if the controller fails after replicating the records, it
+//! sends no response but its successor commits them. Apache Kafka's brokers resend the request, and
+//! the client gets "already exists" for the topic that it just created. This module converts errors
+//! that are explained by a successful first attempt into success.
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{PartitionImage, TopicImage};
@@ -21,8 +21,8 @@ use barnabas_wire::api::delete_topics::{DeleteTopicsRequest, DeleteTopicsRespons
 use crate::request::{Request, Response};
 use crate::{acl_filter, matching_acl};
 
-/// The request as it may be sent again: by its name, a topic would be deleted that somebody created
-/// after the first attempt had deleted another.
+/// Makes a request safe to retry. Deletions are rewritten to use topic ids, so that a retry cannot
+/// delete a new topic with the same name.
 #[must_use]
 pub fn again(mut request: Request, before: &Image) -> Request {
     if let Request::DeleteTopics(request) = &mut request {
@@ -43,22 +43,22 @@ pub fn again(mut request: Request, before: &Image) -> Request {
     request
 }
 
-/// The answer to a request that was sent more than once: `before` is the metadata from when it was
-/// sent first, `now` that from after the answer.
+/// Adjusts the response to a retried request. `before` is the metadata at the first attempt, and
+/// `now` is the metadata after the response.
 #[must_use]
 pub fn settle(request: &Request, response: Response, before: &Image, now: &Image) -> Response {
     match (request, response) {
         (Request::CreateTopics(request), Response::CreateTopics(response)) => {
-            Response::CreateTopics(created(request, response, before, now))
+            Response::CreateTopics(adjust_create_topics(request, response, before, now))
         }
         (Request::DeleteTopics(request), Response::DeleteTopics(response)) => {
-            Response::DeleteTopics(deleted(request, response, before, now))
+            Response::DeleteTopics(adjust_delete_topics(request, response, before, now))
         }
         (Request::DeleteAcls(request), Response::DeleteAcls(response)) => {
-            Response::DeleteAcls(removed(request, response, before, now))
+            Response::DeleteAcls(adjust_delete_acls(request, response, before, now))
         }
         (Request::CreatePartitions(request), Response::CreatePartitions(response)) => {
-            Response::CreatePartitions(grown(request, response, before, now))
+            Response::CreatePartitions(adjust_create_partitions(request, response, before, now))
         }
         (Request::UnregisterBroker(request), Response::UnregisterBroker(mut response)) => {
             if response.error_code == ErrorCode::BROKER_ID_NOT_REGISTERED
@@ -72,7 +72,7 @@ pub fn settle(request: &Request, response: Response, before: &Image, now: &Image
         (
             Request::AlterUserScramCredentials(request),
             Response::AlterUserScramCredentials(response),
-        ) => Response::AlterUserScramCredentials(forgotten(request, response, before)),
+        ) => Response::AlterUserScramCredentials(adjust_scram(request, response, before)),
         (_, Response::AlterPartitionReassignments(mut response)) => {
             for topic in &mut response.responses {
                 for result in &mut topic.partitions {
@@ -102,22 +102,22 @@ pub fn settle(request: &Request, response: Response, before: &Image, now: &Image
             }
             Response::ElectLeaders(response)
         }
-        // The others lead to the same however often they are sent.
+        // The other requests are idempotent.
         (_, response) => response,
     }
 }
 
-fn forgotten(
+fn adjust_scram(
     request: &AlterUserScramCredentialsRequest,
     mut response: AlterUserScramCredentialsResponse,
     before: &Image,
 ) -> AlterUserScramCredentialsResponse {
     for result in &mut response.results {
-        let was_there = request.deletions.iter().any(|deletion| {
+        let existed = request.deletions.iter().any(|deletion| {
             deletion.name == result.user
                 && before.scram.get(deletion.mechanism, &deletion.name).is_some()
         });
-        if result.error_code == ErrorCode::RESOURCE_NOT_FOUND && was_there {
+        if result.error_code == ErrorCode::RESOURCE_NOT_FOUND && existed {
             result.error_code = ErrorCode::NONE;
             result.error_message = None;
         }
@@ -129,7 +129,7 @@ fn partition<'a>(image: &'a Image, topic: &str, id: i32) -> Option<&'a Partition
     image.topics.by_name(topic)?.partition(id).map(|partition| &**partition)
 }
 
-fn created(
+fn adjust_create_topics(
     request: &CreateTopicsRequest,
     mut response: CreateTopicsResponse,
     before: &Image,
@@ -139,19 +139,19 @@ fn created(
         return response;
     }
     for result in &mut response.topics {
-        let refused = result.error_code == ErrorCode::TOPIC_ALREADY_EXISTS;
-        let asked = request.topics.iter().find(|topic| topic.name == result.name);
-        if let Some(asked) = asked.filter(|_| refused)
+        let rejected = result.error_code == ErrorCode::TOPIC_ALREADY_EXISTS;
+        let requested = request.topics.iter().find(|topic| topic.name == result.name);
+        if let Some(requested) = requested.filter(|_| rejected)
             && before.topics.by_name(&result.name).is_none()
             && let Some(topic) = now.topics.by_name(&result.name)
-            && is_as_asked(topic, asked)
+            && matches_request(topic, requested)
         {
             *result = CreatableTopicResult {
-                name: asked.name.clone(),
+                name: requested.name.clone(),
                 topic_id: topic.id,
                 error_message: None,
                 configs: Some(Vec::new()),
-                // Defaults that were taken are not returned: they may have changed since.
+                // Configs are omitted because the defaults may have changed since creation.
                 topic_config_error_code: ErrorCode::UNKNOWN_SERVER_ERROR,
                 ..CreatableTopicResult::default()
             };
@@ -160,22 +160,23 @@ fn created(
     response
 }
 
-/// Whether the topic has the partitions and replicas that were asked for.
-fn is_as_asked(topic: &TopicImage, asked: &CreatableTopic) -> bool {
-    if !asked.assignments.is_empty() {
+/// Whether the topic has the requested partitions and replicas.
+fn matches_request(topic: &TopicImage, requested: &CreatableTopic) -> bool {
+    if !requested.assignments.is_empty() {
         let placed = |at: i32, replicas: &[i32]| {
             topic.partitions.get(&at).is_some_and(|partition| partition.replicas == replicas)
         };
-        return asked.assignments.len() == topic.partitions.len()
-            && asked.assignments.iter().all(|a| placed(a.partition_index, &a.broker_ids));
+        return requested.assignments.len() == topic.partitions.len()
+            && requested.assignments.iter().all(|a| placed(a.partition_index, &a.broker_ids));
     }
     let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     let factor = topic.partitions.values().next().map_or(0, |first| first.replicas.len());
     let factor = i16::try_from(factor).unwrap_or(i16::MAX);
-    [-1, count].contains(&asked.num_partitions) && [-1, factor].contains(&asked.replication_factor)
+    [-1, count].contains(&requested.num_partitions)
+        && [-1, factor].contains(&requested.replication_factor)
 }
 
-fn deleted(
+fn adjust_delete_topics(
     request: &DeleteTopicsRequest,
     mut response: DeleteTopicsResponse,
     before: &Image,
@@ -183,7 +184,9 @@ fn deleted(
 ) -> DeleteTopicsResponse {
     let by_name = |name: &str| {
         let named = request.topics.iter().filter_map(|topic| topic.name.as_deref());
-        named.chain(request.topic_names.iter().map(String::as_str)).any(|asked| asked == name)
+        named
+            .chain(request.topic_names.iter().map(String::as_str))
+            .any(|requested| requested == name)
     };
     for result in &mut response.responses {
         let Some(topic) = before.topics.by_id(result.topic_id) else { continue };
@@ -199,8 +202,8 @@ fn deleted(
     response
 }
 
-/// Filters that match nothing any more are answered with what is gone.
-fn removed(
+/// For filters that no longer match anything, reports the ACLs removed since the first attempt.
+fn adjust_delete_acls(
     request: &DeleteAclsRequest,
     mut response: DeleteAclsResponse,
     before: &Image,
@@ -217,7 +220,7 @@ fn removed(
     response
 }
 
-fn grown(
+fn adjust_create_partitions(
     request: &CreatePartitionsRequest,
     mut response: CreatePartitionsResponse,
     before: &Image,
@@ -225,12 +228,12 @@ fn grown(
 ) -> CreatePartitionsResponse {
     let count = |image: &Image, name: &str| image.topics.by_name(name).map(|t| t.partitions.len());
     for result in &mut response.results {
-        let asked = request.topics.iter().find(|topic| topic.name == result.name);
-        let asked = asked.and_then(|topic| usize::try_from(topic.count).ok());
+        let requested = request.topics.iter().find(|topic| topic.name == result.name);
+        let requested = requested.and_then(|topic| usize::try_from(topic.count).ok());
         let (then, now) = (count(before, &result.name), count(now, &result.name));
         if result.error_code == ErrorCode::INVALID_PARTITIONS
-            && now == asked
-            && then.is_some_and(|then| Some(then) < asked)
+            && now == requested
+            && then.is_some_and(|then| Some(then) < requested)
         {
             result.error_code = ErrorCode::NONE;
             result.error_message = None;

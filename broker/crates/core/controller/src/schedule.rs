@@ -1,12 +1,12 @@
-//! When the controller does what nobody asks it for.
+//! Deadlines of the controller's periodic tasks.
 
 use crate::ControllerConfig;
 
-/// When each task is due, in milliseconds; absent when it is off.
+/// The deadline of each task in milliseconds, or `None` if it is disabled.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     pub(crate) no_op_ms: Option<u64>,
-    /// When a session may be found to have ended, at the earliest.
+    /// The earliest time at which the next expired session is fenced.
     pub(crate) fence_ms: u64,
     pub(crate) preferred_ms: Option<u64>,
     pub(crate) unclean_ms: Option<u64>,
@@ -30,14 +30,14 @@ impl Schedule {
         }
     }
 
-    /// Any record shows followers that the controller is there; a NoOp is for idle times only.
+    /// Postpones the next NoOp record after a write: any record shows that the controller is alive.
     pub(crate) fn wrote(&mut self, now_ms: u64, any: bool) {
         if any && self.no_op_ms.is_some() {
             self.no_op_ms = Some(now_ms + self.idle_interval_ms);
         }
     }
 
-    /// Topics may have become open to unclean elections.
+    /// Schedules unclean elections now, because a config change may have enabled them.
     pub(crate) fn elect_unclean_soon(&mut self, now_ms: u64) {
         self.unclean_ms = Some(now_ms);
     }

@@ -1,4 +1,4 @@
-//! AlterUserScramCredentials: credentials of users of SCRAM (`ScramControlManager`, KIP-554).
+//! AlterUserScramCredentials (`ScramControlManager`, KIP-554).
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,8 @@ use barnabas_wire::api::alter_user_scram_credentials::{
 
 use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
 
-/// Longest name, salt and salted password, bytes. All of them are in the memory of every node.
+/// Maximum length of a name, salt or salted password, in bytes. Every node keeps all credentials in
+/// memory.
 const LEN_MAX: usize = 1024;
 
 impl Controller {
@@ -25,12 +26,13 @@ impl Controller {
     ) -> Outcome<AlterUserScramCredentialsResponse> {
         let mut records: Vec<MetadataRecord> = Vec::new();
         let mut results = Vec::new();
-        let deletions = request.deletions.iter().map(Change::Delete);
-        let changes: Vec<_> = deletions.chain(request.upsertions.iter().map(Change::Set)).collect();
-        let (mut seen, mut twice) = (BTreeSet::new(), BTreeSet::new());
+        let deletions = request.deletions.iter().map(CredentialChange::Delete);
+        let changes: Vec<_> =
+            deletions.chain(request.upsertions.iter().map(CredentialChange::Set)).collect();
+        let (mut seen, mut duplicated) = (BTreeSet::new(), BTreeSet::new());
         for change in &changes {
             if !seen.insert(change.user()) {
-                twice.insert(change.user());
+                duplicated.insert(change.user());
             }
         }
         for change in &changes {
@@ -38,12 +40,12 @@ impl Controller {
             if !seen.remove(user) {
                 continue;
             }
-            let result = if twice.contains(user) {
+            let result = if duplicated.contains(user) {
                 let message = "A user credential cannot be altered twice in the same request";
                 Err(ApiError::new(ErrorCode::DUPLICATE_RESOURCE, message))
             } else if records.len() >= RECORDS_PER_OPERATION_MAX {
                 let message =
-                    format!("one request alters at most {RECORDS_PER_OPERATION_MAX} credentials");
+                    format!("a request can alter at most {RECORDS_PER_OPERATION_MAX} credentials");
                 Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
             } else {
                 self.credential_record(change).map(|record| records.push(record))
@@ -61,13 +63,13 @@ impl Controller {
         Outcome::new(records, AlterUserScramCredentialsResponse { throttle_time_ms: 0, results })
     }
 
-    fn credential_record(&self, change: &Change<'_>) -> Result<MetadataRecord, ApiError> {
+    fn credential_record(&self, change: &CredentialChange<'_>) -> Result<MetadataRecord, ApiError> {
         if !self.metadata_version().supports_scram() {
             let message = "The current metadata.version does not support SCRAM";
             return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
         }
         match *change {
-            Change::Delete(ScramCredentialDeletion { name, mechanism }) => {
+            CredentialChange::Delete(ScramCredentialDeletion { name, mechanism }) => {
                 let mechanism = check(name, *mechanism)?.id();
                 if self.state.scram.get(mechanism, name).is_none() {
                     let message = "Attempt to delete a user credential that does not exist";
@@ -75,18 +77,17 @@ impl Controller {
                 }
                 Ok(RemoveUserScramCredentialRecord { name: name.clone(), mechanism }.into())
             }
-            Change::Set(upsertion) => Ok(credential(upsertion)?.into()),
+            CredentialChange::Set(upsertion) => Ok(credential(upsertion)?.into()),
         }
     }
 }
 
-/// One change of one credential.
-enum Change<'a> {
+enum CredentialChange<'a> {
     Delete(&'a ScramCredentialDeletion),
     Set(&'a ScramCredentialUpsertion),
 }
 
-impl<'a> Change<'a> {
+impl<'a> CredentialChange<'a> {
     fn user(&self) -> &'a str {
         match self {
             Self::Delete(deletion) => &deletion.name,
@@ -110,11 +111,11 @@ fn check(name: &str, mechanism: i8) -> Result<ScramMechanism, ApiError> {
 fn credential(upsertion: &ScramCredentialUpsertion) -> Result<UserScramCredentialRecord, ApiError> {
     let ScramCredentialUpsertion { name, mechanism, iterations, salt, salted_password } = upsertion;
     let mechanism = check(name, *mechanism)?;
-    let steps = u32::try_from(*iterations).unwrap_or(0);
-    if steps < ITERATIONS_MIN {
+    let rounds = u32::try_from(*iterations).unwrap_or(0);
+    if rounds < ITERATIONS_MIN {
         return Err(unacceptable("Too few iterations"));
     }
-    if steps > ITERATIONS_MAX {
+    if rounds > ITERATIONS_MAX {
         return Err(unacceptable("Too many iterations"));
     }
     if salt.0.len() > LEN_MAX || salted_password.0.len() > LEN_MAX {
@@ -122,7 +123,7 @@ fn credential(upsertion: &ScramCredentialUpsertion) -> Result<UserScramCredentia
         return Err(unacceptable(message));
     }
     let credential =
-        ScramCredential::from_salted_password(mechanism, &salted_password.0, &salt.0, steps);
+        ScramCredential::from_salted_password(mechanism, &salted_password.0, &salt.0, rounds);
     Ok(UserScramCredentialRecord {
         name: name.clone(),
         mechanism: mechanism.id(),
@@ -167,7 +168,7 @@ mod tests {
             deletions: deletions.iter().map(deletion).collect(),
             upsertions: upsertions.iter().map(upsertion).collect(),
         };
-        match cluster.ask(&Request::AlterUserScramCredentials(request)) {
+        match cluster.send(&Request::AlterUserScramCredentials(request)) {
             Response::AlterUserScramCredentials(response) => {
                 response.results.into_iter().map(|it| (it.user, it.error_code)).collect()
             }
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn each_user_is_judged_alone_and_changes_once() {
+    fn validates_each_user_and_rejects_duplicates() {
         let mut cluster = Cluster::new(1);
         let long = "x".repeat(LEN_MAX + 1);
         let results = alter(

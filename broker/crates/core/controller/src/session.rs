@@ -1,4 +1,4 @@
-//! Who was heard of, and when. Lost with the controller, and rebuilt by the next one.
+//! Broker heartbeat sessions. Kept in memory only and rebuilt by each new controller.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 struct Session {
     epoch: i64,
     last_contact_ms: u64,
-    /// The process said that it stops, or is known to have ended.
+    /// Whether the broker has shut down or was reported unreachable.
     ended: bool,
-    /// Where its latest registration is, when this controller wrote it.
+    /// Offset of the latest registration record, if this controller wrote it.
     registration_offset: Option<i64>,
-    /// The metadata that it has applied, by its last heartbeat; none before.
+    /// The applied metadata offset from the last heartbeat.
     metadata_offset: Option<i64>,
-    /// The last record that its controlled shutdown began with.
+    /// Offset of the last record written when the controlled shutdown started.
     shutdown_offset: Option<i64>,
-    /// When it was last taken for gone because it could not be reached.
+    /// When the broker was last fenced as unreachable.
     suspected_ms: Option<u64>,
 }
 
@@ -35,15 +35,15 @@ impl Sessions {
         session.last_contact_ms = session.last_contact_ms.max(now_ms);
     }
 
-    /// The process will not be heard of again.
+    /// Ends the broker's session immediately.
     pub(crate) fn end(&mut self, broker: i32) {
         if let Some(session) = self.brokers.get_mut(&broker) {
             session.ended = true;
         }
     }
 
-    /// The broker is no longer registered.
-    pub(crate) fn forget(&mut self, broker: i32) {
+    /// Removes the session of an unregistered broker.
+    pub(crate) fn remove(&mut self, broker: i32) {
         self.brokers.remove(&broker);
     }
 
@@ -51,7 +51,7 @@ impl Sessions {
         self.expiry_ms(broker, epoch, timeout_ms) > now_ms
     }
 
-    /// When the session ends if nothing is heard any more; 0 when there is none.
+    /// When the session expires without further heartbeats, or 0 if there is no session.
     pub(crate) fn expiry_ms(&self, broker: i32, epoch: i64, timeout_ms: u64) -> u64 {
         match self.brokers.get(&broker) {
             Some(session) if session.epoch == epoch && !session.ended => {
@@ -67,7 +67,7 @@ impl Sessions {
         }
     }
 
-    /// -1 when nothing was heard since this controller took over.
+    /// The broker's applied offset, or -1 before its first heartbeat to this controller.
     pub(crate) fn metadata_offset(&self, broker: i32) -> i64 {
         self.brokers.get(&broker).and_then(|session| session.metadata_offset).unwrap_or(-1)
     }
@@ -82,7 +82,7 @@ impl Sessions {
         self.brokers.get(&broker)?.registration_offset
     }
 
-    /// Only the offset of the first call counts.
+    /// Records the controlled shutdown offset. Later calls have no effect.
     pub(crate) fn begin_shutdown(&mut self, broker: i32, offset: i64) {
         if let Some(session) = self.brokers.get_mut(&broker) {
             session.shutdown_offset.get_or_insert(offset);
@@ -93,8 +93,8 @@ impl Sessions {
         self.brokers.get(&broker)?.shutdown_offset
     }
 
-    /// Notes that a process seems to be gone. Returns whether that is to be believed: not of one
-    /// that was suspected wrongly in the last `pause_ms`.
+    /// Marks the broker as unreachable. Returns false, ignoring the report, if it was already
+    /// suspected within the last `pause_ms`.
     pub(crate) fn suspect(&mut self, broker: i32, now_ms: u64, pause_ms: u64) -> bool {
         let Some(session) = self.brokers.get_mut(&broker) else { return true };
         if session.suspected_ms.is_some_and(|at| now_ms < at + pause_ms) {

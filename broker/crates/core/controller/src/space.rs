@@ -9,7 +9,7 @@ use barnabas_metadata::image::{ClusterImage, PartitionImage};
 use barnabas_wire::Uuid;
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 
-/// Most directories that are kept of each list in a heartbeat.
+/// Maximum number of directories kept from each list in a heartbeat.
 const DIRS_MAX: usize = 1_024;
 
 /// The latest report of each broker.
@@ -22,13 +22,13 @@ pub(crate) struct SpaceReports {
 struct Report {
     broker_epoch: i64,
     received_ms: u64,
-    /// Each full directory, with the time of the first report in a row that lists it.
+    /// Each full directory, with the time since which it has been continuously reported as full.
     full_since_ms: BTreeMap<Uuid, u64>,
     spacious: BTreeSet<Uuid>,
 }
 
 impl SpaceReports {
-    /// Takes over the report of a heartbeat from a registered broker.
+    /// Stores the report from a registered broker's heartbeat.
     pub(crate) fn note(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
         let earlier = self.brokers.remove(&request.broker_id);
         let earlier = earlier.filter(|report| report.broker_epoch == request.broker_epoch);
@@ -52,10 +52,10 @@ impl SpaceReports {
         });
     }
 
-    /// Since when the directory of the broker's replica is full, if it is.
+    /// When the directory of the broker's replica became full, if it is full.
     pub(crate) fn full_since_ms(&self, partition: &PartitionImage, broker: i32) -> Option<u64> {
         let report = self.brokers.get(&broker)?;
-        match named_directory(partition, broker) {
+        match assigned_directory(partition, broker) {
             Some(dir) => report.full_since_ms.get(&dir).copied(),
             None if report.spacious.is_empty() => report.full_since_ms.values().max().copied(),
             None => None,
@@ -65,7 +65,7 @@ impl SpaceReports {
     /// When the directory of the broker's replica was last reported, if it had ample space then.
     pub(crate) fn spacious_at_ms(&self, partition: &PartitionImage, broker: i32) -> Option<u64> {
         let report = self.brokers.get(&broker)?;
-        let is_spacious = match named_directory(partition, broker) {
+        let is_spacious = match assigned_directory(partition, broker) {
             Some(dir) => report.spacious.contains(&dir),
             None => report.full_since_ms.is_empty() && !report.spacious.is_empty(),
         };
@@ -73,8 +73,8 @@ impl SpaceReports {
     }
 }
 
-/// Before `metadata.version` 3.7-IV2 the metadata names no directories. A broker then counts as
-/// full, or as having space, only if its reports do not conflict.
-fn named_directory(partition: &PartitionImage, broker: i32) -> Option<Uuid> {
+/// The replica's directory, which is unknown before `metadata.version` 3.7-IV2. A broker is then
+/// treated as full, or as having space, only if its reports do not conflict.
+fn assigned_directory(partition: &PartitionImage, broker: i32) -> Option<Uuid> {
     partition.directory(broker).filter(|dir| !dir.is_reserved_dir())
 }

@@ -49,7 +49,7 @@ impl Cluster {
         cluster
     }
 
-    pub(crate) fn ask(&mut self, request: &Request) -> Response {
+    pub(crate) fn send(&mut self, request: &Request) -> Response {
         let outcome = self.controller.handle(self.now, request).unwrap();
         self.records = outcome.records;
         outcome.response
@@ -63,14 +63,14 @@ impl Cluster {
         &mut self,
         request: BrokerRegistrationRequest,
     ) -> BrokerRegistrationResponse {
-        match self.ask(&Request::BrokerRegistration(request)) {
+        match self.send(&Request::BrokerRegistration(request)) {
             Response::BrokerRegistration(response) => response,
             other => panic!("{other:?}"),
         }
     }
 
     pub(crate) fn heartbeat(&mut self, request: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse {
-        match self.ask(&Request::BrokerHeartbeat(request)) {
+        match self.send(&Request::BrokerHeartbeat(request)) {
             Response::BrokerHeartbeat(response) => response,
             other => panic!("{other:?}"),
         }
@@ -79,7 +79,7 @@ impl Cluster {
     pub(crate) fn create(&mut self, topic: CreatableTopic) -> CreatableTopicResult {
         let request =
             CreateTopicsRequest { topics: vec![topic], timeout_ms: 0, validate_only: false };
-        match self.ask(&Request::CreateTopics(request)) {
+        match self.send(&Request::CreateTopics(request)) {
             Response::CreateTopics(response) => response.topics[0].clone(),
             other => panic!("{other:?}"),
         }
@@ -118,7 +118,7 @@ impl Cluster {
         };
         let request =
             IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-        match self.ask(&Request::IncrementalAlterConfigs(request)) {
+        match self.send(&Request::IncrementalAlterConfigs(request)) {
             Response::IncrementalAlterConfigs(response) => {
                 assert_eq!(response.responses[0].error_message, None);
             }
@@ -134,7 +134,7 @@ impl Cluster {
         self.controller.state().topics.by_name(topic).unwrap().partition(0).unwrap()
     }
 
-    /// The leader of the only partition of a topic asks for this ISR.
+    /// Sends AlterPartition from the leader of the topic's only partition.
     pub(crate) fn alter_isr(&mut self, topic: &str, isr: &[i32]) -> ErrorCode {
         let partition = self.partition(topic);
         let broker_id = partition.leader;
@@ -153,21 +153,21 @@ impl Cluster {
             broker_epoch: self.broker(broker_id).epoch,
             topics: vec![RequestTopicData { topic_id, partitions: vec![data] }],
         };
-        match self.ask(&Request::AlterPartition(request)) {
+        match self.send(&Request::AlterPartition(request)) {
             Response::AlterPartition(response) => response.topics[0].partitions[0].error_code,
             other => panic!("{other:?}"),
         }
     }
 
-    /// Elects preferred leaders; who leads topic "t" then.
+    /// Elects preferred leaders and returns the leader of topic `t`.
     pub(crate) fn elect_preferred(&mut self) -> i32 {
         let request = ElectLeadersRequest { topic_partitions: None, ..Default::default() };
-        self.ask(&Request::ElectLeaders(request));
+        self.send(&Request::ElectLeaders(request));
         self.partition("t").leader
     }
 
-    /// Lets a broker's session expire while the others go on.
-    pub(crate) fn lose(&mut self, id: i32) {
+    /// Expires a broker's session while the other brokers keep sending heartbeats.
+    pub(crate) fn expire_session(&mut self, id: i32) {
         for _ in 0..10 {
             self.now += 2_000;
             let others: Vec<_> = self
@@ -186,8 +186,8 @@ impl Cluster {
         assert!(self.broker(id).fenced);
     }
 
-    /// The process comes back, cleanly stopped or not.
-    pub(crate) fn come_back(&mut self, id: i32, clean: bool) {
+    /// Restarts a broker after a clean or unclean shutdown.
+    pub(crate) fn restart(&mut self, id: i32, clean: bool) {
         let incarnation = self.broker(id).incarnation_id.0[0] + 1;
         let previous_broker_epoch = if clean { self.broker(id).epoch } else { -1 };
         let request =
@@ -250,7 +250,7 @@ pub(crate) fn registration(id: i32, incarnation: u8) -> BrokerRegistrationReques
 }
 
 #[test]
-fn a_new_cluster_writes_its_bootstrap_records_once_as_a_transaction() {
+fn writes_bootstrap_records_once_in_a_transaction() {
     let config = ControllerConfig {
         bootstrap: bootstrap_records(MetadataVersion::LATEST_PRODUCTION),
         ..ControllerConfig::default()
@@ -267,7 +267,7 @@ fn a_new_cluster_writes_its_bootstrap_records_once_as_a_transaction() {
 }
 
 #[test]
-fn bootstrap_records_are_a_transaction_only_where_the_metadata_version_has_transactions() {
+fn bootstrap_uses_transaction_only_if_supported() {
     for (name, count) in [("3.3-IV3", 1), ("3.6-IV0", 1), ("3.6-IV1", 3)] {
         let bootstrap = bootstrap_records(MetadataVersion::from_name(name).unwrap());
         let config = ControllerConfig { bootstrap, ..ControllerConfig::default() };
@@ -277,7 +277,7 @@ fn bootstrap_records_are_a_transaction_only_where_the_metadata_version_has_trans
 }
 
 #[test]
-fn an_idle_controller_writes_nothing_but_a_no_op_per_interval() {
+fn idle_controller_writes_one_no_op_per_interval() {
     let mut cluster = Cluster::new(1);
     assert_eq!(cluster.controller.deadline(), Some(500));
     assert_eq!(cluster.controller.tick(499).unwrap(), Vec::<Vec<MetadataRecord>>::new());
@@ -287,13 +287,13 @@ fn an_idle_controller_writes_nothing_but_a_no_op_per_interval() {
 }
 
 #[test]
-fn producer_ids_come_in_blocks_to_registered_brokers() {
+fn allocates_producer_id_blocks_to_registered_brokers() {
     use barnabas_wire::api::allocate_producer_ids::AllocateProducerIdsRequest;
     let mut cluster = Cluster::new(1);
     let broker_epoch = cluster.broker(0).epoch;
     let mut allocate = |broker_epoch| {
         let request = AllocateProducerIdsRequest { broker_id: 0, broker_epoch };
-        match cluster.ask(&Request::AllocateProducerIds(request)) {
+        match cluster.send(&Request::AllocateProducerIds(request)) {
             Response::AllocateProducerIds(response) => response,
             other => panic!("{other:?}"),
         }

@@ -1,4 +1,4 @@
-//! Finds delegation tokens by what their holders show, and by their owners.
+//! Indexes delegation tokens by HMAC and by owner.
 
 use std::collections::BTreeMap;
 
@@ -6,18 +6,18 @@ use barnabas_metadata::image::TokensImage;
 use barnabas_metadata::record::DelegationTokenRecord;
 use barnabas_security::sasl::DelegationKey;
 
-/// Follows an image of the tokens.
+/// An index that is updated incrementally from a [`TokensImage`].
 #[derive(Default)]
 pub(crate) struct TokenIndex {
     image: TokensImage,
-    /// Ids by the fingerprints of HMACs.
+    /// Token ids by HMAC fingerprint.
     ids: BTreeMap<Vec<u8>, String>,
     /// How many tokens each owner has.
     owners: BTreeMap<String, usize>,
 }
 
 impl TokenIndex {
-    /// Takes over what has changed.
+    /// Applies the changes since the last indexed image.
     pub(crate) fn update(&mut self, key: &DelegationKey, image: &TokensImage) {
         let fingerprint = |token: &DelegationTokenRecord| {
             let hmac = key.hmac(&token.token_id);

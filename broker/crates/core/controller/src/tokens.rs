@@ -1,5 +1,5 @@
-//! Delegation tokens: who gets one, who may renew it, and when it expires
-//! (`DelegationTokenControlManager`, KIP-48, KIP-373).
+//! Delegation token creation, renewal and expiry (`DelegationTokenControlManager`, KIP-48,
+//! KIP-373).
 
 mod principal;
 #[cfg(test)]
@@ -22,25 +22,25 @@ use crate::{ByUser, Controller, Outcome};
 
 pub use principal::TokenPrincipal;
 
-/// Tokens that there may be: all of them are in the memory of every node. A user gets another one
-/// while more places are free than it has taken, so that a few users cannot lock out the others.
+/// Maximum number of tokens; every node keeps them in memory. A user can create a token only while
+/// it owns fewer than there are free slots, so that a few users cannot lock out the others.
 const TOKENS_MAX: usize = 10_000;
-/// Users that may renew a token, besides its owner.
+/// Maximum number of renewers per token, excluding the owner.
 const RENEWERS_MAX: usize = 100;
-/// Bytes that the names of a token have together.
+/// Maximum total length of a token's principal names, in bytes.
 const NAMES_LEN_MAX: usize = 4096;
 
-/// A token as it has to be from now on, with the time at which it expires.
-type Changed = (MetadataRecord, i64);
+/// The record that updates or removes a token, and the new expiry time.
+type TokenUpdate = (MetadataRecord, i64);
 
 impl Controller {
     pub(crate) fn create_token(
         &mut self,
-        asked: &ByUser<CreateDelegationTokenRequest>,
+        call: &ByUser<CreateDelegationTokenRequest>,
     ) -> Outcome<CreateDelegationTokenResponse> {
-        let requester = TokenPrincipal::user(asked.user.name());
-        let owner = TokenPrincipal::owner(&asked.user, &asked.request);
-        let created = self.new_token(&owner, &requester, &asked.request);
+        let requester = TokenPrincipal::user(call.user.name());
+        let owner = TokenPrincipal::owner(&call.user, &call.request);
+        let created = self.new_token(&owner, &requester, &call.request);
         let mut response = CreateDelegationTokenResponse {
             principal_type: owner.principal_type,
             principal_name: owner.name,
@@ -65,9 +65,9 @@ impl Controller {
 
     pub(crate) fn renew_token(
         &mut self,
-        asked: &ByUser<RenewDelegationTokenRequest>,
+        call: &ByUser<RenewDelegationTokenRequest>,
     ) -> Outcome<RenewDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = unpack(self.renewed(asked));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.renewed(call));
         let throttle_time_ms = 0;
         let response =
             RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
@@ -76,16 +76,16 @@ impl Controller {
 
     pub(crate) fn expire_token(
         &mut self,
-        asked: &ByUser<ExpireDelegationTokenRequest>,
+        call: &ByUser<ExpireDelegationTokenRequest>,
     ) -> Outcome<ExpireDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = unpack(self.expired(asked));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.expired(call));
         let throttle_time_ms = 0;
         let response =
             ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
         Outcome::new(records, response)
     }
 
-    /// The removal of tokens that have expired, of at most so many.
+    /// Returns removal records for up to `max` expired tokens.
     pub(crate) fn remove_expired_tokens(&self, max: usize) -> Vec<MetadataRecord> {
         let expired = self.state.tokens.iter().filter(|token| token.has_expired(self.wall_ms));
         expired.take(max).map(removal).collect()
@@ -101,7 +101,7 @@ impl Controller {
         let owned = index.owned_by(&owner.to_string());
         let key = key.clone();
         let renewers: Vec<_> = request.renewers.iter().map(TokenPrincipal::renewer).collect();
-        // Connections belong to users: nobody else could log in.
+        // Only `User` principals can authenticate.
         if !renewers.iter().chain([owner]).all(TokenPrincipal::is_user) {
             return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
         }
@@ -112,8 +112,8 @@ impl Controller {
             return Err(ErrorCode::POLICY_VIOLATION);
         }
         let config = &self.config.tokens;
-        let life_ms = shorter(config.max_lifetime_ms, request.max_lifetime_ms);
-        let max_timestamp = self.wall_ms.saturating_add(life_ms);
+        let lifetime_ms = capped_lifetime(config.max_lifetime_ms, request.max_lifetime_ms);
+        let max_timestamp = self.wall_ms.saturating_add(lifetime_ms);
         let expires_ms = self.wall_ms.saturating_add(config.expiry_time_ms);
         let token = DelegationTokenRecord {
             owner: owner.to_string(),
@@ -130,47 +130,48 @@ impl Controller {
 
     fn renewed(
         &mut self,
-        asked: &ByUser<RenewDelegationTokenRequest>,
-    ) -> Result<Changed, ErrorCode> {
-        let token = self.token(&asked.request.hmac)?;
+        call: &ByUser<RenewDelegationTokenRequest>,
+    ) -> Result<TokenUpdate, ErrorCode> {
+        let token = self.token(&call.request.hmac)?;
         if token.has_expired(self.wall_ms) {
             return Err(ErrorCode::DELEGATION_TOKEN_EXPIRED);
         }
-        check_renewer(&token, &asked.user)?;
-        let life_ms = shorter(self.config.tokens.expiry_time_ms, asked.request.renew_period_ms);
-        Ok(self.expire_after(token, life_ms))
+        check_renewer(&token, &call.user)?;
+        let lifetime_ms =
+            capped_lifetime(self.config.tokens.expiry_time_ms, call.request.renew_period_ms);
+        Ok(self.expire_after(token, lifetime_ms))
     }
 
     fn expired(
         &mut self,
-        asked: &ByUser<ExpireDelegationTokenRequest>,
-    ) -> Result<Changed, ErrorCode> {
-        let token = self.token(&asked.request.hmac)?;
-        check_renewer(&token, &asked.user)?;
-        let life_ms = asked.request.expiry_time_period_ms;
-        if life_ms < 0 {
+        call: &ByUser<ExpireDelegationTokenRequest>,
+    ) -> Result<TokenUpdate, ErrorCode> {
+        let token = self.token(&call.request.hmac)?;
+        check_renewer(&token, &call.user)?;
+        let lifetime_ms = call.request.expiry_time_period_ms;
+        if lifetime_ms < 0 {
             return Ok((removal(&token), self.wall_ms));
         }
         if token.has_expired(self.wall_ms) {
             return Err(ErrorCode::DELEGATION_TOKEN_EXPIRED);
         }
-        Ok(self.expire_after(token, life_ms))
+        Ok(self.expire_after(token, lifetime_ms))
     }
 
-    fn expire_after(&self, token: DelegationTokenRecord, life_ms: i64) -> Changed {
-        let expires_ms = self.wall_ms.saturating_add(life_ms).min(token.max_timestamp);
+    fn expire_after(&self, token: DelegationTokenRecord, lifetime_ms: i64) -> TokenUpdate {
+        let expires_ms = self.wall_ms.saturating_add(lifetime_ms).min(token.max_timestamp);
         let token = DelegationTokenRecord { expiration_timestamp: expires_ms, ..token };
         (token.into(), expires_ms)
     }
 
-    /// The token of an HMAC.
+    /// Looks up a token by its HMAC.
     fn token(&mut self, hmac: &SecretBytes) -> Result<DelegationTokenRecord, ErrorCode> {
         let (index, key) = self.token_index()?;
         let token = index.find(key, &hmac.0).cloned();
         token.ok_or(ErrorCode::DELEGATION_TOKEN_NOT_FOUND)
     }
 
-    /// What finds the tokens of this moment, if there can be any.
+    /// Returns the updated index and the secret key. Fails if tokens are disabled or unsupported.
     fn token_index(&mut self) -> Result<(&TokenIndex, &DelegationKey), ErrorCode> {
         let is_supported = self.metadata_version().supports_delegation_tokens();
         let key = self.config.tokens.key.as_ref();
@@ -194,9 +195,9 @@ impl Controller {
     }
 }
 
-/// The time that is asked for, if it is within the limit; 0 and less ask for the limit.
-fn shorter(limit_ms: i64, asked_ms: i64) -> i64 {
-    if asked_ms > 0 { asked_ms.min(limit_ms) } else { limit_ms }
+/// Caps the requested lifetime at the limit. Zero or less selects the limit.
+fn capped_lifetime(limit_ms: i64, requested_ms: i64) -> i64 {
+    if requested_ms > 0 { requested_ms.min(limit_ms) } else { limit_ms }
 }
 
 fn check_renewer(token: &DelegationTokenRecord, user: &Principal) -> Result<(), ErrorCode> {
@@ -210,7 +211,7 @@ fn removal(token: &DelegationTokenRecord) -> MetadataRecord {
 }
 
 /// The records of a change, with the error code and the expiry time for the response.
-fn unpack(changed: Result<Changed, ErrorCode>) -> (Vec<MetadataRecord>, ErrorCode, i64) {
+fn unpack(changed: Result<TokenUpdate, ErrorCode>) -> (Vec<MetadataRecord>, ErrorCode, i64) {
     match changed {
         Ok((record, expires_ms)) => (vec![record], ErrorCode::NONE, expires_ms),
         Err(error_code) => (Vec::new(), error_code, 0),

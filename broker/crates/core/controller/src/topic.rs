@@ -1,4 +1,4 @@
-//! Topics: created, grown, deleted.
+//! Topic creation, partition creation and topic deletion.
 
 mod assignment;
 mod create;

@@ -12,11 +12,11 @@ use rand::RngCore;
 use crate::record_budget::BYTES_PER_OPERATION_MAX;
 use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
 
-/// What an entry takes in a batch besides its texts, bytes.
+/// Size of an entry in a batch, excluding its strings, in bytes.
 const ENTRY_OVERHEAD: usize = 40;
 
 impl Controller {
-    /// Creates what is valid. An entry that exists counts as created.
+    /// Creates the valid ACLs. An existing entry is reported as created.
     pub(crate) fn create_acls(
         &mut self,
         request: &CreateAclsRequest,
@@ -71,22 +71,22 @@ fn entry(creation: &AclCreation) -> AccessControlEntryRecord {
     }
 }
 
-/// Refuses what Kafka refuses: principals and hosts that nobody has are none of it.
+/// Validates an ACL as Kafka does. Unknown principals and hosts are accepted.
 fn check(creation: &AclCreation) -> Result<(), ApiError> {
     let AclCreation { resource_type, resource_pattern_type, operation, permission_type, .. } =
         *creation;
     let (name, principal) = (&*creation.resource_name, &creation.principal);
     let cluster = ResourceType::from_code(resource_type) == Some(ResourceType::Cluster);
-    let wrong = if cluster && name != Resource::CLUSTER_NAME {
-        format!("the cluster's name is {}, not {name}", Resource::CLUSTER_NAME)
+    let message = if cluster && name != Resource::CLUSTER_NAME {
+        format!("the cluster resource name must be {}, not {name}", Resource::CLUSTER_NAME)
     } else if name.is_empty() {
-        "the resource name is empty: * stands for all".to_owned()
+        "the resource name is empty: use * to match all resources".to_owned()
     } else if ResourceType::from_code(resource_type).is_none() {
-        format!("no resource has the type {resource_type}")
+        format!("unknown resource type {resource_type}")
     } else if PatternType::from_code(resource_pattern_type).is_none() {
         format!("the pattern type is {resource_pattern_type}: expected 3 (literal) or 4 (prefixed)")
     } else if AclOperation::from_code(operation).is_none() {
-        format!("no operation has the code {operation}")
+        format!("unknown operation code {operation}")
     } else if Permission::from_code(permission_type).is_none() {
         format!("the permission type is {permission_type}: expected 2 (deny) or 3 (allow)")
     } else if !principal.contains(':') {
@@ -94,18 +94,18 @@ fn check(creation: &AclCreation) -> Result<(), ApiError> {
     } else {
         return Ok(());
     };
-    Err(ApiError::new(ErrorCode::INVALID_REQUEST, wrong))
+    Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
 }
 
-/// All entries of a request are one batch.
+/// Checks that the entries of a request fit in one batch.
 fn check_size(new: &[AccessControlEntryRecord]) -> Result<(), ApiError> {
     let size = |entry: &AccessControlEntryRecord| {
         ENTRY_OVERHEAD + entry.resource_name.len() + entry.principal.len() + entry.host.len()
     };
     let message = if new.len() > RECORDS_PER_OPERATION_MAX {
-        format!("one request creates at most {RECORDS_PER_OPERATION_MAX} ACLs")
+        format!("a request can create at most {RECORDS_PER_OPERATION_MAX} ACLs")
     } else if new.iter().map(size).sum::<usize>() > BYTES_PER_OPERATION_MAX {
-        format!("the ACLs of one request have at most {BYTES_PER_OPERATION_MAX} bytes")
+        format!("the ACLs in a request must not exceed {BYTES_PER_OPERATION_MAX} bytes")
     } else {
         return Ok(());
     };

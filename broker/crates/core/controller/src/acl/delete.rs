@@ -14,33 +14,34 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
 
-/// Entries that the filters of one request look at, at most: other requests wait meanwhile.
-const LOOKS_MAX: usize = 5_000_000;
+/// Maximum number of entries scanned per request. The scan blocks other requests.
+const SCANNED_MAX: usize = 5_000_000;
 
 impl Controller {
-    /// Deletes what the filters match. Too much is refused as a whole: that a part was left would
-    /// be missed easily.
+    /// Deletes the matching ACLs. An oversized request is rejected entirely, because a partial
+    /// deletion is easy to miss.
     pub(crate) fn delete_acls(&self, request: &DeleteAclsRequest) -> Outcome<DeleteAclsResponse> {
         let mut removed = BTreeSet::new();
-        let (mut looks, mut matches) = (0, 0);
+        let (mut scanned, mut matches) = (0, 0);
         let mut filter_results = Vec::with_capacity(request.filters.len());
         for filter in &request.filters {
             let filter = acl_filter(filter);
             if let Some(field) = filter.unknown_field() {
                 let message = format!("the filter has an unknown {field}");
-                filter_results.push(refusal(ApiError::new(ErrorCode::INVALID_REQUEST, message)));
+                filter_results
+                    .push(error_result(ApiError::new(ErrorCode::INVALID_REQUEST, message)));
                 continue;
             }
             let mut result = DeleteAclsFilterResult::default();
             for entry in self.state.acls.candidates(&filter) {
-                looks += 1;
+                scanned += 1;
                 if filter.matches(entry) {
                     matches += 1;
                     removed.insert(entry.id.0);
                     result.matching_acls.push(matching_acl(entry));
                 }
-                if let Err(error) = check_size(looks, matches) {
-                    let results = vec![refusal(error); request.filters.len()];
+                if let Err(error) = check_size(scanned, matches) {
+                    let results = vec![error_result(error); request.filters.len()];
                     return Outcome::new(Vec::new(), response(results));
                 }
             }
@@ -53,7 +54,7 @@ impl Controller {
     }
 }
 
-/// A filter of a request.
+/// Converts a request filter to an [`AclFilter`].
 pub fn acl_filter(filter: &DeleteAclsFilter) -> AclFilter {
     AclFilter {
         resource_type: filter.resource_type_filter,
@@ -66,7 +67,7 @@ pub fn acl_filter(filter: &DeleteAclsFilter) -> AclFilter {
     }
 }
 
-/// An entry in the answer to the filter that it matched.
+/// Converts a matched entry to its response form.
 pub fn matching_acl(entry: &AccessControlEntryRecord) -> DeleteAclsMatchingAcl {
     DeleteAclsMatchingAcl {
         error_code: ErrorCode::NONE,
@@ -81,13 +82,13 @@ pub fn matching_acl(entry: &AccessControlEntryRecord) -> DeleteAclsMatchingAcl {
     }
 }
 
-fn check_size(looks: usize, matches: usize) -> Result<(), ApiError> {
+fn check_size(scanned: usize, matches: usize) -> Result<(), ApiError> {
     let message = if matches > RECORDS_PER_OPERATION_MAX {
         format!(
-            "one request deletes at most {RECORDS_PER_OPERATION_MAX} ACLs: use narrower filters"
+            "a request can delete at most {RECORDS_PER_OPERATION_MAX} ACLs: use narrower filters"
         )
-    } else if looks > LOOKS_MAX {
-        "too many filters for so many ACLs: name resources, or send fewer at a time".to_owned()
+    } else if scanned > SCANNED_MAX {
+        "the filters scan too many ACLs: specify resource names or send fewer filters".to_owned()
     } else {
         return Ok(());
     };
@@ -98,7 +99,7 @@ fn response(filter_results: Vec<DeleteAclsFilterResult>) -> DeleteAclsResponse {
     DeleteAclsResponse { throttle_time_ms: 0, filter_results }
 }
 
-fn refusal(error: ApiError) -> DeleteAclsFilterResult {
+fn error_result(error: ApiError) -> DeleteAclsFilterResult {
     let ApiError { code, message } = error;
     DeleteAclsFilterResult { error_code: code, error_message: Some(message), matching_acls: vec![] }
 }

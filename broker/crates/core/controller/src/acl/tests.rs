@@ -34,21 +34,21 @@ fn everything() -> DeleteAclsFilter {
 }
 
 fn create(cluster: &mut Cluster, creations: Vec<AclCreation>) -> Vec<AclCreationResult> {
-    match cluster.ask(&Request::CreateAcls(CreateAclsRequest { creations })) {
+    match cluster.send(&Request::CreateAcls(CreateAclsRequest { creations })) {
         Response::CreateAcls(response) => response.results,
         other => panic!("{other:?}"),
     }
 }
 
 fn delete(cluster: &mut Cluster, filters: Vec<DeleteAclsFilter>) -> Vec<DeleteAclsFilterResult> {
-    match cluster.ask(&Request::DeleteAcls(DeleteAclsRequest { filters })) {
+    match cluster.send(&Request::DeleteAcls(DeleteAclsRequest { filters })) {
         Response::DeleteAcls(response) => response.filter_results,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn an_acl_is_there_once_however_often_it_is_created() {
+fn creating_an_acl_is_idempotent() {
     let mut cluster = Cluster::new(1);
     let results = create(&mut cluster, vec![grant("a"), grant("b"), grant("a")]);
     assert_eq!(results, vec![AclCreationResult::default(); 3]);
@@ -58,23 +58,23 @@ fn an_acl_is_there_once_however_often_it_is_created() {
 }
 
 #[test]
-fn an_invalid_acl_is_refused_with_what_is_wrong_and_others_are_created() {
-    type Spoil = fn(&mut AclCreation);
-    let cases: [(Spoil, &str); 9] = [
-        (|acl| acl.resource_type = 4, "the cluster's name is kafka-cluster, not t"),
+fn rejects_invalid_acl_and_creates_the_others() {
+    type Mutation = fn(&mut AclCreation);
+    let cases: [(Mutation, &str); 9] = [
+        (|acl| acl.resource_type = 4, "the cluster resource name must be kafka-cluster, not t"),
         (|acl| acl.resource_name = String::new(), "the resource name is empty"),
-        (|acl| acl.resource_type = 1, "no resource has the type 1"),
+        (|acl| acl.resource_type = 1, "unknown resource type 1"),
         (|acl| acl.resource_pattern_type = 2, "the pattern type is 2"),
-        (|acl| acl.operation = 1, "no operation has the code 1"),
-        (|acl| acl.operation = 16, "no operation has the code 16"),
+        (|acl| acl.operation = 1, "unknown operation code 1"),
+        (|acl| acl.operation = 16, "unknown operation code 16"),
         (|acl| acl.permission_type = 1, "the permission type is 1"),
         (|acl| acl.principal = "app".to_owned(), "expected User:app"),
-        (|acl| acl.resource_type = -1, "no resource has the type -1"),
+        (|acl| acl.resource_type = -1, "unknown resource type -1"),
     ];
-    for (spoil, expected) in cases {
+    for (mutate, expected) in cases {
         let mut cluster = Cluster::new(1);
         let mut invalid = grant("a");
-        spoil(&mut invalid);
+        mutate(&mut invalid);
         let results = create(&mut cluster, vec![invalid, grant("b")]);
         let codes: Vec<_> = results.iter().map(|result| result.error_code).collect();
         assert_eq!(codes, [ErrorCode::INVALID_REQUEST, ErrorCode::NONE]);
@@ -85,7 +85,7 @@ fn an_invalid_acl_is_refused_with_what_is_wrong_and_others_are_created() {
 }
 
 #[test]
-fn filters_delete_what_they_match_and_return_it() {
+fn deletes_and_returns_matching_acls() {
     let mut cluster = Cluster::new(1);
     create(&mut cluster, vec![grant("a"), grant("b"), grant("c")]);
     let of_a = DeleteAclsFilter { principal_filter: Some("User:a".to_owned()), ..everything() };
@@ -110,13 +110,13 @@ fn filters_delete_what_they_match_and_return_it() {
 }
 
 #[test]
-fn too_many_acls_for_one_request_are_refused_as_a_whole() {
+fn rejects_whole_request_with_too_many_acls() {
     let mut cluster = Cluster::new(1);
     let half = RECORDS_PER_OPERATION_MAX / 2 + 1;
     let users = |from: usize| (from..from + half).map(|user| grant(&user.to_string()));
     let all: Vec<_> = users(0).chain(users(half)).collect();
-    let refused = create(&mut cluster, all.clone());
-    assert!(refused.iter().all(|result| result.error_code == ErrorCode::POLICY_VIOLATION));
+    let rejected = create(&mut cluster, all.clone());
+    assert!(rejected.iter().all(|result| result.error_code == ErrorCode::POLICY_VIOLATION));
     assert_eq!(cluster.records, []);
     for part in all.chunks(half) {
         create(&mut cluster, part.to_vec());

@@ -12,9 +12,9 @@ use crate::error::Fault;
 use crate::partition::Departure;
 use crate::{Controller, Outcome};
 
-/// What a broker may do after a heartbeat.
+/// The state of a broker after a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Next {
+enum BrokerState {
     Fenced,
     Unfenced,
     ControlledShutdown,
@@ -41,39 +41,39 @@ impl Controller {
         let mut records = self.directory_records(&broker, request)?;
         records.extend(self.transition_records(&broker, next, &records)?);
         match next {
-            // Who has applied the last of these records knows the new leaders.
-            Next::ControlledShutdown => {
+            // A broker that has applied the last of these records has the new leaders.
+            BrokerState::ControlledShutdown => {
                 self.sessions.begin_shutdown(id, self.next_offset + records.len() as i64 - 1);
             }
-            // The next process with this id need not wait.
-            Next::ShutdownNow => self.sessions.end(id),
-            Next::Fenced | Next::Unfenced => {}
+            // Lets the next incarnation register immediately.
+            BrokerState::ShutdownNow => self.sessions.end(id),
+            BrokerState::Fenced | BrokerState::Unfenced => {}
         }
         let response = BrokerHeartbeatResponse {
             is_caught_up: self.is_caught_up(&broker, request),
-            is_fenced: matches!(next, Next::Fenced | Next::ShutdownNow),
-            should_shut_down: next == Next::ShutdownNow,
+            is_fenced: matches!(next, BrokerState::Fenced | BrokerState::ShutdownNow),
+            should_shut_down: next == BrokerState::ShutdownNow,
             ..Default::default()
         };
         Ok(Outcome::new(records, response))
     }
 
-    fn next_state(&self, broker: &BrokerImage, request: &BrokerHeartbeatRequest) -> Next {
+    fn next_state(&self, broker: &BrokerImage, request: &BrokerHeartbeatRequest) -> BrokerState {
         if broker.in_controlled_shutdown && !broker.fenced {
             return if self.may_stop(broker) {
-                Next::ShutdownNow
+                BrokerState::ShutdownNow
             } else {
-                Next::ControlledShutdown
+                BrokerState::ControlledShutdown
             };
         }
         let caught_up = self.is_caught_up(broker, request);
         match (broker.fenced, request.want_fence) {
             (false, false) if request.want_shut_down && self.may_lead(broker.id, request) => {
-                Next::ControlledShutdown
+                BrokerState::ControlledShutdown
             }
-            _ if request.want_shut_down => Next::ShutdownNow,
-            (fenced, false) if caught_up || !fenced => Next::Unfenced,
-            _ => Next::Fenced,
+            _ if request.want_shut_down => BrokerState::ShutdownNow,
+            (fenced, false) if caught_up || !fenced => BrokerState::Unfenced,
+            _ => BrokerState::Fenced,
         }
     }
 
@@ -83,17 +83,17 @@ impl Controller {
         request.current_metadata_offset >= registered
     }
 
-    /// Whether the broker leads a partition, or does not know yet that it leads none.
+    /// Whether the broker leads a partition, or may still act as leader on stale metadata.
     fn may_lead(&self, id: i32, request: &BrokerHeartbeatRequest) -> bool {
         self.leads_any(id) || request.current_metadata_offset < self.next_offset - 1
     }
 
-    /// Everybody who is active must have seen that the leaders moved, and the broker itself: until
-    /// then it takes appends that nobody will ever replicate.
+    /// Whether this broker and all active brokers have applied the leadership changes. Until then,
+    /// the broker may accept appends that will never be replicated.
     fn may_stop(&self, broker: &BrokerImage) -> bool {
         let Some(offset) = self.sessions.shutdown_offset(broker.id) else { return false };
-        let concerned = |other: &&Arc<BrokerImage>| other.is_active() || other.id == broker.id;
-        let mut brokers = self.state.cluster.brokers().filter(concerned);
+        let is_relevant = |other: &&Arc<BrokerImage>| other.is_active() || other.id == broker.id;
+        let mut brokers = self.state.cluster.brokers().filter(is_relevant);
         !self.leads_any(broker.id)
             && brokers.all(|other| offset <= self.sessions.metadata_offset(other.id))
     }
@@ -101,12 +101,12 @@ impl Controller {
     fn transition_records(
         &self,
         broker: &BrokerImage,
-        next: Next,
+        next: BrokerState,
         before: &[MetadataRecord],
     ) -> Result<Vec<MetadataRecord>, Fault> {
         let change = registration_change(broker.id, broker.epoch);
         match next {
-            Next::Unfenced if broker.fenced => {
+            BrokerState::Unfenced if broker.fenced => {
                 let record = BrokerRegistrationChangeRecord { fenced: -1, ..change };
                 let mut all = before.to_vec();
                 all.push(record.clone().into());
@@ -114,10 +114,10 @@ impl Controller {
                 records.extend(self.arrival(&self.preview(&all)?, broker.id));
                 Ok(records)
             }
-            Next::Fenced | Next::ShutdownNow if !broker.fenced => {
+            BrokerState::Fenced | BrokerState::ShutdownNow if !broker.fenced => {
                 Ok(self.fence_records(&self.preview(before)?, broker.id, broker.epoch))
             }
-            Next::ControlledShutdown => {
+            BrokerState::ControlledShutdown => {
                 let image = self.preview(before)?;
                 let mut records = self.departure(&image, broker.id, Departure::Clean);
                 if !broker.in_controlled_shutdown {
@@ -131,7 +131,7 @@ impl Controller {
         }
     }
 
-    /// Directories that failed, and those that shall get no new replica.
+    /// Returns the records for newly offline and cordoned log directories.
     fn directory_records(
         &self,
         broker: &BrokerImage,

@@ -33,8 +33,8 @@ impl Controller {
         let same = existing.as_ref().filter(|old| old.incarnation_id == request.incarnation_id);
         let mut records = Vec::new();
         if let (Some(old), None) = (&existing, same) {
-            // Clean only if the process that ended is the one that wrote the clean-shutdown file,
-            // and what it had is still there.
+            // The shutdown was clean only if the previous incarnation wrote the clean-shutdown file
+            // and all of its log directories are still present.
             let complete = old.log_dirs.iter().all(|dir| request.log_dirs.contains(dir));
             let clean = complete && request.previous_broker_epoch == old.epoch;
             let departure =
@@ -70,8 +70,9 @@ impl Controller {
         let mut response = ControllerRegistrationResponse::default();
         if !self.metadata_version().supports_controller_registration() {
             response.error_code = ErrorCode::UNSUPPORTED_VERSION;
-            response.error_message =
-                Some("controllers register from metadata.version 3.7-IV0 on".to_owned());
+            response.error_message = Some(
+                "controller registration requires metadata.version 3.7-IV0 or later".to_owned(),
+            );
             return Outcome::new(Vec::new(), response);
         }
         let end_points = request.listeners.iter().map(|listener| ControllerEndpoint {
@@ -100,49 +101,49 @@ impl Controller {
         now_ms: u64,
         request: &BrokerRegistrationRequest,
     ) -> Result<(), ApiError> {
-        let refuse = |code, message: String| Err(ApiError::new(code, message));
+        let reject = |code, message: String| Err(ApiError::new(code, message));
         if request.cluster_id != self.config.cluster_id {
             let message = format!(
-                "the broker belongs to cluster {}, this is {}",
+                "the broker belongs to cluster {}, not {}",
                 request.cluster_id, self.config.cluster_id
             );
-            return refuse(ErrorCode::INCONSISTENT_CLUSTER_ID, message);
+            return reject(ErrorCode::INCONSISTENT_CLUSTER_ID, message);
         }
         let id = request.broker_id;
         if let Some(old) = self.state.cluster.broker(id)
             && old.incarnation_id != request.incarnation_id
             && !old.in_controlled_shutdown
-            // Who holds the same directories has locked them: the process before ended, and as it
-            // is fenced, nothing relies on it. Of a broker in use that has to be seen first.
+            // Log directories are locked, so identical directories prove that the previous
+            // incarnation exited. It can be replaced immediately only if it is already fenced.
             && !(old.fenced && !old.log_dirs.is_empty() && old.log_dirs == self.log_dirs(request))
             && self.sessions.is_live(id, old.epoch, now_ms, self.config.session_timeout_ms)
         {
             let message = format!("another live process is registered as broker {id}");
-            return refuse(ErrorCode::DUPLICATE_BROKER_REGISTRATION, message);
+            return reject(ErrorCode::DUPLICATE_BROKER_REGISTRATION, message);
         }
         if request.is_migrating_zk_broker {
             let message = "brokers of ZooKeeper clusters cannot register".to_owned();
-            return refuse(ErrorCode::BROKER_ID_NOT_REGISTERED, message);
+            return reject(ErrorCode::BROKER_ID_NOT_REGISTERED, message);
         }
         self.check_log_dirs(request)?;
         self.check_features(request)
     }
 
     fn check_log_dirs(&self, request: &BrokerRegistrationRequest) -> Result<(), ApiError> {
-        let refuse = |message: String| Err(ApiError::new(ErrorCode::INVALID_REGISTRATION, message));
+        let reject = |message: String| Err(ApiError::new(ErrorCode::INVALID_REGISTRATION, message));
         if !self.metadata_version().supports_directory_assignment() {
             return Ok(());
         }
         let dirs = &request.log_dirs;
         if dirs.is_empty() {
-            return refuse("a broker needs at least one log directory".to_owned());
+            return reject("a broker needs at least one log directory".to_owned());
         }
         for (n, dir) in dirs.iter().enumerate() {
             if dir.is_reserved_dir() {
-                return refuse(format!("log directory id {dir} is reserved"));
+                return reject(format!("log directory id {dir} is reserved"));
             }
             if dirs[..n].contains(dir) {
-                return refuse(format!("log directory id {dir} is given twice"));
+                return reject(format!("duplicate log directory id {dir}"));
             }
             let owner = self
                 .state
@@ -150,20 +151,20 @@ impl Controller {
                 .brokers()
                 .find(|other| other.id != request.broker_id && other.log_dirs.contains(dir));
             if let Some(owner) = owner {
-                return refuse(format!("log directory {dir} belongs to broker {}", owner.id));
+                return reject(format!("log directory {dir} belongs to broker {}", owner.id));
             }
         }
         Ok(())
     }
 
-    /// A broker has to run at every finalized level; a feature that it does not name is at 0.
+    /// Checks that the broker supports every finalized level. An unlisted feature is at level 0.
     fn check_features(&self, request: &BrokerRegistrationRequest) -> Result<(), ApiError> {
         let range = |name: &str| {
             let feature = request.features.iter().find(|feature| feature.name == name);
             feature.map(|feature| (feature.min_supported_version, feature.max_supported_version))
         };
         if range(METADATA_VERSION).is_none() {
-            let message = "the broker does not say which metadata.version it supports";
+            let message = "the broker does not specify its supported metadata.version range";
             return Err(ApiError::new(ErrorCode::INVALID_REGISTRATION, message));
         }
         let kraft = std::iter::once((KRAFT_VERSION, self.config.quorum.kraft_version));

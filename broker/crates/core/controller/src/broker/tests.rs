@@ -8,7 +8,7 @@ use crate::tests::{Cluster, heartbeat, registration};
 use crate::{Controller, Request, Response};
 
 #[test]
-fn a_registration_gets_the_offset_of_its_record_as_epoch() {
+fn broker_epoch_is_the_registration_offset() {
     let mut cluster = Cluster::new(1);
     let next = cluster.controller.next_offset;
     assert_eq!(cluster.register(5, 1).broker_epoch, next);
@@ -16,30 +16,30 @@ fn a_registration_gets_the_offset_of_its_record_as_epoch() {
 }
 
 #[test]
-fn bad_registrations_are_refused() {
+fn rejects_invalid_registrations() {
     let mut cluster = Cluster::new(2);
-    let mut refused = |change: fn(&mut BrokerRegistrationRequest)| {
+    let mut rejected = |change: fn(&mut BrokerRegistrationRequest)| {
         let mut request = registration(7, 1);
         change(&mut request);
         cluster.register_with(request).error_code
     };
-    assert_eq!(refused(|r| r.cluster_id = "x".into()), ErrorCode::INCONSISTENT_CLUSTER_ID);
-    assert_eq!(refused(|r| r.log_dirs.clear()), ErrorCode::INVALID_REGISTRATION);
-    assert_eq!(refused(|r| r.log_dirs = vec![Uuid::LOST_DIR]), ErrorCode::INVALID_REGISTRATION);
-    assert_eq!(refused(|r| r.log_dirs = vec![Uuid([100; 16])]), ErrorCode::INVALID_REGISTRATION);
-    assert_eq!(refused(|r| r.log_dirs.push(r.log_dirs[0])), ErrorCode::INVALID_REGISTRATION);
-    assert_eq!(refused(|r| r.features.clear()), ErrorCode::INVALID_REGISTRATION);
-    assert_eq!(refused(|r| r.features.truncate(2)), ErrorCode::UNSUPPORTED_VERSION);
-    assert_eq!(refused(|r| r.is_migrating_zk_broker = true), ErrorCode::BROKER_ID_NOT_REGISTERED);
+    assert_eq!(rejected(|r| r.cluster_id = "x".into()), ErrorCode::INCONSISTENT_CLUSTER_ID);
+    assert_eq!(rejected(|r| r.log_dirs.clear()), ErrorCode::INVALID_REGISTRATION);
+    assert_eq!(rejected(|r| r.log_dirs = vec![Uuid::LOST_DIR]), ErrorCode::INVALID_REGISTRATION);
+    assert_eq!(rejected(|r| r.log_dirs = vec![Uuid([100; 16])]), ErrorCode::INVALID_REGISTRATION);
+    assert_eq!(rejected(|r| r.log_dirs.push(r.log_dirs[0])), ErrorCode::INVALID_REGISTRATION);
+    assert_eq!(rejected(|r| r.features.clear()), ErrorCode::INVALID_REGISTRATION);
+    assert_eq!(rejected(|r| r.features.truncate(2)), ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(rejected(|r| r.is_migrating_zk_broker = true), ErrorCode::BROKER_ID_NOT_REGISTERED);
     assert_eq!(
-        refused(|r| (r.broker_id, r.incarnation_id) = (1, Uuid([9; 16]))),
+        rejected(|r| (r.broker_id, r.incarnation_id) = (1, Uuid([9; 16]))),
         ErrorCode::DUPLICATE_BROKER_REGISTRATION
     );
-    assert_eq!(refused(|_| {}), ErrorCode::NONE);
+    assert_eq!(rejected(|_| {}), ErrorCode::NONE);
 }
 
 #[test]
-fn the_same_process_registers_again_and_keeps_its_epoch() {
+fn same_incarnation_keeps_its_epoch() {
     let mut cluster = Cluster::new(1);
     let epoch = cluster.broker(0).epoch;
     assert_eq!(cluster.register(0, 1).broker_epoch, epoch);
@@ -47,18 +47,18 @@ fn the_same_process_registers_again_and_keeps_its_epoch() {
 }
 
 #[test]
-fn a_process_that_ended_before_it_was_unfenced_is_replaced_at_once() {
+fn replaces_fenced_incarnation_immediately() {
     let mut cluster = Cluster::new(1);
     cluster.register(5, 1);
     let mut again = registration(5, 2);
     again.log_dirs = vec![Uuid([130; 16])];
-    let refused = cluster.register_with(again).error_code;
-    assert_eq!(refused, ErrorCode::DUPLICATE_BROKER_REGISTRATION, "it has other directories");
+    let rejected = cluster.register_with(again).error_code;
+    assert_eq!(rejected, ErrorCode::DUPLICATE_BROKER_REGISTRATION, "different directories");
     let epoch = cluster.register_with(registration(5, 2)).broker_epoch;
     assert_eq!(cluster.broker(5).epoch, epoch);
     assert!(!cluster.heartbeat(heartbeat(5, epoch)).is_fenced);
-    let refused = cluster.register_with(registration(5, 3)).error_code;
-    assert_eq!(refused, ErrorCode::DUPLICATE_BROKER_REGISTRATION, "it is in use");
+    let rejected = cluster.register_with(registration(5, 3)).error_code;
+    assert_eq!(rejected, ErrorCode::DUPLICATE_BROKER_REGISTRATION, "the broker is unfenced");
 }
 
 #[test]
@@ -80,10 +80,10 @@ fn a_broker_is_unfenced_when_it_has_seen_its_registration() {
 }
 
 #[test]
-fn a_silent_broker_is_fenced_and_leads_nothing() {
+fn fences_broker_after_missed_heartbeats() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(cluster.partition("t").leader, 1);
     assert_eq!(cluster.partition("t").isr, [1]);
     assert_eq!(cluster.partition("t").leader_epoch, 1);
@@ -91,7 +91,7 @@ fn a_silent_broker_is_fenced_and_leads_nothing() {
 }
 
 #[test]
-fn a_controlled_shutdown_waits_until_the_others_know() {
+fn controlled_shutdown_waits_for_other_brokers() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     let epoch = cluster.broker(0).epoch;
@@ -109,7 +109,7 @@ fn a_controlled_shutdown_waits_until_the_others_know() {
     let response = cluster.heartbeat(stop.clone());
     assert!(!response.should_shut_down && !response.is_fenced);
     assert_eq!((cluster.partition("t").leader, &cluster.partition("t").isr[..]), (1, &[1][..]));
-    assert!(!cluster.heartbeat(stop.clone()).should_shut_down, "broker 1 does not know yet");
+    assert!(!cluster.heartbeat(stop.clone()).should_shut_down, "broker 1 is lagging");
     lagging.current_metadata_offset = 1_000_000;
     cluster.heartbeat(lagging);
     let response = cluster.heartbeat(stop);
@@ -117,7 +117,7 @@ fn a_controlled_shutdown_waits_until_the_others_know() {
 }
 
 #[test]
-fn the_only_broker_may_stop_and_leads_again_when_it_is_back() {
+fn single_broker_regains_leadership_after_restart() {
     let mut cluster = Cluster::new(1);
     cluster.create_on("t", &[0]);
     let mut stop = heartbeat(0, cluster.broker(0).epoch);
@@ -127,14 +127,14 @@ fn the_only_broker_may_stop_and_leads_again_when_it_is_back() {
     assert!(cluster.heartbeat(stop).should_shut_down);
     cluster.now += 1;
     cluster.controller.sessions = Default::default();
-    cluster.come_back(0, true);
+    cluster.restart(0, true);
     assert_eq!(cluster.partition("t").leader, 0);
     assert_eq!(cluster.partition("t").isr, [0]);
     assert_eq!(cluster.partition("t").leader_recovery_state.value(), 0);
 }
 
 #[test]
-fn a_failed_directory_takes_only_its_partitions_along() {
+fn directory_failure_affects_only_its_partitions() {
     let mut cluster = Cluster::new(1);
     let mut request = registration(1, 1);
     request.log_dirs = vec![Uuid([120; 16]), Uuid([121; 16])];
@@ -149,7 +149,7 @@ fn a_failed_directory_takes_only_its_partitions_along() {
 }
 
 #[test]
-fn a_broker_that_stopped_cleanly_is_back_at_once() {
+fn broker_registers_immediately_after_clean_shutdown() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     for (id, leads) in [(0, true), (1, false)] {
@@ -159,7 +159,7 @@ fn a_broker_that_stopped_cleanly_is_back_at_once() {
         if leads {
             assert!(cluster.heartbeat(stop).should_shut_down);
         }
-        cluster.come_back(id, true);
+        cluster.restart(id, true);
         assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
         cluster.elect_preferred();
     }
@@ -183,7 +183,7 @@ fn a_shutdown_waits_for_its_own_records_only() {
 }
 
 #[test]
-fn a_broker_stops_when_it_knows_itself_that_it_leads_nothing() {
+fn shutdown_waits_until_broker_has_applied_leader_changes() {
     for leads in [true, false] {
         let mut cluster = Cluster::new(2);
         cluster.create_on("t", if leads { &[0, 1] } else { &[1, 0] });
@@ -199,11 +199,11 @@ fn a_broker_stops_when_it_knows_itself_that_it_leads_nothing() {
 }
 
 #[test]
-fn the_last_record_of_a_fencing_is_that_the_broker_is_fenced() {
+fn fencing_record_is_written_last() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     let broker_epoch = cluster.broker(0).epoch;
-    cluster.ask(&Request::BrokerUnreachable { broker_id: 0, broker_epoch });
+    cluster.send(&Request::BrokerUnreachable { broker_id: 0, broker_epoch });
     let [MetadataRecord::PartitionChange(_), MetadataRecord::BrokerRegistrationChange(last)] =
         &cluster.records[..]
     else {
@@ -213,33 +213,33 @@ fn the_last_record_of_a_fencing_is_that_the_broker_is_fenced() {
 }
 
 #[test]
-fn an_unreachable_broker_is_fenced_at_once_but_not_again_and_again() {
+fn fencing_unreachable_broker_is_immediate_but_rate_limited() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     let epoch = cluster.broker(0).epoch;
-    let gone = |cluster: &mut Cluster, broker_epoch| match cluster
-        .ask(&Request::BrokerUnreachable { broker_id: 0, broker_epoch })
+    let report_unreachable = |cluster: &mut Cluster, broker_epoch| match cluster
+        .send(&Request::BrokerUnreachable { broker_id: 0, broker_epoch })
     {
         Response::BrokerUnreachable(fenced) => fenced,
         other => panic!("{other:?}"),
     };
-    assert!(!gone(&mut cluster, epoch - 1), "another process");
-    assert!(gone(&mut cluster, epoch));
+    assert!(!report_unreachable(&mut cluster, epoch - 1), "stale broker epoch");
+    assert!(report_unreachable(&mut cluster, epoch));
     assert_eq!((cluster.partition("t").leader, cluster.broker(0).fenced), (1, true));
-    assert!(!gone(&mut cluster, epoch), "it is fenced already");
-    // It lives all the same.
+    assert!(!report_unreachable(&mut cluster, epoch), "already fenced");
+    // The broker is actually alive.
     assert!(!cluster.heartbeat(heartbeat(0, epoch)).is_fenced);
     cluster.now += 5_000;
-    assert!(!gone(&mut cluster, epoch), "who was wrong once is not believed");
+    assert!(!report_unreachable(&mut cluster, epoch), "reports are ignored after a false positive");
     cluster.heartbeat(heartbeat(0, epoch));
     cluster.now += 5_000;
-    assert!(gone(&mut cluster, epoch));
-    // Its next process need not wait for the session to expire.
-    cluster.come_back(0, false);
+    assert!(report_unreachable(&mut cluster, epoch));
+    // The next incarnation need not wait for the session to expire.
+    cluster.restart(0, false);
 }
 
 #[test]
-fn a_session_ends_when_its_time_is_over_and_not_before() {
+fn session_expires_exactly_at_timeout() {
     let mut cluster = Cluster::new(1);
     let timeout_ms = cluster.controller.config.session_timeout_ms;
     cluster.controller.tick(timeout_ms - 1).unwrap();
@@ -250,12 +250,12 @@ fn a_session_ends_when_its_time_is_over_and_not_before() {
 }
 
 #[test]
-fn an_unregistered_broker_is_nowhere_in_sync() {
+fn unregistered_broker_leaves_isr_and_elr() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1]);
     cluster.configure(2, "t", "min.insync.replicas", Some("2"));
     let mut unregister = |broker_id| match cluster
-        .ask(&Request::UnregisterBroker(UnregisterBrokerRequest { broker_id }))
+        .send(&Request::UnregisterBroker(UnregisterBrokerRequest { broker_id }))
     {
         Response::UnregisterBroker(response) => response.error_code,
         other => panic!("{other:?}"),
@@ -269,14 +269,14 @@ fn an_unregistered_broker_is_nowhere_in_sync() {
 }
 
 #[test]
-fn a_controller_finishes_what_the_one_before_began() {
+fn new_controller_completes_partial_fencing() {
     let mut cluster = Cluster::new(3);
     for name in ["t", "u"] {
         cluster.create_on(name, &[0, 1, 2]);
     }
     let mut image = cluster.controller.state().clone();
     let broker_epoch = cluster.broker(0).epoch;
-    cluster.ask(&Request::BrokerUnreachable { broker_id: 0, broker_epoch });
+    cluster.send(&Request::BrokerUnreachable { broker_id: 0, broker_epoch });
     // Only the first partition and the last record were written.
     let mut delta = Delta::new(&image);
     delta.replay(cluster.records.first().unwrap()).unwrap();

@@ -1,14 +1,14 @@
-//! A broker that cannot be reached any more: fenced before its session expires.
+//! Fences an unreachable broker before its session expires.
 
 use crate::{Controller, Outcome};
 
 impl Controller {
-    /// The process registered as `broker` under `epoch` ended, as far as its peers can see: its
-    /// machine refuses connections to it, or it does not answer. Whether that fences it now.
+    /// Handles a report that `broker` at `epoch` refuses connections or does not respond. Returns
+    /// whether the broker was fenced.
     ///
-    /// One that lives all the same is unfenced by its next heartbeat. It is not believed to be gone
-    /// again for the time of a session: a bad network must not take the leaders away from a broker
-    /// that lives more often than missed heartbeats would.
+    /// A broker that is still alive is unfenced by its next heartbeat. Further reports are ignored
+    /// for one session timeout, so that a flaky network does not move leadership more often than
+    /// missed heartbeats would.
     pub(crate) fn broker_unreachable(
         &mut self,
         now_ms: u64,
@@ -17,8 +17,8 @@ impl Controller {
     ) -> Outcome<bool> {
         let pause_ms = self.config.session_timeout_ms;
         let registered = self.state.cluster.broker(broker);
-        let concerned = registered.is_some_and(|broker| broker.epoch == epoch && !broker.fenced);
-        if !concerned || !self.sessions.suspect(broker, now_ms, pause_ms) {
+        let is_unfenced = registered.is_some_and(|broker| broker.epoch == epoch && !broker.fenced);
+        if !is_unfenced || !self.sessions.suspect(broker, now_ms, pause_ms) {
             return Outcome::new(Vec::new(), false);
         }
         Outcome::new(self.fence_records(&self.state, broker, epoch), true)

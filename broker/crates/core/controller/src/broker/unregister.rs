@@ -1,4 +1,4 @@
-//! UnregisterBroker: a broker that will not come back is forgotten.
+//! UnregisterBroker: permanently removes a broker's registration.
 
 use barnabas_metadata::record::UnregisterBrokerRecord;
 use barnabas_wire::ErrorCode;
@@ -8,7 +8,7 @@ use crate::partition::Departure;
 use crate::{Controller, Outcome};
 
 impl Controller {
-    /// Its replicas stay assigned to it, but it is neither in sync nor eligible anywhere.
+    /// Unregisters a broker. It keeps its replica assignments but leaves every ISR and ELR.
     pub(crate) fn unregister_broker(
         &mut self,
         request: &UnregisterBrokerRequest,
@@ -25,7 +25,7 @@ impl Controller {
         let record = UnregisterBrokerRecord { broker_id, broker_epoch: broker.epoch };
         let mut records = self.departure(&self.state, broker_id, Departure::Unclean);
         records.push(record.into());
-        self.sessions.forget(broker_id);
+        self.sessions.remove(broker_id);
         Outcome::new(records, UnregisterBrokerResponse::default())
     }
 }

@@ -24,12 +24,12 @@ fn entry(parts: Parts<'_>, ops: &[(&str, Option<f64>)]) -> EntryData {
 
 fn alter(cluster: &mut Cluster, entries: Vec<EntryData>) -> Vec<(ErrorCode, String)> {
     let request = AlterClientQuotasRequest { entries, validate_only: false };
-    let Response::AlterClientQuotas(response) = cluster.ask(&Request::AlterClientQuotas(request))
+    let Response::AlterClientQuotas(response) = cluster.send(&Request::AlterClientQuotas(request))
     else {
-        panic!("another response");
+        panic!("unexpected response");
     };
-    let answer = |it: ResponseEntryData| (it.error_code, it.error_message.unwrap_or_default());
-    response.entries.into_iter().map(answer).collect()
+    let result = |it: ResponseEntryData| (it.error_code, it.error_message.unwrap_or_default());
+    response.entries.into_iter().map(result).collect()
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn quotas_are_set_changed_and_removed() {
     let mut cluster = Cluster::new(1);
     let mut change = |ops: &[_]| {
         let [(code, message)] = &alter(&mut cluster, vec![entry(ANN, ops)])[..] else {
-            panic!("one answer for one entity");
+            panic!("expected exactly one result");
         };
         assert_eq!(*code, ErrorCode::NONE, "{message}");
         let ann = QuotaEntity::from([("user".to_owned(), Some("ann".to_owned()))]);
@@ -49,12 +49,12 @@ fn quotas_are_set_changed_and_removed() {
     assert_eq!(change(&[(bytes, Some(1e6)), (time, Some(0.5))]), (2, set.to_vec()));
     assert_eq!(change(&[(bytes, Some(1e6))]).0, 0, "nothing changes");
     assert_eq!(change(&[(bytes, None), (time, Some(0.5))]), (1, set[1..].to_vec()));
-    assert_eq!(change(&[(bytes, None)]).0, 0, "it is gone already");
+    assert_eq!(change(&[(bytes, None)]).0, 0, "already removed");
     assert_eq!(change(&[(time, None)]), (1, Vec::new()));
 }
 
 #[test]
-fn refusals_name_the_cause_and_change_nothing() {
+fn rejects_invalid_quotas_with_the_cause() {
     let mut cluster = Cluster::new(1);
     let rate = ("producer_byte_rate", Some(5.0));
     let connections = ("connection_creation_rate", Some(5.0));
@@ -64,19 +64,19 @@ fn refusals_name_the_cause_and_change_nothing() {
         (&[("group", Some("g"))], &[rate], "not \"group\""),
         (&[("user", Some(""))], &[rate], "null means the default"),
         (&[("user", Some("a")), ("user", Some("b"))], &[rate], "two parts of type user"),
-        (&[("user", Some("a")), ("ip", None)], &[connections], "all its users"),
-        (&[("ip", Some("example.org"))], &[connections], "no IP address"),
+        (&[("user", Some("a")), ("ip", None)], &[connections], "cannot be combined"),
+        (&[("ip", Some("example.org"))], &[connections], "not a valid IP address"),
         (address, &[rate], "only: connection_creation_rate"),
         (ANN, &[connections], "only: producer_byte_rate"),
-        (ANN, &[rate, rate], "named twice"),
+        (ANN, &[rate, rate], "duplicate quota key"),
         (ANN, &[rate, ("consumer_byte_rate", Some(0.0))], "greater than 0"),
         (ANN, &[("controller_mutation_rate", Some(f64::NAN))], "greater than 0"),
-        (ANN, &[("consumer_byte_rate", Some(1.5))], "a whole number"),
+        (ANN, &[("consumer_byte_rate", Some(1.5))], "an integer"),
         (address, &[("connection_creation_rate", Some(3e9))], "at most 2147483647"),
     ];
     for (parts, ops, cause) in cases {
         let [(code, message)] = &alter(&mut cluster, vec![entry(parts, ops)])[..] else {
-            panic!("one answer for one entity");
+            panic!("expected exactly one result");
         };
         assert_eq!(*code, ErrorCode::INVALID_REQUEST, "{cause}");
         assert!(message.contains(cause), "{message}");
@@ -85,7 +85,7 @@ fn refusals_name_the_cause_and_change_nothing() {
 }
 
 #[test]
-fn an_entity_that_is_named_twice_keeps_its_quotas_and_others_get_theirs() {
+fn rejects_only_the_duplicate_entity() {
     let mut cluster = Cluster::new(1);
     let quota = |parts, value| entry(parts, &[("consumer_byte_rate", Some(value))]);
     let entries = vec![quota(ANN, 1.0), quota(&[("client-id", None)], 2.0), quota(ANN, 3.0)];

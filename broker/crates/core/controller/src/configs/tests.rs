@@ -27,7 +27,7 @@ fn alter(
     let resource_name = resource_name.to_owned();
     let resources = vec![AlterConfigsResource { resource_type, resource_name, configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-    match cluster.ask(&Request::IncrementalAlterConfigs(request)) {
+    match cluster.send(&Request::IncrementalAlterConfigs(request)) {
         Response::IncrementalAlterConfigs(response) => {
             let result = response.responses[0].clone();
             (result.error_code, result.error_message.unwrap_or_default())
@@ -64,7 +64,7 @@ fn configs_are_set_extended_and_deleted() {
 }
 
 #[test]
-fn refusals_say_what_to_do() {
+fn rejects_invalid_changes() {
     let mut cluster = with_topic();
     let t = (TOPIC, "t");
     let (code, message) = alter(&mut cluster, t, ("retention.mz", 0, Some("5")));
@@ -91,7 +91,7 @@ fn refusals_say_what_to_do() {
 }
 
 #[test]
-fn client_metrics_subscriptions_are_checked_as_by_apache_kafka() {
+fn validates_client_metrics_subscriptions_like_kafka() {
     let mut cluster = Cluster::new(1);
     let s = (CLIENT_METRICS, "s");
     let cases = [
@@ -112,7 +112,7 @@ fn client_metrics_subscriptions_are_checked_as_by_apache_kafka() {
 }
 
 #[test]
-fn another_minimum_clears_the_eligible_leaders() {
+fn changing_min_isr_clears_elr() {
     let mut cluster = with_topic();
     alter(&mut cluster, (TOPIC, "t"), ("min.insync.replicas", 0, Some("2")));
     assert!(
@@ -134,13 +134,13 @@ fn the_legacy_call_replaces_everything() {
         }],
     }];
     let request = legacy::AlterConfigsRequest { resources, validate_only: false };
-    cluster.ask(&Request::AlterConfigs(request));
+    cluster.send(&Request::AlterConfigs(request));
     assert_eq!(value(&cluster, "retention.ms"), None);
     assert_eq!(value(&cluster, "segment.ms").as_deref(), Some("1000000"));
 }
 
 #[test]
-fn a_request_that_no_follower_could_fetch_is_refused_in_part() {
+fn rejects_resources_beyond_the_batch_size_limit() {
     let mut cluster = Cluster::new(1);
     let resource = |number: usize| AlterConfigsResource {
         resource_type: GROUP,
@@ -154,9 +154,9 @@ fn a_request_that_no_follower_could_fetch_is_refused_in_part() {
     let resources = (0..300).map(resource).collect();
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     let Response::IncrementalAlterConfigs(response) =
-        cluster.ask(&Request::IncrementalAlterConfigs(request))
+        cluster.send(&Request::IncrementalAlterConfigs(request))
     else {
-        panic!("another answer")
+        panic!("unexpected response")
     };
     let taken = response.responses.iter().take_while(|it| it.error_code == ErrorCode::NONE).count();
     assert_eq!(taken, crate::record_budget::BYTES_PER_OPERATION_MAX / 30_064);
@@ -165,7 +165,7 @@ fn a_request_that_no_follower_could_fetch_is_refused_in_part() {
 }
 
 #[test]
-fn values_with_blanks_take_effect() {
+fn trims_whitespace_in_values() {
     let mut cluster = with_topic();
     cluster.configure(TOPIC, "t", "min.insync.replicas", Some(" 2 "));
     cluster.configure(TOPIC, "t", "unclean.leader.election.enable", Some("True "));

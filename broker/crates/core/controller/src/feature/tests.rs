@@ -20,31 +20,31 @@ fn update(cluster: &mut Cluster, updates: &[(&str, i16, i8)], validate_only: boo
     });
     let feature_updates = feature_updates.collect();
     let request = UpdateFeaturesRequest { feature_updates, validate_only, timeout_ms: 0 };
-    match cluster.ask(&Request::UpdateFeatures(request)) {
+    match cluster.send(&Request::UpdateFeatures(request)) {
         Response::UpdateFeatures(response) => response.error_code,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn levels_change_as_the_upgrade_type_says() {
-    let refused = ErrorCode::INVALID_UPDATE_VERSION;
+fn level_changes_respect_the_upgrade_type() {
+    let rejected = ErrorCode::INVALID_UPDATE_VERSION;
     let mut cluster = Cluster::new(2);
     let cases = [
-        (("group.version", 0, UPGRADE), refused),
-        (("group.version", 0, UNSAFE + 1), refused),
+        (("group.version", 0, UPGRADE), rejected),
+        (("group.version", 0, UNSAFE + 1), rejected),
         (("group.version", 0, SAFE), ErrorCode::NONE),
-        (("group.version", 1, SAFE), refused),
-        (("group.version", 2, UPGRADE), refused),
-        (("group.version", -1, SAFE), refused),
+        (("group.version", 1, SAFE), rejected),
+        (("group.version", 2, UPGRADE), rejected),
+        (("group.version", -1, SAFE), rejected),
         (("group.version", 1, UPGRADE), ErrorCode::NONE),
         (("group.version", 1, UPGRADE), ErrorCode::NONE),
-        (("no.such.version", 1, UPGRADE), refused),
+        (("no.such.version", 1, UPGRADE), rejected),
         (("kraft.version", 1, UPGRADE), ErrorCode::NONE),
-        (("kraft.version", 0, UNSAFE), refused),
-        (("metadata.version", 31, UPGRADE), refused),
-        (("metadata.version", 29, SAFE), refused),
-        (("metadata.version", 29, UNSAFE), refused),
+        (("kraft.version", 0, UNSAFE), rejected),
+        (("metadata.version", 31, UPGRADE), rejected),
+        (("metadata.version", 29, SAFE), rejected),
+        (("metadata.version", 29, UNSAFE), rejected),
         (("metadata.version", 30, UPGRADE), ErrorCode::NONE),
     ];
     for (case, error) in cases {
@@ -54,9 +54,9 @@ fn levels_change_as_the_upgrade_type_says() {
 }
 
 #[test]
-fn the_quorum_raises_its_version_if_nothing_is_in_the_way() {
+fn upgrades_kraft_version_unless_blocked() {
     let mut cluster = Cluster::new(1);
-    let ask = |cluster: &mut Cluster, validate_only| {
+    let send = |cluster: &mut Cluster, validate_only| {
         let raise = [(METADATA_VERSION, 30), (KRAFT_VERSION, 1)];
         let feature_updates = raise.map(|(feature, level)| FeatureUpdateKey {
             feature: feature.to_owned(),
@@ -68,30 +68,32 @@ fn the_quorum_raises_its_version_if_nothing_is_in_the_way() {
         let request = UpdateFeaturesRequest { feature_updates, validate_only, timeout_ms: 0 };
         let outcome = cluster.controller.handle(0, &Request::UpdateFeatures(request));
         let outcome = outcome.expect("no fault");
-        let Response::UpdateFeatures(response) = outcome.response else { panic!("another answer") };
-        assert_eq!(outcome.records, [], "it is no metadata");
+        let Response::UpdateFeatures(response) = outcome.response else {
+            panic!("unexpected response")
+        };
+        assert_eq!(outcome.records, [], "kraft.version is not a metadata record");
         (outcome.kraft_version, response)
     };
     let static_voters = Quorum::default();
     cluster.controller.set_quorum(static_voters.clone());
-    let (raised, response) = ask(&mut cluster, true);
+    let (raised, response) = send(&mut cluster, true);
     assert_eq!((raised, response.error_code), (None, ErrorCode::NONE), "only validated");
-    let (raised, response) = ask(&mut cluster, false);
+    let (raised, response) = send(&mut cluster, false);
     assert_eq!((raised, response.error_code), (Some(1), ErrorCode::NONE));
     let obstacle = Some("voter 3 is missing".to_owned());
     cluster.controller.set_quorum(Quorum { obstacle, ..static_voters });
     for validate_only in [true, false] {
-        let (raised, response) = ask(&mut cluster, validate_only);
+        let (raised, response) = send(&mut cluster, validate_only);
         assert_eq!((raised, response.error_code), (None, ErrorCode::INVALID_UPDATE_VERSION));
         assert!(response.error_message.is_some_and(|text| text.contains("voter 3 is missing")));
     }
     cluster.controller.set_quorum(Quorum { kraft_version: 1, ..Quorum::default() });
-    let (raised, response) = ask(&mut cluster, false);
-    assert_eq!((raised, response.error_code), (None, ErrorCode::NONE), "it is there already");
+    let (raised, response) = send(&mut cluster, false);
+    assert_eq!((raised, response.error_code), (None, ErrorCode::NONE), "already at that level");
 }
 
 #[test]
-fn all_levels_change_or_none() {
+fn updates_are_atomic() {
     let mut cluster = Cluster::new(1);
     let updates = [("group.version", 0, SAFE), ("share.version", 7, UPGRADE)];
     assert_eq!(update(&mut cluster, &updates, false), ErrorCode::INVALID_UPDATE_VERSION);
@@ -117,7 +119,7 @@ fn every_broker_and_every_voter_has_to_support_a_level() {
 }
 
 #[test]
-fn eligible_leader_replicas_bring_one_minimum_for_all() {
+fn enabling_elr_makes_min_isr_cluster_wide() {
     let mut cluster = Cluster::new(1);
     assert_eq!(update(&mut cluster, &[(ELR_VERSION, 0, SAFE)], false), ErrorCode::NONE);
     cluster.configure(4, "0", "min.insync.replicas", Some("2"));

@@ -1,4 +1,4 @@
-//! UpdateFeatures: the cluster agrees on other levels (KIP-584; Kafka: `FeatureControlManager`).
+//! UpdateFeatures: changes finalized feature levels (KIP-584; Kafka: `FeatureControlManager`).
 
 use std::collections::BTreeMap;
 
@@ -27,16 +27,16 @@ enum UpgradeType {
     UnsafeDowngrade,
 }
 
-/// What an update leads to.
+/// The changes that result from a feature update.
 #[derive(Debug, Default)]
-struct Changes {
+struct FeatureChanges {
     records: Vec<MetadataRecord>,
-    /// Kept by the quorum, and not a metadata record.
+    /// Stored by the quorum rather than in a metadata record.
     kraft_version: Option<i16>,
 }
 
 impl Controller {
-    /// All levels change, or none.
+    /// Applies all updates atomically.
     pub(crate) fn update_features(
         &self,
         request: &UpdateFeaturesRequest,
@@ -47,7 +47,7 @@ impl Controller {
                 let response = UpdateFeaturesResponse {
                     error_code: error.code,
                     error_message: Some(format!(
-                        "no feature was updated, because one of them cannot be: {}",
+                        "no features were updated because one update is invalid: {}",
                         error.message
                     )),
                     ..UpdateFeaturesResponse::default()
@@ -56,7 +56,7 @@ impl Controller {
             }
         };
         if request.validate_only {
-            changes = Changes::default();
+            changes = FeatureChanges::default();
         }
         let results = request.feature_updates.iter().map(|update| UpdatableFeatureResult {
             feature: update.feature.clone(),
@@ -64,11 +64,11 @@ impl Controller {
         });
         let results = results.collect();
         let response = UpdateFeaturesResponse { results, ..Default::default() };
-        let Changes { records, kraft_version } = changes;
+        let FeatureChanges { records, kraft_version } = changes;
         Outcome { kraft_version, ..Outcome::new(records, response) }
     }
 
-    fn feature_changes(&self, updates: &[FeatureUpdateKey]) -> Result<Changes, ApiError> {
+    fn feature_changes(&self, updates: &[FeatureUpdateKey]) -> Result<FeatureChanges, ApiError> {
         let mut levels: BTreeMap<&str, i16> = self.state.features.iter().collect();
         levels.extend(updates.iter().map(|u| (u.feature.as_str(), u.max_version_level)));
         let version = levels.get(METADATA_VERSION).copied().and_then(MetadataVersion::from_level);
@@ -85,7 +85,7 @@ impl Controller {
                 records.push(FeatureLevelRecord { name, feature_level }.into());
             }
         }
-        // A lower metadata.version must still carry the features that stay.
+        // A downgraded metadata.version must still support the remaining features.
         for (name, level) in &levels {
             if let Some(feature) = feature(name)
                 && !feature.allows(*level, version)
@@ -99,14 +99,15 @@ impl Controller {
             }
         }
         if !self.elr_enabled() && levels.get(ELR_VERSION).is_some_and(|level| *level > 0) {
-            records.extend(self.settle_min_isr());
-            // Nobody kept the lists while the feature was off: those of before may lack records.
+            records.extend(self.cluster_min_isr_records());
+            // The ELR was not maintained while the feature was off, so its members may lack
+            // records.
             records.push(ClearElrRecord { topic_name: String::new() }.into());
         }
-        Ok(Changes { records, kraft_version })
+        Ok(FeatureChanges { records, kraft_version })
     }
 
-    /// Whether the level changes, or why it cannot.
+    /// Validates an update and returns whether it changes the level.
     fn check_update(
         &self,
         update: &FeatureUpdateKey,
@@ -119,23 +120,22 @@ impl Controller {
             _ => self.state.features.level(name),
         };
         if level < 0 {
-            return Err("a level is at least 0".to_owned());
+            return Err("the level must be at least 0".to_owned());
         }
         self.check_supported(name, level)?;
         if level < current && upgrade_type == UpgradeType::Upgrade {
             return Err(format!(
-                "it is at {current}, and a lower level needs the upgrade type of a safe or \
-                 unsafe downgrade"
+                "lowering the level from {current} requires a safe or unsafe downgrade"
             ));
         }
         if level > current && upgrade_type != UpgradeType::Upgrade {
-            return Err(format!("it is at {current}, and a downgrade does not raise a level"));
+            return Err(format!("a downgrade cannot raise the level above {current}"));
         }
         if name == KRAFT_VERSION {
             return match &self.config.quorum.obstacle {
                 _ if level == current => Ok(false),
-                // Voters without directories cannot come back.
-                _ if level < current => Err(format!("it is at {current} and stays there")),
+                // There is no way back to voters without directory ids.
+                _ if level < current => Err(format!("it cannot be downgraded from {current}")),
                 Some(obstacle) => Err(obstacle.clone()),
                 None => Ok(true),
             };
@@ -144,24 +144,24 @@ impl Controller {
             && level < current
             && self.metadata_version().loses_metadata_below(version)
         {
-            return Err("a downgrade so far would lose metadata, and is not supported".to_owned());
+            return Err("this downgrade would lose metadata and is not supported".to_owned());
         }
         Ok(level != current)
     }
 
-    /// Every node has to be able to run at the level.
+    /// Checks that every node supports the level.
     fn check_supported(&self, name: &str, level: i16) -> Result<(), String> {
-        let check = |who: &str, range: Option<(i16, i16)>| {
+        let check = |node: &str, range: Option<(i16, i16)>| {
             let (min, max) = range.unwrap_or((0, 0));
             if (min..=max).contains(&level) {
                 return Ok(());
             }
             Err(match range {
-                Some(_) => format!("{who} only supports levels {min} to {max}"),
-                None => format!("{who} does not support this feature"),
+                Some(_) => format!("{node} only supports levels {min} to {max}"),
+                None => format!("{node} does not support this feature"),
             })
         };
-        let own = own_range(name);
+        let own = supported_range(name);
         check(&format!("controller {}", self.config.node_id), own)?;
         if own.is_none() {
             return Err("there is no such feature".to_owned());
@@ -188,8 +188,9 @@ impl Controller {
         Ok(())
     }
 
-    /// With ELR one minimum holds for the whole cluster, and no broker has its own (KIP-966).
-    fn settle_min_isr(&self) -> Vec<MetadataRecord> {
+    /// Sets a cluster-wide `min.insync.replicas` and removes per-broker values, as ELR requires
+    /// (KIP-966).
+    fn cluster_min_isr_records(&self) -> Vec<MetadataRecord> {
         let record = |resource: &ConfigResource, value: Option<String>| ConfigRecord {
             resource_type: resource.resource_type.value(),
             resource_name: resource.name.clone(),
@@ -223,8 +224,8 @@ fn upgrade_type(update: &FeatureUpdateKey) -> Option<UpgradeType> {
     }
 }
 
-/// The levels that this node can run at.
-fn own_range(name: &str) -> Option<(i16, i16)> {
+/// The range of levels that this node supports.
+fn supported_range(name: &str) -> Option<(i16, i16)> {
     match name {
         METADATA_VERSION => {
             Some((MetadataVersion::OLDEST.level(), MetadataVersion::LATEST_PRODUCTION.level()))

@@ -1,4 +1,4 @@
-//! AlterPartition: a leader asks for another ISR.
+//! AlterPartition: ISR changes requested by partition leaders.
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{LeaderRecoveryState, PartitionImage};
@@ -48,7 +48,7 @@ impl Controller {
         let topic = self.state.topics.by_id(topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         let partition =
             topic.partition(data.partition_index).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-        let isr = wanted_isr(data);
+        let isr = proposed_isr(data);
         let recovery = check(broker, partition, data, &isr)?;
         if !isr.iter().all(|member| self.is_eligible(partition, member)) {
             if isr.iter().any(|member| !partition.isr.contains(&member.broker_id)) {
@@ -72,7 +72,7 @@ impl Controller {
             records.push(record.into());
         }
         if after.leader != broker {
-            // The answer says only that a new leader comes; the rest is in the log.
+            // The broker reads the new leader from the metadata log.
             return Err(ErrorCode::NEW_LEADER_ELECTED);
         }
         Ok(ResponsePartitionData {
@@ -86,8 +86,8 @@ impl Controller {
         })
     }
 
-    /// A member must be active, with its log directory online, and the process that the leader
-    /// means.
+    /// An ISR member must be active, have its log directory online and match the given broker
+    /// epoch.
     fn is_eligible(&self, partition: &PartitionImage, member: &BrokerState) -> bool {
         let is_same_process =
             self.state.cluster.broker(member.broker_id).is_some_and(|broker| {
@@ -99,7 +99,7 @@ impl Controller {
 }
 
 /// Version 2 has ids only, version 3 ids with epochs.
-fn wanted_isr(data: &RequestPartitionData) -> Vec<BrokerState> {
+fn proposed_isr(data: &RequestPartitionData) -> Vec<BrokerState> {
     if data.new_isr_with_epochs.is_empty() {
         let ids = data.new_isr.iter();
         return ids.map(|id| BrokerState { broker_id: *id, broker_epoch: -1 }).collect();
@@ -135,8 +135,9 @@ fn check(
     let subset = isr.iter().all(|member| partition.replicas.contains(&member.broker_id));
     let with_leader = isr.iter().any(|member| member.broker_id == partition.leader);
     let recovering = recovery == LeaderRecoveryState::Recovering;
-    let back = recovering && partition.leader_recovery_state == LeaderRecoveryState::Recovered;
-    if !distinct || !subset || !with_leader || back || (recovering && isr.len() > 1) {
+    let restarts_recovery =
+        recovering && partition.leader_recovery_state == LeaderRecoveryState::Recovered;
+    if !distinct || !subset || !with_leader || restarts_recovery || (recovering && isr.len() > 1) {
         return Err(ErrorCode::INVALID_REQUEST);
     }
     Ok(recovery)

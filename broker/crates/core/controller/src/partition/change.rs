@@ -1,7 +1,7 @@
-//! One change of one partition as one record (Kafka: `PartitionChangeBuilder`).
+//! Builds the change record for one partition (Kafka: `PartitionChangeBuilder`).
 //!
-//! In this order: a finished reassignment, eligible leader replicas, the election, the forced
-//! bump of the leader epoch, ISR, last known leader. No change makes no record.
+//! The steps are, in order: reassignment completion, ELR, leader election, forced leader epoch
+//! bump, ISR and last known leader. No record is produced if nothing changes.
 
 #[cfg(test)]
 mod tests;
@@ -12,21 +12,21 @@ use barnabas_metadata::image::{LeaderRecoveryState, NO_LEADER, PartitionImage};
 use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_wire::Uuid;
 
-/// "The leader stays" in a change record.
+/// The `leader` value of a change record that keeps the current leader.
 const NO_LEADER_CHANGE: i32 = -2;
 
-/// How a leader is looked for.
+/// The type of leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
-    /// Among the replicas that hold everything committed.
+    /// Elects a replica that has all committed records.
     Online,
-    /// The first replica, if it is one of those; else as before.
+    /// Like `Online`, but elects the preferred replica if it qualifies.
     Preferred,
-    /// Among all replicas if there is no other way: committed records may be lost.
+    /// Falls back to any replica. Committed records may be lost.
     Unclean,
 }
 
-/// A change in the making.
+/// Builder for a `PartitionChangeRecord`.
 pub(crate) struct Change<'a> {
     pub(crate) topic_id: Uuid,
     pub(crate) partition_id: i32,
@@ -41,30 +41,30 @@ pub(crate) struct Change<'a> {
     target_adding: Vec<i32>,
     target_elr: Vec<i32>,
     target_recovery: LeaderRecoveryState,
-    /// Of the target replicas, in their order.
+    /// Parallel to `target_replicas`.
     target_directories: Vec<Uuid>,
     incomplete: Option<i32>,
 }
 
-/// What is in force for a topic.
+/// The settings that govern partition changes of a topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rules {
     pub(crate) version: MetadataVersion,
     pub(crate) elr_enabled: bool,
-    /// `min.insync.replicas`, which counts up to the number of replicas without those being added.
+    /// `min.insync.replicas`, before it is capped by the replica count (excluding adding replicas).
     pub(crate) min_isr: usize,
 }
 
-/// Another set of replicas for a partition.
+/// A new replica assignment for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Target {
-    /// All, those that go included, and the directory of each.
+    /// All replicas with their directories, including those being removed.
     pub(crate) replicas: Vec<(i32, Uuid)>,
     pub(crate) adding: Vec<i32>,
     pub(crate) removing: Vec<i32>,
 }
 
-/// Who was elected.
+/// The result of a leader election.
 struct Elected {
     leader: i32,
     unclean: bool,
@@ -111,7 +111,6 @@ impl<'a> Change<'a> {
         self
     }
 
-    /// Other replicas.
     pub(crate) fn reassign(mut self, target: Target) -> Self {
         (self.target_replicas, self.target_directories) = target.replicas.into_iter().unzip();
         self.target_adding = target.adding;
@@ -119,16 +118,16 @@ impl<'a> Change<'a> {
         self
     }
 
-    /// The broker keeps its replica in this directory.
+    /// Assigns the broker's replica to `directory`.
     pub(crate) fn directory(mut self, broker: i32, directory: Uuid) -> Self {
-        let place = self.target_replicas.iter().position(|replica| *replica == broker);
-        if let Some(slot) = place.and_then(|place| self.target_directories.get_mut(place)) {
+        let index = self.target_replicas.iter().position(|replica| *replica == broker);
+        if let Some(slot) = index.and_then(|index| self.target_directories.get_mut(index)) {
             *slot = directory;
         }
         self
     }
 
-    /// The broker may have lost what it acknowledged: it is no eligible leader any longer.
+    /// Excludes from the ELR a broker that may have lost acknowledged records.
     pub(crate) fn incomplete(mut self, broker: Option<i32>) -> Self {
         self.incomplete = broker;
         self
@@ -154,8 +153,8 @@ impl<'a> Change<'a> {
         (record != unchanged).then_some(record)
     }
 
-    /// A reassignment is over when every added replica is in sync, and when something remains
-    /// without those removed. If fewer are added than removed all targets have to be in sync.
+    /// Completes a reassignment once all adding replicas are in sync and the resulting ISR is not
+    /// empty. If the replication factor shrinks, all target replicas must be in sync.
     fn complete_reassignment(&mut self) {
         if self.target_removing.is_empty() && self.target_adding.is_empty() {
             return;
@@ -181,7 +180,8 @@ impl<'a> Change<'a> {
         self.target_adding.clear();
     }
 
-    /// While the ISR is smaller than the minimum, those that left it hold everything committed.
+    /// Computes the ELR: replicas that leave the ISR while it is below the minimum still have all
+    /// committed records.
     fn choose_elr(&mut self) {
         let settled = self.target_replicas.len().saturating_sub(self.target_adding.len());
         let min_isr = self.rules.min_isr.min(settled);
@@ -238,13 +238,13 @@ impl<'a> Change<'a> {
     }
 
     fn is_valid(&self, broker: i32) -> bool {
-        let holds_everything = is_seeded(Bug::ElectAnybody)
+        let is_complete = is_seeded(Bug::ElectAnybody)
             || self.target_isr.contains(&broker)
             || (self.target_isr.is_empty() && self.target_elr.contains(&broker));
-        holds_everything && self.target_replicas.contains(&broker) && (self.acceptable)(broker)
+        is_complete && self.target_replicas.contains(&broker) && (self.acceptable)(broker)
     }
 
-    /// With nobody left that holds everything for certain, the last leader is the best guess.
+    /// Returns the last known leader as a best guess when both the ISR and the ELR are empty.
     fn last_known_leader(&self) -> Option<i32> {
         if !self.rules.elr_enabled || !self.target_isr.is_empty() || !self.target_elr.is_empty() {
             return None;
@@ -257,16 +257,16 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// A replica that goes must not be taken for a follower of the same epoch; before 3.6-IV0 the
-    /// same held for one that left the ISR.
+    /// Bumps the leader epoch to fence a removed replica. Before 3.6-IV0, an ISR shrink also does
+    /// so.
     fn bump_leader_epoch(&self, record: &mut PartitionChangeRecord) {
         if record.leader != NO_LEADER_CHANGE || !self.partition.has_leader() {
             return;
         }
-        let gone = |old: &[i32], new: &[i32]| old.iter().any(|broker| !new.contains(broker));
-        let dropped = gone(&self.partition.replicas, &self.target_replicas);
+        let any_removed = |old: &[i32], new: &[i32]| old.iter().any(|broker| !new.contains(broker));
+        let dropped = any_removed(&self.partition.replicas, &self.target_replicas);
         let shrunk = self.rules.version.bumps_leader_epoch_on_isr_shrink()
-            && gone(&self.partition.isr, &self.target_isr);
+            && any_removed(&self.partition.isr, &self.target_isr);
         if dropped || shrunk {
             record.leader = self.partition.leader;
         }
@@ -276,7 +276,7 @@ impl<'a> Change<'a> {
         let partition = self.partition;
         let changed = |old: &Vec<i32>, new: &Vec<i32>| (old != new).then(|| new.clone());
         record.eligible_leader_replicas = changed(&partition.elr, &self.target_elr);
-        // Without ELR the last member never leaves: it is the only one that may lead again.
+        // Without ELR the last ISR member is kept, because only it can be elected again.
         if self.rules.elr_enabled || !self.target_isr.is_empty() {
             record.isr = changed(&partition.isr, &self.target_isr);
         }

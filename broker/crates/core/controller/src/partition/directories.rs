@@ -20,15 +20,15 @@ impl Controller {
         &self,
         request: &AssignReplicasToDirsRequest,
     ) -> Outcome<AssignReplicasToDirsResponse> {
-        let refused = |error_code| {
+        let reject = |error_code| {
             let response = AssignReplicasToDirsResponse { error_code, ..Default::default() };
             Outcome::new(Vec::new(), response)
         };
         if !self.metadata_version().supports_directory_assignment() {
-            return refused(ErrorCode::UNSUPPORTED_VERSION);
+            return reject(ErrorCode::UNSUPPORTED_VERSION);
         }
         if let Err(error) = self.check_broker_epoch(request.broker_id, request.broker_epoch) {
-            return refused(error.code);
+            return reject(error.code);
         }
         let mut records = Vec::new();
         let directories = request.directories.iter().map(|directory| {
@@ -49,8 +49,8 @@ impl Controller {
         for topic in &directory.topics {
             let partitions = topic.partitions.iter().map(|partition| {
                 let partition_index = partition.partition_index;
-                let place = (topic.topic_id, partition_index);
-                let error_code = match self.assign(broker, directory.id, place) {
+                let key = (topic.topic_id, partition_index);
+                let error_code = match self.assign(broker, directory.id, key) {
                     Ok(record) => {
                         records.extend(record);
                         ErrorCode::NONE
@@ -66,7 +66,7 @@ impl Controller {
     }
 
     /// A replica in an offline directory leaves the ISR. It also leaves the ELR if it is reported
-    /// as lost, or in place of a replica whose directory is offline: that log was created anew.
+    /// as lost or replaces a replica in an offline directory, because its log was recreated.
     fn assign(
         &self,
         broker: i32,
@@ -107,8 +107,8 @@ impl Controller {
     }
 }
 
-/// Where a new replica will be. A broker with one directory has no choice; one with several reports
-/// its choice later.
+/// The directory of a new replica. Unassigned if the broker has several: it reports its choice
+/// later.
 pub(crate) fn default_directory(image: &Image, broker: i32) -> Uuid {
     match image.cluster.broker(broker).map(|registration| registration.log_dirs.as_slice()) {
         Some([only]) => *only,

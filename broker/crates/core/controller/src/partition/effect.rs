@@ -1,4 +1,4 @@
-//! What happens to partitions when a broker comes, goes, or loses a directory.
+//! Partition changes caused by a broker joining, leaving or losing a log directory.
 
 use std::collections::BTreeSet;
 
@@ -13,19 +13,18 @@ use crate::Controller;
 /// Why a broker leaves ISRs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Departure<'a> {
-    /// It is fenced or shuts down: what it acknowledged is still on its disk.
+    /// The broker is fenced or shutting down and still has all acknowledged records.
     Clean,
-    /// The end of its logs may be gone, as after a crash, or all of them for ever, as when it is
-    /// unregistered.
+    /// The broker may have lost the tail of its logs (a crash) or all of them (unregistration).
     Unclean,
-    /// It registers after a clean shutdown with these log directories. Replicas in any other
-    /// directory are gone, such as those of a failed directory that was removed from `log.dirs`.
+    /// The broker registers after a clean shutdown with these log directories. Replicas in any
+    /// other directory are lost, for example in a failed directory removed from `log.dirs`.
     Restart(&'a [Uuid]),
 }
 
 impl Departure<'_> {
     /// Whether the broker's replica of the partition may lack records that it acknowledged.
-    fn loses(self, partition: &PartitionImage, broker: i32) -> bool {
+    fn may_lose_records(self, partition: &PartitionImage, broker: i32) -> bool {
         match self {
             Self::Clean => false,
             Self::Unclean => true,
@@ -50,13 +49,14 @@ impl Controller {
             |partition| {
                 partition.leader == broker
                     || partition.isr.contains(&broker)
-                    || (partition.elr.contains(&broker) && departure.loses(partition, broker))
+                    || (partition.elr.contains(&broker)
+                        && departure.may_lose_records(partition, broker))
             },
             |controller, topic, change, partition| {
                 let isr = partition.isr.iter().copied().filter(|id| *id != broker).collect();
                 change
                     .isr(isr)
-                    .incomplete(departure.loses(partition, broker).then_some(broker))
+                    .incomplete(departure.may_lose_records(partition, broker).then_some(broker))
                     .election(controller.election_of(image, topic))
                     .build()
             },
@@ -64,7 +64,7 @@ impl Controller {
         )
     }
 
-    /// The changes that give leaderless partitions a leader now that a broker is there.
+    /// The elections for leaderless partitions after a broker becomes active.
     pub(crate) fn arrival(&self, image: &Image, broker: i32) -> Vec<MetadataRecord> {
         self.changes(
             image,
@@ -97,8 +97,8 @@ impl Controller {
         )
     }
 
-    /// The changes that a controller owes which ended between the batches of one decision: nobody
-    /// who is not active or whose log directory is offline stays in an ISR, and who can lead does.
+    /// Completes an operation that a previous controller left partly written: removes inactive and
+    /// offline replicas from ISRs and elects leaders where possible.
     pub(crate) fn repair(&self) -> Vec<MetadataRecord> {
         let image = &self.state;
         let usable = |partition: &PartitionImage| -> Vec<i32> {
@@ -123,13 +123,13 @@ impl Controller {
             .any(|topic| topic.partitions.values().any(|partition| partition.leader == broker))
     }
 
-    /// Changes of all partitions that `select` names; `without` may not lead.
+    /// Builds changes for all partitions that match `select`. `excluded` cannot be elected.
     pub(crate) fn changes(
         &self,
         image: &Image,
         select: impl Fn(&PartitionImage) -> bool,
         build: impl Fn(&Self, &str, Change<'_>, &PartitionImage) -> Option<PartitionChangeRecord>,
-        without: Option<i32>,
+        excluded: Option<i32>,
     ) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
         for topic in image.topics.iter() {
@@ -137,7 +137,7 @@ impl Controller {
             for (id, partition) in topic.partitions.iter().filter(|(_, p)| select(p)) {
                 let min_isr = *min_isr.get_or_insert_with(|| self.min_isr(image, &topic.name));
                 let acceptable = |broker: i32| {
-                    Some(broker) != without && is_acceptable(image, partition, broker)
+                    Some(broker) != excluded && is_acceptable(image, partition, broker)
                 };
                 let rules = self.rules_with(min_isr);
                 let change = Change::new(topic.id, *id, partition, &acceptable, rules);
@@ -148,7 +148,6 @@ impl Controller {
         records
     }
 
-    /// What is in force for a topic.
     pub(crate) fn rules(&self, image: &Image, topic: &str) -> Rules {
         self.rules_with(self.min_isr(image, topic))
     }

@@ -1,4 +1,4 @@
-//! ElectLeaders: elections that an operator asks for.
+//! ElectLeaders: elections requested by an administrator.
 
 #[cfg(test)]
 mod tests;
@@ -32,21 +32,21 @@ impl Controller {
         };
         let mut records = Vec::new();
         let replica_election_results = match &request.topic_partitions {
-            None => self.elect_everywhere(election, &mut records),
+            None => self.elect_all(election, &mut records),
             Some(topics) => topics
                 .iter()
-                .map(|named| {
-                    let topic = self.state.topics.by_name(&named.topic).ok_or_else(|| {
-                        let message = format!("topic {} does not exist", named.topic);
+                .map(|requested| {
+                    let topic = self.state.topics.by_name(&requested.topic).ok_or_else(|| {
+                        let message = format!("topic {} does not exist", requested.topic);
                         ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
                     });
-                    let results = named.partitions.iter().map(|id| {
+                    let results = requested.partitions.iter().map(|id| {
                         let topic = topic.as_ref().map_err(Clone::clone);
                         let elected = topic.and_then(|topic| self.elect(topic, *id, election));
                         result(*id, elected, &mut records)
                     });
                     let partition_result = results.collect();
-                    ReplicaElectionResult { topic: named.topic.clone(), partition_result }
+                    ReplicaElectionResult { topic: requested.topic.clone(), partition_result }
                 })
                 .collect(),
         };
@@ -54,8 +54,8 @@ impl Controller {
         Outcome::new(records, response)
     }
 
-    /// All partitions; those that need no election are left out of the answer.
-    fn elect_everywhere(
+    /// Runs the election for all partitions. The result omits partitions that need none.
+    fn elect_all(
         &self,
         election: Election,
         records: &mut Vec<MetadataRecord>,
@@ -89,7 +89,7 @@ impl Controller {
         })?;
         if !is_needed(partition, election) {
             let message = match election {
-                Election::Preferred => "the preferred replica leads already",
+                Election::Preferred => "the preferred replica is already the leader",
                 Election::Online | Election::Unclean => "the partition has a leader",
             };
             return Err(ApiError::new(ErrorCode::ELECTION_NOT_NEEDED, message));

@@ -12,7 +12,7 @@ use super::{Change, is_acceptable};
 use crate::Controller;
 
 impl Controller {
-    /// Notes the free space that a heartbeat reports, and schedules a handover if any is due.
+    /// Records the free space reported in a heartbeat and schedules a handover if needed.
     pub(crate) fn note_space(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
         let is_stale = self.check_broker_epoch(request.broker_id, request.broker_epoch).is_err();
         if is_stale || is_seeded(Bug::RejectMarkersWhenFull) {

@@ -1,7 +1,7 @@
-//! AlterPartitionReassignments: replicas move to other brokers (KIP-455).
+//! AlterPartitionReassignments: moves replicas to other brokers (KIP-455).
 //!
-//! A move adds the new replicas to the partition, waits until they are in sync, and drops those
-//! that go in the same record that completes it ([`Change`]).
+//! A reassignment adds the new replicas and waits until they are in sync. The record that completes
+//! it also drops the old replicas ([`Change`]).
 
 #[cfg(test)]
 mod tests;
@@ -26,17 +26,18 @@ impl Controller {
         let allow_replication_factor_change = request.allow_replication_factor_change;
         let mut records = Vec::new();
         let mut responses = Vec::with_capacity(request.topics.len());
-        let twice = duplicates(request.topics.iter().flat_map(|topic| {
+        let duplicated = duplicates(request.topics.iter().flat_map(|topic| {
             let name = topic.name.as_str();
-            topic.partitions.iter().map(move |wanted| (name, wanted.partition_index))
+            topic.partitions.iter().map(move |target| (name, target.partition_index))
         }));
         for topic in &request.topics {
-            let partitions = topic.partitions.iter().map(|wanted| {
-                let result = if twice.contains(&(topic.name.as_str(), wanted.partition_index)) {
-                    let message = "the partition is named twice in the request";
+            let partitions = topic.partitions.iter().map(|target| {
+                let result = if duplicated.contains(&(topic.name.as_str(), target.partition_index))
+                {
+                    let message = "duplicate partition in the request";
                     Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
                 } else {
-                    self.reassign(&topic.name, wanted, allow_replication_factor_change)
+                    self.reassign(&topic.name, target, allow_replication_factor_change)
                 };
                 let (error_code, error_message) = match result {
                     Ok(record) => {
@@ -45,7 +46,7 @@ impl Controller {
                     }
                     Err(error) => (error.code, Some(error.message)),
                 };
-                let partition_index = wanted.partition_index;
+                let partition_index = target.partition_index;
                 ReassignablePartitionResponse { partition_index, error_code, error_message }
             });
             let partitions = partitions.collect();
@@ -60,8 +61,9 @@ impl Controller {
             records.clear();
             response.responses.clear();
             response.error_code = ErrorCode::POLICY_VIOLATION;
-            response.error_message =
-                Some(format!("one request moves at most {RECORDS_PER_OPERATION_MAX} partitions"));
+            response.error_message = Some(format!(
+                "a request can reassign at most {RECORDS_PER_OPERATION_MAX} partitions"
+            ));
         }
         Outcome::new(records, response)
     }
@@ -69,12 +71,12 @@ impl Controller {
     fn reassign(
         &self,
         name: &str,
-        wanted: &ReassignablePartition,
+        target: &ReassignablePartition,
         allow_replication_factor_change: bool,
     ) -> Result<Option<MetadataRecord>, ApiError> {
         let unknown =
             |message: String| ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message);
-        let id = wanted.partition_index;
+        let id = target.partition_index;
         let topic = self.state.topics.by_name(name);
         let topic = topic.ok_or_else(|| unknown(format!("topic {name} does not exist")))?;
         let partition = topic
@@ -83,7 +85,7 @@ impl Controller {
         let acceptable = |broker: i32| is_acceptable(&self.state, partition, broker);
         let rules = self.rules(&self.state, name);
         let change = Change::new(topic.id, id, partition, &acceptable, rules);
-        let change = match &wanted.replicas {
+        let change = match &target.replicas {
             None => self.cancel(topic, id, partition, change)?,
             Some(replicas) => {
                 self.check_assignment(usize::try_from(id).unwrap_or(0), replicas, None)?;
@@ -96,8 +98,7 @@ impl Controller {
         Ok(change.build().map(MetadataRecord::from))
     }
 
-    /// Leaves the partition where it was before the move. With nobody in sync but replicas that
-    /// were added, that can lose records.
+    /// Reverts to the original replicas. This can lose records if only adding replicas are in sync.
     fn cancel<'a>(
         &self,
         topic: &TopicImage,
@@ -136,31 +137,31 @@ impl Controller {
             .election(Election::Unclean))
     }
 
-    /// Starts a move, or lets the one that goes on end elsewhere.
+    /// Starts a reassignment or changes the target of the one in progress.
     fn move_to<'a>(
         &self,
         partition: &'a PartitionImage,
-        wanted: &[i32],
+        target: &[i32],
         rules: Rules,
         change: Change<'a>,
     ) -> Change<'a> {
         let origin: Vec<i32> = without(&partition.replicas, &partition.adding_replicas);
-        // What an earlier move added in vain goes at once, unless the partition relies on it.
-        let mut vain = without(&partition.adding_replicas, wanted);
-        let rest = without(&partition.isr, &vain).len();
-        if rest < rules.min_isr.min(wanted.len()).max(1) {
-            vain = without(&vain, &partition.isr);
+        // Drop adding replicas that are no longer in the target, unless the ISR needs them.
+        let mut obsolete = without(&partition.adding_replicas, target);
+        let rest = without(&partition.isr, &obsolete).len();
+        if rest < rules.min_isr.min(target.len()).max(1) {
+            obsolete = without(&obsolete, &partition.isr);
         }
-        let isr = without(&partition.isr, &vain);
-        let present = without(&partition.replicas, &vain);
-        let adding = sorted(without(wanted, &origin));
-        let removing = sorted(without(&present, wanted));
-        let all: Vec<i32> = wanted.iter().chain(&removing).copied().collect();
+        let isr = without(&partition.isr, &obsolete);
+        let present = without(&partition.replicas, &obsolete);
+        let adding = sorted(without(target, &origin));
+        let removing = sorted(without(&present, target));
+        let all: Vec<i32> = target.iter().chain(&removing).copied().collect();
         let replicas = self.with_directories(partition, &all);
         change.reassign(Target { replicas, adding, removing }).isr(isr)
     }
 
-    /// Replicas stay in their directories.
+    /// Pairs each replica with its current directory, or the default for a new replica.
     fn with_directories(
         &self,
         partition: &PartitionImage,
@@ -174,21 +175,21 @@ impl Controller {
     }
 }
 
-/// Compares with the number that the partition has when no move goes on any more (KIP-860).
-fn check_factor(partition: &PartitionImage, wanted: usize) -> Result<(), ApiError> {
+/// Checks `target` against the replication factor after any ongoing reassignment (KIP-860).
+fn check_factor(partition: &PartitionImage, target: usize) -> Result<(), ApiError> {
     let factor = without(&partition.replicas, &partition.removing_replicas).len();
-    if factor == wanted {
+    if factor == target {
         return Ok(());
     }
     let message = format!(
-        "the replication factor would change from {factor} to {wanted}, which the request does \
+        "the replication factor would change from {factor} to {target}, which the request does \
          not allow"
     );
     Err(ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message))
 }
 
-fn without(all: &[i32], gone: &[i32]) -> Vec<i32> {
-    all.iter().copied().filter(|broker| !gone.contains(broker)).collect()
+fn without(all: &[i32], excluded: &[i32]) -> Vec<i32> {
+    all.iter().copied().filter(|broker| !excluded.contains(broker)).collect()
 }
 
 fn sorted(mut brokers: Vec<i32>) -> Vec<i32> {

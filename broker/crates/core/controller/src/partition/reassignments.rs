@@ -1,4 +1,4 @@
-//! ListPartitionReassignments: the moves that are not complete.
+//! ListPartitionReassignments.
 
 use barnabas_metadata::image::TopicImage;
 use barnabas_wire::api::list_partition_reassignments::{
@@ -20,11 +20,11 @@ impl Controller {
                 .iter()
                 .map(|topic| ongoing(topic, topic.partitions.keys()))
                 .collect(),
-            Some(named) => named
+            Some(requested) => requested
                 .iter()
-                .filter_map(|named| {
-                    let topic = self.state.topics.by_name(&named.name)?;
-                    Some(ongoing(topic, &named.partition_indexes))
+                .filter_map(|requested| {
+                    let topic = self.state.topics.by_name(&requested.name)?;
+                    Some(ongoing(topic, &requested.partition_indexes))
                 })
                 .collect(),
         };

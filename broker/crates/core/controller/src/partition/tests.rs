@@ -11,25 +11,25 @@ fn set(cluster: &mut Cluster, topic: &str, name: &str, value: &str) {
 }
 
 #[test]
-fn below_the_minimum_those_that_leave_stay_eligible() {
+fn replicas_leaving_isr_below_minimum_join_elr() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1, 2]);
     set(&mut cluster, "t", "min.insync.replicas", "2");
-    cluster.lose(0);
+    cluster.expire_session(0);
     let partition = cluster.partition("t");
     assert_eq!(
         (partition.leader, &partition.isr[..], &partition.elr[..]),
         (1, &[1, 2][..], &[][..])
     );
-    cluster.lose(1);
+    cluster.expire_session(1);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..], &partition.elr[..]), (2, &[2][..], &[1][..]));
-    cluster.lose(2);
+    cluster.expire_session(2);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..]), (-1, &[][..]));
     assert_eq!((&partition.elr[..], &partition.last_known_elr[..]), (&[1, 2][..], &[2][..]));
     assert_eq!(cluster.controller.take_eligible_elections(), 0, "all leaders were in sync");
-    cluster.come_back(1, true);
+    cluster.restart(1, true);
     assert_eq!(cluster.controller.take_eligible_elections(), 1);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..], &partition.elr[..]), (1, &[1][..], &[2][..]));
@@ -38,20 +38,20 @@ fn below_the_minimum_those_that_leave_stay_eligible() {
 }
 
 #[test]
-fn another_minimum_leaves_it_known_who_may_lead() {
+fn changing_min_isr_keeps_elr_of_leaderless_partitions() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0]);
     cluster.create_on("u", &[0, 1]);
     set(&mut cluster, "u", "min.insync.replicas", "2");
-    cluster.lose(1);
-    cluster.lose(0);
+    cluster.expire_session(1);
+    cluster.expire_session(0);
     for topic in ["t", "u"] {
         set(&mut cluster, topic, "min.insync.replicas", "1");
         assert_eq!(cluster.partition(topic).leader, -1);
     }
-    cluster.come_back(0, true);
+    cluster.restart(0, true);
     assert_eq!((cluster.partition("t").leader, cluster.partition("u").leader), (0, 0));
-    assert!(cluster.partition("u").elr.is_empty(), "the other one falls behind from now on");
+    assert!(cluster.partition("u").elr.is_empty(), "broker 1 falls behind from now on");
 }
 
 #[test]
@@ -59,13 +59,13 @@ fn a_replica_that_crashed_is_not_eligible() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     set(&mut cluster, "t", "min.insync.replicas", "2");
-    cluster.lose(0);
-    cluster.lose(1);
+    cluster.expire_session(0);
+    cluster.expire_session(1);
     assert_eq!(cluster.partition("t").elr, [0, 1]);
-    cluster.come_back(0, false);
+    cluster.restart(0, false);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.elr[..]), (-1, &[1][..]));
-    cluster.come_back(1, true);
+    cluster.restart(1, true);
     assert_eq!(cluster.partition("t").leader, 1);
 }
 
@@ -73,8 +73,8 @@ fn a_replica_that_crashed_is_not_eligible() {
 fn the_last_leader_leads_again_after_a_crash_and_has_to_recover() {
     let mut cluster = Cluster::new(1);
     cluster.create_on("t", &[0]);
-    cluster.lose(0);
-    cluster.come_back(0, false);
+    cluster.expire_session(0);
+    cluster.restart(0, false);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..]), (0, &[0][..]));
     assert_eq!(partition.leader_recovery_state.value(), 1);
@@ -84,14 +84,14 @@ fn the_last_leader_leads_again_after_a_crash_and_has_to_recover() {
 fn unclean_elections_have_to_be_allowed() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
-    cluster.lose(1);
-    cluster.lose(0);
-    cluster.come_back(1, true);
-    assert_eq!(cluster.partition("t").leader, -1, "0 has what 1 does not");
+    cluster.expire_session(1);
+    cluster.expire_session(0);
+    cluster.restart(1, true);
+    assert_eq!(cluster.partition("t").leader, -1, "1 lacks committed records");
     set(&mut cluster, "t", "unclean.leader.election.enable", "true");
     cluster.controller.tick(cluster.now).unwrap();
     let partition = cluster.partition("t");
-    assert_eq!((partition.leader, &partition.isr[..]), (1, &[1][..]), "at the next occasion");
+    assert_eq!((partition.leader, &partition.isr[..]), (1, &[1][..]), "on the next tick");
     assert_eq!(partition.leader_recovery_state.value(), 1);
 }
 
@@ -99,8 +99,8 @@ fn unclean_elections_have_to_be_allowed() {
 fn preferred_leaders_get_their_partitions_back() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
-    cluster.lose(0);
-    cluster.come_back(0, true);
+    cluster.expire_session(0);
+    cluster.restart(0, true);
     assert_eq!(cluster.partition("t").leader, 1);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
     cluster.now += 300_000;
@@ -134,14 +134,14 @@ fn alter(
     let broker_epoch = cluster.broker(broker_id).epoch;
     let topics = vec![RequestTopicData { topic_id, partitions: vec![data] }];
     let request = AlterPartitionRequest { broker_id, broker_epoch, topics };
-    match cluster.ask(&Request::AlterPartition(request)) {
+    match cluster.send(&Request::AlterPartition(request)) {
         Response::AlterPartition(response) => response.topics[0].partitions[0].error_code,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn leaders_change_their_isr_within_the_rules() {
+fn validates_isr_changes() {
     let mut cluster = Cluster::new(3);
     let id = cluster.create_on("t", &[0, 1]);
     let good = alteration(&cluster, &[0]);
@@ -170,7 +170,7 @@ fn leaders_change_their_isr_within_the_rules() {
     assert_eq!(alter(&mut cluster, 0, id, good), ErrorCode::NONE);
     assert_eq!(cluster.partition("t").isr, [0]);
     assert_eq!(cluster.partition("t").leader_epoch, epoch, "shrinking bumps no leader epoch");
-    cluster.lose(1);
+    cluster.expire_session(1);
     let grow = alteration(&cluster, &[0, 1]);
     assert_eq!(alter(&mut cluster, 0, id, grow), ErrorCode::INELIGIBLE_REPLICA);
 }
@@ -179,7 +179,7 @@ fn leaders_change_their_isr_within_the_rules() {
 fn a_late_attempt_of_a_rejected_expansion_does_not_add_the_replica() {
     let mut cluster = Cluster::new(2);
     let id = cluster.create_on("t", &[0, 1]);
-    cluster.lose(1);
+    cluster.expire_session(1);
     let grow = alteration(&cluster, &[0, 1]);
     assert_eq!(alter(&mut cluster, 0, id, grow.clone()), ErrorCode::INELIGIBLE_REPLICA);
     cluster.heartbeat(crate::tests::heartbeat(1, cluster.broker(1).epoch));

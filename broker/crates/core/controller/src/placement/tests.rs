@@ -10,7 +10,7 @@ fn broker(id: i32, rack: usize, fenced: bool) -> UsableBroker<'static> {
     UsableBroker { id, rack: Some(RACKS[rack]), fenced }
 }
 
-/// Beside so many partitions on a broker that is gone.
+/// Places `count` partitions in a cluster that has `others` partitions on a removed broker.
 fn place_all(
     brokers: &[UsableBroker<'static>],
     count: usize,
@@ -37,10 +37,10 @@ fn spread(counts: &[usize]) -> usize {
 
 proptest! {
     #[test]
-    fn no_broker_twice_leaders_unfenced_and_as_many_racks_as_there_are(
+    fn uses_distinct_brokers_unfenced_leaders_and_all_racks(
         layout in proptest::collection::vec((0_usize..4, any::<bool>()), 1..12),
         count in 1_usize..40,
-        wanted in 1_i16..12,
+        factor in 1_i16..12,
         others in 0_usize..12,
     ) {
         let brokers: Vec<_> = layout
@@ -49,11 +49,11 @@ proptest! {
             .map(|(id, (rack, fenced))| broker(id as i32, *rack, *fenced))
             .collect();
         let racks: BTreeSet<_> = brokers.iter().map(|b| b.rack).collect();
-        let possible = brokers.iter().any(|b| !b.fenced) && wanted as usize <= brokers.len();
-        let placed = place_all(&brokers, count, wanted, others);
+        let possible = brokers.iter().any(|b| !b.fenced) && factor as usize <= brokers.len();
+        let placed = place_all(&brokers, count, factor, others);
         prop_assert_eq!(placed.is_ok(), possible);
         for replicas in placed.unwrap_or_default() {
-            prop_assert_eq!(replicas.len(), wanted as usize);
+            prop_assert_eq!(replicas.len(), factor as usize);
             let distinct: BTreeSet<_> = replicas.iter().collect();
             prop_assert_eq!(distinct.len(), replicas.len());
             prop_assert!(!brokers[replicas[0] as usize].fenced);
@@ -63,40 +63,40 @@ proptest! {
     }
 
     #[test]
-    fn leaders_are_even_over_brokers_however_many_a_rack_has(
+    fn balances_leaders_across_uneven_racks(
         layout in proptest::collection::vec(0_usize..4, 1..12),
         count in 1_usize..60,
-        wanted in 1_i16..4,
+        factor in 1_i16..4,
         others in 0_usize..12,
     ) {
         let brokers: Vec<_> =
             layout.iter().enumerate().map(|(id, rack)| broker(id as i32, *rack, false)).collect();
-        let wanted = wanted.min(brokers.len() as i16);
-        let placed = place_all(&brokers, count, wanted, others).unwrap();
+        let factor = factor.min(brokers.len() as i16);
+        let placed = place_all(&brokers, count, factor, others).unwrap();
         let leaders = counts(placed.iter().map(|replicas| replicas[0]), brokers.len());
         prop_assert!(spread(&leaders) <= 1, "{leaders:?}");
     }
 
     #[test]
-    fn replicas_are_even_over_brokers_of_equal_racks(
+    fn balances_replicas_across_equal_racks(
         racks in 1_usize..5,
         in_rack in 1_usize..5,
         count in 1_usize..60,
-        wanted in 1_i16..6,
+        factor in 1_i16..6,
         others in 0_usize..12,
     ) {
         let total = racks * in_rack;
         let brokers: Vec<_> = (0..total).map(|id| broker(id as i32, id % racks, false)).collect();
-        let wanted = wanted.min(total as i16);
-        let placed = place_all(&brokers, count, wanted, others).unwrap();
+        let factor = factor.min(total as i16);
+        let placed = place_all(&brokers, count, factor, others).unwrap();
         let replicas = counts(placed.iter().flatten().copied(), total);
         prop_assert!(spread(&replicas) <= 2, "{replicas:?} {placed:?}");
     }
 
     #[test]
-    fn partitions_of_a_failed_broker_go_to_many(others in 0_usize..12, wanted in 3_i16..6) {
+    fn spreads_failover_across_brokers(others in 0_usize..12, factor in 3_i16..6) {
         let brokers: Vec<_> = (0..6).map(|id| broker(id, id as usize % 3, false)).collect();
-        let placed = place_all(&brokers, 36, wanted, others).unwrap();
+        let placed = place_all(&brokers, 36, factor, others).unwrap();
         for failed in 0..6 {
             let next = placed.iter().filter(|replicas| replicas[0] == failed);
             let next: Vec<i32> = next.map(|replicas| replicas[1]).collect();
@@ -108,7 +108,7 @@ proptest! {
 }
 
 #[test]
-fn equal_brokers_take_turns_to_be_the_first() {
+fn breaks_ties_round_robin() {
     let brokers: Vec<_> = (0..3).map(|id| broker(id, 0, false)).collect();
     let first = |others| place_all(&brokers, 1, 1, others).unwrap()[0][0];
     assert_eq!([0, 1, 2, 3].map(first), [0, 1, 2, 0]);
@@ -126,7 +126,7 @@ fn fenced_brokers_come_last() {
 }
 
 #[test]
-fn topics_of_one_partition_fill_up_a_new_broker_but_one_topic_is_spread() {
+fn prefers_empty_broker_but_spreads_each_topic() {
     let brokers: Vec<_> = (0..3).map(|id| broker(id, 0, false)).collect();
     let old = Load { leaders: 10, replicas: 20 };
     let total = BTreeMap::from([(0, old), (1, old)]);
@@ -149,7 +149,7 @@ fn added_partitions_even_out_a_topic() {
 }
 
 #[test]
-fn what_cannot_be_placed_says_why() {
+fn placement_errors_give_the_cause() {
     let error = place_all(&[broker(0, 0, true)], 1, 1, 0).unwrap_err();
     assert_eq!(error.code, ErrorCode::INVALID_REPLICATION_FACTOR);
     let error = place_all(&[broker(0, 0, false)], 1, 3, 0).unwrap_err();

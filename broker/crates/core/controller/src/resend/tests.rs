@@ -8,7 +8,7 @@ use super::*;
 
 const ID: Uuid = Uuid([9; 16]);
 
-/// A topic `t` with so many partitions of two replicas.
+/// An image with topic `t`, which has `partitions` partitions of two replicas.
 fn image(partitions: i32) -> Image {
     let mut delta = Delta::new(&Image::default());
     if partitions > 0 {
@@ -32,21 +32,21 @@ fn image(partitions: i32) -> Image {
     delta.finish(Provenance::default()).0
 }
 
-/// The final result for a client that asked for a topic.
+/// The adjusted result of a retried topic creation.
 fn creation(num_partitions: i32, before: &Image, now: &Image) -> CreatableTopicResult {
-    let asked = CreatableTopic {
+    let requested = CreatableTopic {
         name: "t".into(),
         num_partitions,
         replication_factor: -1,
         ..CreatableTopic::default()
     };
-    let request = CreateTopicsRequest { topics: vec![asked], ..CreateTopicsRequest::default() };
-    let refused = CreatableTopicResult {
+    let request = CreateTopicsRequest { topics: vec![requested], ..CreateTopicsRequest::default() };
+    let rejected = CreatableTopicResult {
         name: "t".into(),
         error_code: ErrorCode::TOPIC_ALREADY_EXISTS,
         ..CreatableTopicResult::default()
     };
-    let response = CreateTopicsResponse { topics: vec![refused], ..Default::default() };
+    let response = CreateTopicsResponse { topics: vec![rejected], ..Default::default() };
     let (request, response) = (Request::CreateTopics(request), Response::CreateTopics(response));
     match settle(&request, response, before, now) {
         Response::CreateTopics(mut response) => response.topics.remove(0),
@@ -55,22 +55,22 @@ fn creation(num_partitions: i32, before: &Image, now: &Image) -> CreatableTopicR
 }
 
 #[test]
-fn a_topic_that_the_first_attempt_created_is_created() {
+fn retried_topic_creation_succeeds() {
     let result = creation(3, &image(0), &image(3));
     assert_eq!((result.error_code, result.topic_id), (ErrorCode::NONE, ID));
     assert_eq!(result.error_message, None);
 }
 
 #[test]
-fn a_topic_of_somebody_else_exists() {
+fn topic_created_by_another_client_remains_an_error() {
     let exists = ErrorCode::TOPIC_ALREADY_EXISTS;
-    assert_eq!(creation(3, &image(3), &image(3)).error_code, exists, "it was there before");
-    assert_eq!(creation(4, &image(0), &image(3)).error_code, exists, "it is another one");
-    assert_eq!(creation(3, &image(0), &image(0)).error_code, exists, "it is not known yet");
+    assert_eq!(creation(3, &image(3), &image(3)).error_code, exists, "existed before");
+    assert_eq!(creation(4, &image(0), &image(3)).error_code, exists, "different topic");
+    assert_eq!(creation(3, &image(0), &image(0)).error_code, exists, "not in the image yet");
 }
 
 #[test]
-fn a_topic_is_deleted_once_whoever_has_its_name_by_then() {
+fn retried_deletion_uses_the_topic_id() {
     let named = DeleteTopicState { name: Some("t".into()), topic_id: Uuid::ZERO };
     let request = DeleteTopicsRequest { topics: vec![named], ..DeleteTopicsRequest::default() };
     let first = Request::DeleteTopics(request);
@@ -91,16 +91,16 @@ fn a_topic_is_deleted_once_whoever_has_its_name_by_then() {
 }
 
 #[test]
-fn partitions_that_the_first_attempt_added_are_added() {
+fn retried_partition_creation_succeeds() {
     let error_code = |count, before: &Image, now: &Image| {
         let topic = CreatePartitionsTopic { name: "t".into(), count, assignments: None };
         let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
-        let refused = CreatePartitionsTopicResult {
+        let rejected = CreatePartitionsTopicResult {
             name: "t".into(),
             error_code: ErrorCode::INVALID_PARTITIONS,
             error_message: None,
         };
-        let response = CreatePartitionsResponse { results: vec![refused], ..Default::default() };
+        let response = CreatePartitionsResponse { results: vec![rejected], ..Default::default() };
         let request = Request::CreatePartitions(request);
         match settle(&request, Response::CreatePartitions(response), before, now) {
             Response::CreatePartitions(response) => response.results[0].error_code,
@@ -113,7 +113,7 @@ fn partitions_that_the_first_attempt_added_are_added() {
 }
 
 #[test]
-fn a_move_that_was_cancelled_and_a_leader_that_was_elected_are_no_errors() {
+fn retried_cancellation_and_election_succeed() {
     use barnabas_metadata::record::PartitionChangeRecord;
     use barnabas_wire::api::alter_partition_reassignments::{
         AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
@@ -151,7 +151,7 @@ fn a_move_that_was_cancelled_and_a_leader_that_was_elected_are_no_errors() {
         }
     };
     assert_eq!(cancelled(&before), ErrorCode::NONE);
-    assert_eq!(cancelled(&after), ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, "it never moved");
+    assert_eq!(cancelled(&after), ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, "never reassigned");
 
     let result =
         PartitionResult { error_code: ErrorCode::ELECTION_NOT_NEEDED, ..Default::default() };
@@ -169,5 +169,5 @@ fn a_move_that_was_cancelled_and_a_leader_that_was_elected_are_no_errors() {
         other => panic!("{other:?}"),
     };
     assert_eq!(elected(&before), ErrorCode::NONE);
-    assert_eq!(elected(&after), ErrorCode::ELECTION_NOT_NEEDED, "it led before");
+    assert_eq!(elected(&after), ErrorCode::ELECTION_NOT_NEEDED, "leader unchanged");
 }

@@ -1,4 +1,4 @@
-//! Whatever happens to brokers and partitions, in whatever order, some things always hold.
+//! Property test: invariants hold under any sequence of broker and partition events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -30,7 +30,7 @@ const BROKERS: i32 = 5;
 const TOPICS: [&str; 3] = ["a", "b", "c"];
 
 #[derive(Clone, Debug)]
-enum Step {
+enum ChaosOp {
     Heartbeat { broker: i32, stop: bool, fence: bool, behind: bool },
     Register { broker: i32, clean: bool },
     Unreachable(i32),
@@ -48,37 +48,38 @@ enum Step {
     FailOver,
 }
 
-fn steps() -> impl Strategy<Value = Step> {
+fn steps() -> impl Strategy<Value = ChaosOp> {
     let broker = 0..BROKERS;
-    let of_topic = 0..TOPICS.len();
+    let topic_index = 0..TOPICS.len();
     let replicas =
         proptest::sample::subsequence((0..BROKERS).collect::<Vec<_>>(), 1..=4).prop_shuffle();
     prop_oneof![
         8 => (broker.clone(), any::<[bool; 4]>()).prop_map(|(broker, [a, b, c, d])| {
-            Step::Heartbeat { broker, stop: a && b && c, fence: b && c && d, behind: a && d && !c }
+            let (stop, fence, behind) = (a && b && c, b && c && d, a && d && !c);
+            ChaosOp::Heartbeat { broker, stop, fence, behind }
         }),
         6 => (broker.clone(), any::<bool>())
-            .prop_map(|(broker, clean)| Step::Register { broker, clean }),
-        3 => broker.clone().prop_map(Step::Unreachable),
+            .prop_map(|(broker, clean)| ChaosOp::Register { broker, clean }),
+        3 => broker.clone().prop_map(ChaosOp::Unreachable),
         3 => prop_oneof![Just(20_u64), Just(3_000), Just(10_000), Just(300_000)]
-            .prop_map(Step::Wait),
-        10 => (of_topic.clone(), any::<u8>())
-            .prop_map(|(topic, members)| Step::AlterIsr { topic, members }),
-        4 => (of_topic.clone(), replicas)
-            .prop_map(|(topic, replicas)| Step::Reassign { topic, replicas }),
-        2 => of_topic.clone().prop_map(Step::Cancel),
-        1 => any::<bool>().prop_map(|unclean| Step::Elect { unclean }),
-        2 => (of_topic.clone(), 1_u8..4)
-            .prop_map(|(topic, value)| Step::MinIsr { topic, value }),
-        1 => (of_topic.clone(), any::<bool>())
-            .prop_map(|(topic, on)| Step::Unclean { topic, on }),
-        1 => broker.clone().prop_map(Step::Unregister),
+            .prop_map(ChaosOp::Wait),
+        10 => (topic_index.clone(), any::<u8>())
+            .prop_map(|(topic, members)| ChaosOp::AlterIsr { topic, members }),
+        4 => (topic_index.clone(), replicas)
+            .prop_map(|(topic, replicas)| ChaosOp::Reassign { topic, replicas }),
+        2 => topic_index.clone().prop_map(ChaosOp::Cancel),
+        1 => any::<bool>().prop_map(|unclean| ChaosOp::Elect { unclean }),
+        2 => (topic_index.clone(), 1_u8..4)
+            .prop_map(|(topic, value)| ChaosOp::MinIsr { topic, value }),
+        1 => (topic_index.clone(), any::<bool>())
+            .prop_map(|(topic, on)| ChaosOp::Unclean { topic, on }),
+        1 => broker.clone().prop_map(ChaosOp::Unregister),
         1 => (broker.clone(), any::<bool>())
-            .prop_map(|(broker, second)| Step::FailDirectory { broker, second }),
-        2 => (broker, of_topic, any::<bool>())
-            .prop_map(|(broker, topic, second)| Step::Assign { broker, topic, second }),
-        1 => any::<bool>().prop_map(Step::Elr),
-        2 => Just(Step::FailOver),
+            .prop_map(|(broker, second)| ChaosOp::FailDirectory { broker, second }),
+        2 => (broker, topic_index, any::<bool>())
+            .prop_map(|(broker, topic, second)| ChaosOp::Assign { broker, topic, second }),
+        1 => any::<bool>().prop_map(ChaosOp::Elr),
+        2 => Just(ChaosOp::FailOver),
     ]
 }
 
@@ -86,23 +87,23 @@ fn dirs(broker: i32) -> [Uuid; 2] {
     [Uuid([100 + broker as u8; 16]), Uuid([200 + broker as u8; 16])]
 }
 
-/// A cluster, what everybody else makes of its records, and who crashed.
-struct World {
+/// A cluster, a follower's view of its metadata, and broker incarnations.
+struct Fixture {
     cluster: Cluster,
-    /// As replayed from the records only.
+    /// The image built only by replaying records.
     follower: Image,
     incarnations: BTreeMap<i32, u8>,
 }
 
-impl World {
+impl Fixture {
     fn new() -> Self {
         let cluster = Cluster::new(0);
         let follower = cluster.controller.state().clone();
-        let mut world = Self { cluster, follower, incarnations: BTreeMap::new() };
+        let mut fixture = Self { cluster, follower, incarnations: BTreeMap::new() };
         for broker in 0..BROKERS {
-            world.register(broker, true);
-            let epoch = world.cluster.broker(broker).epoch;
-            world.ask(&Request::BrokerHeartbeat(heartbeat(broker, epoch)));
+            fixture.register(broker, true);
+            let epoch = fixture.cluster.broker(broker).epoch;
+            fixture.send(&Request::BrokerHeartbeat(heartbeat(broker, epoch)));
         }
         for name in TOPICS {
             let topics = vec![topic(name, 2, 3)];
@@ -110,13 +111,13 @@ impl World {
                 topics,
                 ..barnabas_wire::api::CreateTopicsRequest::default()
             };
-            world.ask(&Request::CreateTopics(request));
+            fixture.send(&Request::CreateTopics(request));
         }
-        world
+        fixture
     }
 
-    fn ask(&mut self, request: &Request) {
-        self.cluster.ask(request);
+    fn send(&mut self, request: &Request) {
+        self.cluster.send(request);
         self.check(request);
     }
 
@@ -129,12 +130,12 @@ impl World {
         if let (Some(registered), true) = (registered, clean) {
             request.previous_broker_epoch = registered.epoch;
         }
-        self.ask(&Request::BrokerRegistration(request));
+        self.send(&Request::BrokerRegistration(request));
     }
 
-    fn run(&mut self, step: &Step) {
+    fn run(&mut self, step: &ChaosOp) {
         match step {
-            Step::Heartbeat { broker, stop, fence, behind } => {
+            ChaosOp::Heartbeat { broker, stop, fence, behind } => {
                 let Some(epoch) = self.epoch(*broker) else { return };
                 let mut request = heartbeat(*broker, epoch);
                 request.want_shut_down = *stop;
@@ -142,46 +143,46 @@ impl World {
                 if *behind {
                     request.current_metadata_offset = 0;
                 }
-                self.ask(&Request::BrokerHeartbeat(request));
+                self.send(&Request::BrokerHeartbeat(request));
             }
-            Step::Register { broker, clean } => self.register(*broker, *clean),
-            Step::Unreachable(broker_id) => {
+            ChaosOp::Register { broker, clean } => self.register(*broker, *clean),
+            ChaosOp::Unreachable(broker_id) => {
                 let Some(broker_epoch) = self.epoch(*broker_id) else { return };
                 let broker_id = *broker_id;
-                self.ask(&Request::BrokerUnreachable { broker_id, broker_epoch });
+                self.send(&Request::BrokerUnreachable { broker_id, broker_epoch });
             }
-            Step::Wait(ms) => self.wait(*ms),
-            Step::AlterIsr { topic, members } => self.alter_isr(TOPICS[*topic], *members),
-            Step::Reassign { topic, replicas } => self.reassign(*topic, Some(replicas.clone())),
-            Step::Cancel(topic) => self.reassign(*topic, None),
-            Step::Elect { unclean } => {
+            ChaosOp::Wait(ms) => self.wait(*ms),
+            ChaosOp::AlterIsr { topic, members } => self.alter_isr(TOPICS[*topic], *members),
+            ChaosOp::Reassign { topic, replicas } => self.reassign(*topic, Some(replicas.clone())),
+            ChaosOp::Cancel(topic) => self.reassign(*topic, None),
+            ChaosOp::Elect { unclean } => {
                 let election_type = i8::from(*unclean);
                 let request = ElectLeadersRequest {
                     election_type,
                     topic_partitions: None,
                     ..ElectLeadersRequest::default()
                 };
-                self.ask(&Request::ElectLeaders(request));
+                self.send(&Request::ElectLeaders(request));
             }
-            Step::MinIsr { topic, value } => {
+            ChaosOp::MinIsr { topic, value } => {
                 self.configure(TOPICS[*topic], "min.insync.replicas", &value.to_string());
             }
-            Step::Unclean { topic, on } => {
+            ChaosOp::Unclean { topic, on } => {
                 let name = "unclean.leader.election.enable";
                 self.configure(TOPICS[*topic], name, &on.to_string());
             }
-            Step::Unregister(broker_id) => {
+            ChaosOp::Unregister(broker_id) => {
                 let request = UnregisterBrokerRequest { broker_id: *broker_id };
-                self.ask(&Request::UnregisterBroker(request));
+                self.send(&Request::UnregisterBroker(request));
             }
-            Step::FailDirectory { broker, second } => {
+            ChaosOp::FailDirectory { broker, second } => {
                 let Some(epoch) = self.epoch(*broker) else { return };
                 let mut request = heartbeat(*broker, epoch);
                 request.offline_log_dirs = vec![dirs(*broker)[usize::from(*second)]];
-                self.ask(&Request::BrokerHeartbeat(request));
+                self.send(&Request::BrokerHeartbeat(request));
             }
-            Step::Assign { broker, topic, second } => self.assign(*broker, *topic, *second),
-            Step::Elr(on) => {
+            ChaosOp::Assign { broker, topic, second } => self.assign(*broker, *topic, *second),
+            ChaosOp::Elr(on) => {
                 let update = FeatureUpdateKey {
                     feature: crate::feature::ELR_VERSION.to_owned(),
                     max_version_level: i16::from(*on),
@@ -192,9 +193,9 @@ impl World {
                     feature_updates: vec![update],
                     ..UpdateFeaturesRequest::default()
                 };
-                self.ask(&Request::UpdateFeatures(request));
+                self.send(&Request::UpdateFeatures(request));
             }
-            Step::FailOver => self.fail_over(),
+            ChaosOp::FailOver => self.fail_over(),
         }
     }
 
@@ -209,7 +210,7 @@ impl World {
         }
     }
 
-    /// Another controller takes over with what the records say.
+    /// Activates a new controller from the replayed image.
     fn fail_over(&mut self) {
         let config = self.cluster.controller.config.clone();
         let next_offset = self.cluster.controller.next_offset;
@@ -231,12 +232,12 @@ impl World {
         self.check(&name);
     }
 
-    /// The leader of each partition asks for itself and those of `members` that are replicas.
+    /// Each leader proposes an ISR of itself and the replicas in the `members` bit mask.
     fn alter_isr(&mut self, name: &str, members: u8) {
         let topic = self.follower.topics.by_name(name).unwrap().clone();
         for (id, partition) in &topic.partitions {
             let Some(broker_epoch) = self.epoch(partition.leader) else { continue };
-            let wanted = partition
+            let proposed = partition
                 .replicas
                 .iter()
                 .copied()
@@ -244,7 +245,7 @@ impl World {
             let data = RequestPartitionData {
                 partition_index: *id,
                 leader_epoch: partition.leader_epoch,
-                new_isr_with_epochs: wanted
+                new_isr_with_epochs: proposed
                     .map(|broker_id| BrokerState {
                         broker_id,
                         broker_epoch: self.epoch(broker_id).unwrap_or(-1),
@@ -256,7 +257,7 @@ impl World {
             let topics = vec![RequestTopicData { topic_id: topic.id, partitions: vec![data] }];
             let broker_id = partition.leader;
             let request = AlterPartitionRequest { broker_id, broker_epoch, topics };
-            self.ask(&Request::AlterPartition(request));
+            self.send(&Request::AlterPartition(request));
         }
     }
 
@@ -268,7 +269,7 @@ impl World {
             topics,
             ..AlterPartitionReassignmentsRequest::default()
         };
-        self.ask(&Request::AlterPartitionReassignments(request));
+        self.send(&Request::AlterPartitionReassignments(request));
     }
 
     fn assign(&mut self, broker_id: i32, topic: usize, second: bool) {
@@ -280,22 +281,22 @@ impl World {
             topics: vec![DirTopic { topic_id, partitions }],
         };
         let directories = vec![directory];
-        self.ask(&Request::AssignReplicasToDirs(AssignReplicasToDirsRequest {
+        self.send(&Request::AssignReplicasToDirs(AssignReplicasToDirsRequest {
             broker_id,
             broker_epoch,
             directories,
         }));
     }
 
-    /// Checks the answer's records, and what there is with them.
-    fn check(&mut self, why: &dyn Debug) {
+    /// Replays the last request's records and checks the invariants.
+    fn check(&mut self, cause: &dyn Debug) {
         let records = std::mem::take(&mut self.cluster.records);
-        self.replay(&records, why);
-        self.compare(why);
+        self.replay(&records, cause);
+        self.compare(cause);
     }
 
     /// Replays a batch record by record.
-    fn replay(&mut self, records: &[MetadataRecord], why: &dyn Debug) {
+    fn replay(&mut self, records: &[MetadataRecord], cause: &dyn Debug) {
         let mut touched = BTreeSet::new();
         let mut delta = Delta::new(&self.follower);
         for record in records {
@@ -309,29 +310,33 @@ impl World {
                 };
                 let (old, new) = (find(&old), find(delta.image()));
                 check_change(&old, &new);
-                assert!(touched.insert(place), "two records for a partition: {why:?}");
+                assert!(touched.insert(place), "two records for a partition: {cause:?}");
             }
         }
         self.follower = delta.finish(Provenance::default()).0;
     }
 
-    fn compare(&self, why: &dyn Debug) {
+    fn compare(&self, cause: &dyn Debug) {
         assert_eq!(
             self.follower.topics,
             self.cluster.controller.state().topics,
-            "the records say something else than the state: {why:?}"
+            "the replayed image differs from the controller state: {cause:?}"
         );
         for topic in self.follower.topics.iter() {
             let min_isr = self.cluster.controller.min_isr(&self.follower, &topic.name);
             for (id, partition) in &topic.partitions {
-                self.check_partition(partition, min_isr, &format!("{}-{id}: {why:?}", topic.name));
+                self.check_partition(
+                    partition,
+                    min_isr,
+                    &format!("{}-{id}: {cause:?}", topic.name),
+                );
             }
         }
     }
 
-    fn check_partition(&self, partition: &PartitionImage, min_isr: usize, why: &str) {
+    fn check_partition(&self, partition: &PartitionImage, min_isr: usize, cause: &str) {
         let image = &self.follower;
-        let context = format!("{why} {partition:?}");
+        let context = format!("{cause} {partition:?}");
         let replicas: BTreeSet<_> = partition.replicas.iter().collect();
         assert_eq!(replicas.len(), partition.replicas.len(), "{context}");
         assert_eq!(partition.directories.len(), partition.replicas.len(), "{context}");
@@ -354,12 +359,12 @@ impl World {
                 partition.isr.contains(id)
                     || (elr_on && partition.isr.is_empty() && partition.elr.contains(id))
             };
-            let could = partition
+            let electable = partition
                 .replicas
                 .iter()
                 .filter(holder)
                 .find(|id| crate::partition::is_acceptable(image, partition, **id));
-            assert_eq!(could, None, "could lead, but nobody does: {context}");
+            assert_eq!(electable, None, "leaderless despite an electable replica: {context}");
         } else {
             assert!(partition.isr.contains(&partition.leader), "{context}");
             assert!(active(&partition.leader), "{context}");
@@ -369,7 +374,7 @@ impl World {
     }
 }
 
-/// What one record may do.
+/// Checks the invariants of a single partition change.
 fn check_change(old: &PartitionImage, new: &PartitionImage) {
     let context = format!("{old:?}\n{new:?}");
     assert_eq!(new.partition_epoch, old.partition_epoch + 1, "{context}");
@@ -381,7 +386,7 @@ fn check_change(old: &PartitionImage, new: &PartitionImage) {
     if dropped && new.leader != NO_LEADER {
         assert!(new.leader_epoch > old.leader_epoch, "a dropped replica is not fenced: {context}");
     }
-    // A move ends with the ISR that the leader reports, whoever of it leads then.
+    // A reassignment completes with the ISR reported by the leader; any member may be elected.
     let completed = old.is_reassigning() && !new.is_reassigning() && old.isr.contains(&old.leader);
     let elected = new.leader != NO_LEADER && new.leader != old.leader && !completed;
     let held_everything = old.isr.contains(&new.leader)
@@ -395,39 +400,39 @@ fn check_change(old: &PartitionImage, new: &PartitionImage) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
     #[test]
-    fn decisions_keep_what_must_hold(steps in proptest::collection::vec(steps(), 1..120)) {
-        let mut world = World::new();
+    fn invariants_hold(steps in proptest::collection::vec(steps(), 1..120)) {
+        let mut fixture = Fixture::new();
         for step in &steps {
-            world.run(step);
+            fixture.run(step);
         }
     }
 }
 
 #[test]
-fn eligible_leaders_of_before_a_downgrade_are_forgotten() {
-    let mut world = World::new();
+fn reenabling_elr_clears_stale_members() {
+    let mut fixture = Fixture::new();
     for step in [
-        Step::MinIsr { topic: 1, value: 3 },
-        Step::AlterIsr { topic: 1, members: 0 },
-        Step::Elr(false),
-        Step::MinIsr { topic: 1, value: 1 },
-        Step::Elr(true),
+        ChaosOp::MinIsr { topic: 1, value: 3 },
+        ChaosOp::AlterIsr { topic: 1, members: 0 },
+        ChaosOp::Elr(false),
+        ChaosOp::MinIsr { topic: 1, value: 1 },
+        ChaosOp::Elr(true),
     ] {
-        world.run(&step);
+        fixture.run(&step);
     }
 }
 
 #[test]
-fn the_same_requests_make_the_same_records() {
+fn records_are_deterministic() {
     let run = || {
-        let mut world = World::new();
-        world.run(&Step::Unreachable(1));
-        world.run(&Step::Reassign { topic: 0, replicas: vec![0, 4] });
-        world.cluster.ask(&Request::CreateTopics(barnabas_wire::api::CreateTopicsRequest {
+        let mut fixture = Fixture::new();
+        fixture.run(&ChaosOp::Unreachable(1));
+        fixture.run(&ChaosOp::Reassign { topic: 0, replicas: vec![0, 4] });
+        fixture.cluster.send(&Request::CreateTopics(barnabas_wire::api::CreateTopicsRequest {
             topics: vec![topic("d", 20, 3)],
             ..barnabas_wire::api::CreateTopicsRequest::default()
         }));
-        world.cluster.records
+        fixture.cluster.records
     };
     assert_eq!(run(), run());
 }

@@ -1,4 +1,4 @@
-//! Principals as tokens and the requests about them name them.
+//! Principals in delegation tokens and token requests.
 
 use std::fmt;
 
@@ -9,10 +9,10 @@ use barnabas_wire::api::create_delegation_token::{
 
 const USER: &str = "User";
 
-/// A principal of any type. Those of connections are users.
+/// A principal of any type. Authenticated principals always have type `User`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenPrincipal {
-    /// As `User`.
+    /// The principal type, such as `User`.
     pub principal_type: String,
     /// The name without the type.
     pub name: String,
@@ -25,14 +25,14 @@ impl TokenPrincipal {
         Self { principal_type: USER.to_owned(), name: name.to_owned() }
     }
 
-    /// The principal of a record (`SecurityUtils.parseKafkaPrincipal`).
+    /// Parses a principal stored in a record (`SecurityUtils.parseKafkaPrincipal`).
     #[must_use]
     pub fn of_record(text: &str) -> Self {
         let (principal_type, name) = text.split_once(':').unwrap_or((USER, text));
         Self { principal_type: principal_type.to_owned(), name: name.to_owned() }
     }
 
-    /// Whom a new token is for: whoever asks, unless the request names somebody else.
+    /// The owner of a new token: the principal in the request, or else the requester.
     #[must_use]
     pub fn owner(requester: &Principal, request: &CreateDelegationTokenRequest) -> Self {
         match request.owner_principal_name.as_deref() {
@@ -44,14 +44,14 @@ impl TokenPrincipal {
         }
     }
 
-    /// Somebody who may renew a new token.
+    /// Converts a renewer from a request.
     #[must_use]
     pub fn renewer(renewer: &CreatableRenewers) -> Self {
         let CreatableRenewers { principal_type, principal_name } = renewer;
         Self { principal_type: principal_type.clone(), name: principal_name.clone() }
     }
 
-    /// Whether connections can belong to it.
+    /// Whether the principal has type `User`.
     #[must_use]
     pub fn is_user(&self) -> bool {
         self.principal_type == USER

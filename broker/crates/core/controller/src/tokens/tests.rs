@@ -1,4 +1,4 @@
-//! The rules of delegation tokens, at times of which each is one.
+//! Delegation token tests with a fixed wall clock.
 
 use barnabas_metadata::record::FeatureLevelRecord;
 use barnabas_wire::api::create_delegation_token::CreatableRenewers;
@@ -31,7 +31,7 @@ fn create(
     user: &str,
     request: CreateDelegationTokenRequest,
 ) -> CreateDelegationTokenResponse {
-    match cluster.ask(&Request::CreateDelegationToken(by(user, request))) {
+    match cluster.send(&Request::CreateDelegationToken(by(user, request))) {
         Response::CreateDelegationToken(response) => response,
         other => panic!("{other:?}"),
     }
@@ -56,8 +56,10 @@ fn renew(
     renew_period_ms: i64,
 ) -> (ErrorCode, i64) {
     let request = RenewDelegationTokenRequest { hmac: hmac.clone(), renew_period_ms };
-    match cluster.ask(&Request::RenewDelegationToken(by(user, request))) {
-        Response::RenewDelegationToken(answer) => (answer.error_code, answer.expiry_timestamp_ms),
+    match cluster.send(&Request::RenewDelegationToken(by(user, request))) {
+        Response::RenewDelegationToken(response) => {
+            (response.error_code, response.expiry_timestamp_ms)
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -69,14 +71,16 @@ fn expire(
     expiry_time_period_ms: i64,
 ) -> (ErrorCode, i64) {
     let request = ExpireDelegationTokenRequest { hmac: hmac.clone(), expiry_time_period_ms };
-    match cluster.ask(&Request::ExpireDelegationToken(by(user, request))) {
-        Response::ExpireDelegationToken(answer) => (answer.error_code, answer.expiry_timestamp_ms),
+    match cluster.send(&Request::ExpireDelegationToken(by(user, request))) {
+        Response::ExpireDelegationToken(response) => {
+            (response.error_code, response.expiry_timestamp_ms)
+        }
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn a_token_has_the_times_of_the_configs_or_shorter_ones() {
+fn token_lifetimes_are_capped_by_configs() {
     let mut cluster = cluster();
     let mut times = |max_lifetime_ms| {
         let request = CreateDelegationTokenRequest { max_lifetime_ms, ..renewable_by(&[]) };
@@ -91,7 +95,7 @@ fn a_token_has_the_times_of_the_configs_or_shorter_ones() {
 }
 
 #[test]
-fn a_token_is_kept_as_apache_kafka_keeps_it() {
+fn token_record_matches_kafka() {
     let mut cluster = cluster();
     let request = CreateDelegationTokenRequest {
         owner_principal_type: Some("User".to_owned()),
@@ -119,7 +123,7 @@ fn a_token_is_kept_as_apache_kafka_keeps_it() {
 }
 
 #[test]
-fn owners_and_renewers_renew_until_the_end_of_its_life() {
+fn owners_and_renewers_can_renew_until_max_lifetime() {
     let mut cluster = cluster();
     let hmac = create(&mut cluster, "ann", renewable_by(&["bob"])).hmac;
     let mismatch = (ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH, 0);
@@ -136,7 +140,7 @@ fn owners_and_renewers_renew_until_the_end_of_its_life() {
     cluster.controller.set_wall_ms(START_MS + 7 * DAY_MS);
     assert_eq!(renew(&mut cluster, "ann", &hmac, -1), until(7 * DAY_MS));
     cluster.controller.set_wall_ms(START_MS + 7 * DAY_MS + 1);
-    // Whoever may not renew it learns no more, as from Apache Kafka.
+    // As in Apache Kafka, expiry is checked before the renewer.
     for user in ["ann", "eve"] {
         let expired = (ErrorCode::DELEGATION_TOKEN_EXPIRED, 0);
         assert_eq!(renew(&mut cluster, user, &hmac, -1), expired);
@@ -144,7 +148,7 @@ fn owners_and_renewers_renew_until_the_end_of_its_life() {
 }
 
 #[test]
-fn a_token_expires_when_its_owner_says_so() {
+fn owner_can_expire_token() {
     let mut cluster = cluster();
     let hmac = create(&mut cluster, "ann", renewable_by(&[])).hmac;
     let mismatch = (ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH, 0);
@@ -178,7 +182,7 @@ fn expired_tokens_are_removed_every_hour() {
     assert_eq!(batches.iter().flatten().filter(is_removal).count(), 1);
     let left: Vec<_> = cluster.controller.state().tokens.iter().map(|it| &it.token_id).collect();
     assert_eq!(left, [&kept]);
-    // The next look is an hour later.
+    // The next check is an hour later.
     create(&mut cluster, "ann", short);
     cluster.controller.set_wall_ms(START_MS + 2 * HOUR_MS);
     cluster.controller.tick(2 * hour_ms - 1).unwrap();
@@ -188,7 +192,7 @@ fn expired_tokens_are_removed_every_hour() {
 }
 
 #[test]
-fn what_cannot_be_a_token_is_refused() {
+fn rejects_invalid_token_requests() {
     let mut cluster = cluster();
     let mut code = |request| {
         let response = create(&mut cluster, "ann", request);
@@ -205,14 +209,14 @@ fn what_cannot_be_a_token_is_refused() {
         ..renewable_by(&[])
     };
     assert_eq!(code(group), ErrorCode::INVALID_PRINCIPAL_TYPE);
-    let crowd = renewable_by(&["bob"; RENEWERS_MAX + 1]);
-    assert_eq!(code(crowd), ErrorCode::POLICY_VIOLATION);
+    let too_many = renewable_by(&["bob"; RENEWERS_MAX + 1]);
+    assert_eq!(code(too_many), ErrorCode::POLICY_VIOLATION);
     let long = "x".repeat(NAMES_LEN_MAX);
     assert_eq!(code(renewable_by(&[&long])), ErrorCode::POLICY_VIOLATION);
 }
 
 #[test]
-fn owners_of_many_tokens_leave_places_for_others() {
+fn one_owner_cannot_exhaust_the_token_limit() {
     let mut cluster = cluster();
     let mut own = |owner: &str, count: usize| {
         let token = |number| DelegationTokenRecord {
@@ -236,7 +240,7 @@ fn owners_of_many_tokens_leave_places_for_others() {
 }
 
 #[test]
-fn without_a_key_or_by_an_old_version_there_are_none() {
+fn tokens_require_secret_key_and_metadata_version() {
     let mut cluster = cluster();
     let hmac = SecretBytes(Bytes::from_static(b"hmac"));
     let codes = |cluster: &mut Cluster| {

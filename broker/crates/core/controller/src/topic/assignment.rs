@@ -12,7 +12,7 @@ use crate::placement::{Load, Loads, UsableBroker, place};
 use crate::{ApiError, Controller};
 
 impl Controller {
-    /// What every broker holds.
+    /// The load of each broker across all topics.
     pub(super) fn total_loads(&self) -> BTreeMap<i32, Load> {
         let mut total = BTreeMap::new();
         for topic in self.state.topics.iter() {
@@ -21,7 +21,8 @@ impl Controller {
         total
     }
 
-    /// Replicas for new partitions on brokers that may take some, of a topic that may have others.
+    /// Places new partitions on usable brokers, taking the existing partitions of `topic` into
+    /// account.
     pub(super) fn place(
         &self,
         total: &BTreeMap<i32, Load>,
@@ -55,44 +56,44 @@ impl Controller {
         place(brokers, &loads, count, replication_factor)
     }
 
-    /// Checks replicas given by hand.
+    /// Validates a manual replica assignment.
     pub(crate) fn check_assignment(
         &self,
         partition: usize,
         replicas: &[i32],
         replication_factor: Option<usize>,
     ) -> Result<(), ApiError> {
-        let refuse =
+        let reject =
             |message: String| Err(ApiError::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
         if replicas.is_empty() {
-            return refuse(format!("the assignment of partition {partition} names no broker"));
+            return reject(format!("the assignment of partition {partition} is empty"));
         }
         for (n, broker) in replicas.iter().enumerate() {
             if replicas[..n].contains(broker) {
-                return refuse(format!(
-                    "the assignment of partition {partition} names broker {broker} twice"
+                return reject(format!(
+                    "the assignment of partition {partition} includes broker {broker} twice"
                 ));
             }
             if self.state.cluster.broker(*broker).is_none() {
-                return refuse(format!(
-                    "the assignment of partition {partition} names broker {broker}, which is \
+                return reject(format!(
+                    "the assignment of partition {partition} includes broker {broker}, which is \
                      not registered"
                 ));
             }
         }
-        if let Some(wanted) = replication_factor
-            && wanted != replicas.len()
+        if let Some(expected) = replication_factor
+            && expected != replicas.len()
         {
-            return refuse(format!(
-                "the assignment of partition {partition} names {} brokers, others {wanted}: all \
-                 partitions of a topic have the same number of replicas",
+            return reject(format!(
+                "the assignment of partition {partition} has {} replicas instead of {expected}: \
+                 all partitions of a topic must have the same number of replicas",
                 replicas.len()
             ));
         }
         Ok(())
     }
 
-    /// The record that creates a partition: in sync are the replicas that are up.
+    /// The record that creates a partition. The initial ISR consists of the active replicas.
     pub(super) fn partition_record(
         &self,
         topic_id: Uuid,
@@ -106,7 +107,7 @@ impl Controller {
         let Some(leader) = isr.first().copied() else {
             let message = format!(
                 "all brokers of partition {partition_id}, {replicas:?}, are fenced or shutting \
-                 down: nobody can lead it"
+                 down: no leader can be elected"
             );
             return Err(ApiError::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
         };

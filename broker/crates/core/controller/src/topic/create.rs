@@ -24,7 +24,7 @@ impl Controller {
         &mut self,
         request: &CreateTopicsRequest,
     ) -> Outcome<CreateTopicsResponse> {
-        let twice = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
+        let duplicated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut budget = RecordBudget::default();
         let mut topics = Vec::with_capacity(request.topics.len());
         let mut names = BTreeSet::new();
@@ -36,8 +36,8 @@ impl Controller {
                 continue;
             }
             let similar = normal_names.insert(topic.name.replace('.', "_"), &topic.name);
-            let result = if twice.contains(topic.name.as_str()) {
-                Err(invalid_request("the topic is named twice in the request"))
+            let result = if duplicated.contains(topic.name.as_str()) {
+                Err(invalid_request("duplicate topic in the request"))
             } else if let Some(other) = similar {
                 Err(collision(&topic.name, other))
             } else {
@@ -48,7 +48,7 @@ impl Controller {
                     budget.push(new);
                     result
                 }
-                Err(error) => refusal(topic, error),
+                Err(error) => error_result(topic, error),
             });
         }
         if request.validate_only {
@@ -74,8 +74,8 @@ impl Controller {
         let (overrides, config_records) = self.new_topic_configs(&topic.name, &configs)?;
         budget.check_bytes(&config_records)?;
         let topic_id = self.new_topic_id();
-        let room = PARTITIONS_PER_REQUEST_MAX.saturating_sub(*partitions);
-        let replicas = self.replicas_of(topic, loads, room)?;
+        let remaining = PARTITIONS_PER_REQUEST_MAX.saturating_sub(*partitions);
+        let replicas = self.replicas_of(topic, loads, remaining)?;
         let count = replicas.len();
         if budget.len() + 1 + config_records.len() + count > RECORDS_PER_OPERATION_MAX {
             return Err(too_many());
@@ -121,18 +121,19 @@ impl Controller {
         &mut self,
         topic: &CreatableTopic,
         loads: &BTreeMap<i32, Load>,
-        room: usize,
+        remaining: usize,
     ) -> Result<Vec<Vec<i32>>, ApiError> {
         if !topic.assignments.is_empty() {
-            return self.manual_replicas(topic, room);
+            return self.manual_replicas(topic, remaining);
         }
         let count = match topic.num_partitions {
             -1 => self.config.num_partitions,
             count => count,
         };
         let Some(count) = usize::try_from(count).ok().filter(|count| *count > 0) else {
-            let message =
-                format!("{count} partitions: there has to be at least 1, or -1 for the default");
+            let message = format!(
+                "invalid partition count {count}: must be at least 1, or -1 for the default"
+            );
             return Err(ApiError::new(ErrorCode::INVALID_PARTITIONS, message));
         };
         let replication_factor = match topic.replication_factor {
@@ -141,12 +142,12 @@ impl Controller {
         };
         if replication_factor <= 0 {
             let message = format!(
-                "replication factor {replication_factor}: it has to be at least 1, or -1 for the \
-                 default"
+                "invalid replication factor {replication_factor}: must be at least 1, or -1 for \
+                 the default"
             );
             return Err(ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
         }
-        if count > room {
+        if count > remaining {
             return Err(too_many());
         }
         self.place(loads, None, count, replication_factor)
@@ -155,17 +156,17 @@ impl Controller {
     fn manual_replicas(
         &self,
         topic: &CreatableTopic,
-        room: usize,
+        remaining: usize,
     ) -> Result<Vec<Vec<i32>>, ApiError> {
         if topic.replication_factor != -1 {
-            let message = "with replicas assigned by hand the replication factor has to be -1";
+            let message = "the replication factor must be -1 with a manual assignment";
             return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
         }
         if topic.num_partitions != -1 {
-            let message = "with replicas assigned by hand the number of partitions has to be -1";
+            let message = "the number of partitions must be -1 with a manual assignment";
             return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
         }
-        if topic.assignments.len() > room {
+        if topic.assignments.len() > remaining {
             return Err(too_many());
         }
         let mut by_id = BTreeMap::new();
@@ -179,7 +180,7 @@ impl Controller {
         let mut replicas: Vec<Vec<i32>> = Vec::with_capacity(by_id.len());
         for (n, (id, brokers)) in by_id.into_iter().enumerate() {
             if i32::try_from(n) != Ok(id) {
-                let message = "assigned partitions have to be numbered from 0 without a gap";
+                let message = "assigned partitions must be numbered consecutively from 0";
                 return Err(ApiError::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
             }
             self.check_assignment(n, brokers, replicas.first().map(Vec::len))?;
@@ -188,7 +189,7 @@ impl Controller {
         Ok(replicas)
     }
 
-    /// A random id that Kafka would hand out too.
+    /// Generates an unused random id that is also valid in Kafka.
     fn new_topic_id(&mut self) -> Uuid {
         loop {
             let mut bytes = [0; 16];
@@ -216,12 +217,14 @@ impl Controller {
 }
 
 fn collision(name: &str, other: &str) -> ApiError {
-    let message =
-        format!("topic name {name} collides with topic {other}: metrics cannot tell '.' from '_'");
+    let message = format!(
+        "topic name {name} collides with topic {other}: '.' and '_' are equivalent in metric \
+             names"
+    );
     ApiError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message)
 }
 
-fn refusal(topic: &CreatableTopic, error: ApiError) -> CreatableTopicResult {
+fn error_result(topic: &CreatableTopic, error: ApiError) -> CreatableTopicResult {
     CreatableTopicResult {
         name: topic.name.clone(),
         error_code: error.code,
@@ -236,6 +239,6 @@ fn invalid_request(message: &str) -> ApiError {
 
 fn too_many() -> ApiError {
     let message =
-        format!("one request creates at most {PARTITIONS_PER_REQUEST_MAX} partitions: split it");
+        format!("a request can create at most {PARTITIONS_PER_REQUEST_MAX} partitions: split it");
     ApiError::new(ErrorCode::POLICY_VIOLATION, message)
 }

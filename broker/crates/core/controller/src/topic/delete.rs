@@ -17,25 +17,25 @@ impl Controller {
         &mut self,
         request: &DeleteTopicsRequest,
     ) -> Outcome<DeleteTopicsResponse> {
-        // Up to version 5 names alone, from 6 on names or ids.
-        let mut wanted = request.topics.clone();
-        wanted.extend(request.topic_names.iter().map(|name| DeleteTopicState {
+        // Versions up to 5 have only names; later versions have names or ids.
+        let mut requested = request.topics.clone();
+        requested.extend(request.topic_names.iter().map(|name| DeleteTopicState {
             name: Some(name.clone()),
             ..DeleteTopicState::default()
         }));
         let mut records: Vec<MetadataRecord> = Vec::new();
-        let mut responses = Vec::with_capacity(wanted.len());
-        let found: Vec<_> = wanted.iter().map(|topic| self.find(topic)).collect();
-        let twice = duplicates(found.iter().flatten().map(|topic| topic.id));
-        for (topic, found) in wanted.iter().zip(found) {
+        let mut responses = Vec::with_capacity(requested.len());
+        let found: Vec<_> = requested.iter().map(|topic| self.find(topic)).collect();
+        let duplicated = duplicates(found.iter().flatten().map(|topic| topic.id));
+        for (topic, found) in requested.iter().zip(found) {
             let result = found.and_then(|found| {
-                if twice.contains(&found.id) {
-                    let message = "the topic is named twice in the request";
+                if duplicated.contains(&found.id) {
+                    let message = "duplicate topic in the request";
                     return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
                 }
                 if records.len() >= RECORDS_PER_OPERATION_MAX {
                     let message =
-                        format!("one request deletes at most {RECORDS_PER_OPERATION_MAX} topics");
+                        format!("a request can delete at most {RECORDS_PER_OPERATION_MAX} topics");
                     return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
                 }
                 Ok(found)
@@ -62,7 +62,7 @@ impl Controller {
 
     fn find(&self, topic: &DeleteTopicState) -> Result<Arc<TopicImage>, ApiError> {
         if !self.config.delete_topic {
-            let message = "deletion of topics is off: delete.topic.enable=false";
+            let message = "topic deletion is disabled: delete.topic.enable=false";
             return Err(ApiError::new(ErrorCode::TOPIC_DELETION_DISABLED, message));
         }
         match (&topic.name, topic.topic_id) {
@@ -77,7 +77,7 @@ impl Controller {
                 ApiError::new(ErrorCode::UNKNOWN_TOPIC_ID, message)
             }),
             _ => {
-                let message = "name a topic either by its name or by its id";
+                let message = "specify either a topic name or a topic id";
                 Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
             }
         }

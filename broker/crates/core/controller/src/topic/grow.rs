@@ -20,11 +20,11 @@ impl Controller {
     ) -> Outcome<CreatePartitionsResponse> {
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(request.topics.len());
-        let twice = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
+        let duplicated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut loads = self.total_loads();
         for topic in &request.topics {
-            let result = if twice.contains(topic.name.as_str()) {
-                let message = "the topic is named twice in the request";
+            let result = if duplicated.contains(topic.name.as_str()) {
+                let message = "duplicate topic in the request";
                 Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
             } else {
                 self.grow(topic, &mut loads, PARTITIONS_PER_REQUEST_MAX - records.len())
@@ -49,7 +49,7 @@ impl Controller {
         &mut self,
         request: &CreatePartitionsTopic,
         loads: &mut BTreeMap<i32, Load>,
-        room: usize,
+        remaining: usize,
     ) -> Result<Vec<MetadataRecord>, ApiError> {
         let name = &request.name;
         let topic = self.state.topics.by_name(name).cloned().ok_or_else(|| {
@@ -57,23 +57,23 @@ impl Controller {
             ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
         })?;
         let present = topic.partitions.len();
-        let wanted = usize::try_from(request.count).unwrap_or(0);
-        if wanted <= present {
+        let requested = usize::try_from(request.count).unwrap_or(0);
+        if requested <= present {
             let message = format!(
-                "topic {name} has {present} partitions already, {} are wanted: partitions can \
+                "topic {name} already has {present} partitions, {} requested: partitions can \
                  only be added",
                 request.count
             );
             return Err(ApiError::new(ErrorCode::INVALID_PARTITIONS, message));
         }
-        let added = wanted - present;
-        if added > room {
+        let added = requested - present;
+        if added > remaining {
             let message = format!(
-                "one request creates at most {PARTITIONS_PER_REQUEST_MAX} partitions: split it"
+                "a request can create at most {PARTITIONS_PER_REQUEST_MAX} partitions: split it"
             );
             return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
         }
-        // Of one that moves only the replicas that stay count.
+        // Exclude replicas that a reassignment is removing.
         let factor =
             topic.partitions.values().next().map_or(1, |first| {
                 first.replicas.len().saturating_sub(first.removing_replicas.len())

@@ -7,13 +7,14 @@ use barnabas_wire::ErrorCode;
 
 use crate::ApiError;
 
-/// Longest name: with `-`, a partition number and a suffix it has to fit a directory's name.
+/// Maximum name length. A directory name must also fit `-`, the partition number and a suffix.
 const LEN_MAX: usize = 249;
 
-/// Checks that a topic may have this name.
+/// Validates a topic name.
 ///
 /// # Errors
-/// `INVALID_TOPIC_EXCEPTION`, with what is wrong.
+///
+/// Fails with `INVALID_TOPIC_EXCEPTION` if the name is not legal.
 pub fn validate(name: &str) -> Result<(), ApiError> {
     let invalid = |reason: &str| {
         let message = format!("topic name {name:?} is invalid: {reason}");
@@ -30,17 +31,17 @@ pub fn validate(name: &str) -> Result<(), ApiError> {
     }
     let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if !name.bytes().all(legal) {
-        return invalid("only letters, digits, '.', '_' and '-' of ASCII are allowed");
+        return invalid("only ASCII letters, digits, '.', '_' and '-' are allowed");
     }
     Ok(())
 }
 
-/// The names that differ from this one only by `.` and `_`: metrics could not distinguish them.
+/// Finds a topic whose name differs only in `.` and `_`, which are equivalent in metric names.
 pub(super) fn collision(topics: &TopicsImage, name: &str) -> Option<Arc<str>> {
     if !name.contains(['.', '_']) {
         return None;
     }
-    // Names sort by bytes; all that collide share what comes before the first of the two.
+    // Names are sorted, and colliding names share the prefix before the first `.` or `_`.
     let end = name.find(['.', '_']).unwrap_or(name.len());
     let prefix = &name[..end];
     topics
@@ -50,7 +51,7 @@ pub(super) fn collision(topics: &TopicsImage, name: &str) -> Option<Arc<str>> {
         .map(|topic| Arc::clone(&topic.name))
 }
 
-/// Whether two different names are the same to metrics.
+/// Whether two different topic names map to the same metric name.
 fn collides(one: &str, other: &str) -> bool {
     let normal = |byte: u8| if byte == b'.' { b'_' } else { byte };
     one != other

@@ -16,14 +16,14 @@ fn create(
     validate_only: bool,
 ) -> Vec<ErrorCode> {
     let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only };
-    match cluster.ask(&Request::CreateTopics(request)) {
+    match cluster.send(&Request::CreateTopics(request)) {
         Response::CreateTopics(response) => response.topics.iter().map(|t| t.error_code).collect(),
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn names_are_kafkas() {
+fn validates_names_like_kafka() {
     for name in ["a", "A.b_c-9", "__consumer_offsets", &"x".repeat(249)] {
         assert!(validate_name(name).is_ok(), "{name}");
     }
@@ -33,7 +33,7 @@ fn names_are_kafkas() {
 }
 
 #[test]
-fn a_topic_is_spread_and_answered_with_what_it_became() {
+fn creates_balanced_topic_and_returns_its_settings() {
     let mut cluster = Cluster::new(3);
     let result = cluster.create(topic("t", 6, 3));
     assert_eq!(
@@ -51,13 +51,13 @@ fn a_topic_is_spread_and_answered_with_what_it_became() {
 }
 
 #[test]
-fn a_topic_that_exists_is_refused_in_the_words_that_scripts_look_for() {
+fn existing_topic_error_keeps_the_text_that_scripts_match() {
     let mut cluster = Cluster::new(1);
     cluster.create(topic("t", 1, 1));
     let topics = vec![topic("t", 1, 1)];
     let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
-    let Response::CreateTopics(response) = cluster.ask(&Request::CreateTopics(request)) else {
-        panic!("another response");
+    let Response::CreateTopics(response) = cluster.send(&Request::CreateTopics(request)) else {
+        panic!("unexpected response");
     };
     let message = response.topics[0].error_message.as_deref().unwrap_or_default();
     assert!(message.starts_with("topic t already exists"), "{message}");
@@ -71,7 +71,7 @@ fn defaults_come_from_the_config() {
 }
 
 #[test]
-fn bad_topics_are_refused_one_by_one() {
+fn rejects_invalid_topics_individually() {
     let mut cluster = Cluster::new(1);
     cluster.create(topic("a.b", 1, 1));
     let configured = |name: &str, config: &str, value: Option<&str>| CreatableTopic {
@@ -114,7 +114,7 @@ fn bad_topics_are_refused_one_by_one() {
 }
 
 #[test]
-fn a_name_given_twice_is_refused_and_so_are_two_that_collide() {
+fn rejects_duplicate_and_colliding_names() {
     let mut cluster = Cluster::new(1);
     let twice = create(&mut cluster, vec![topic("t", 1, 1), topic("t", 1, 1)], false);
     assert_eq!(twice, [ErrorCode::INVALID_REQUEST]);
@@ -123,23 +123,23 @@ fn a_name_given_twice_is_refused_and_so_are_two_that_collide() {
 }
 
 #[test]
-fn nothing_is_done_to_what_a_request_names_twice() {
+fn rejects_duplicates_in_delete_topics_and_create_partitions() {
     let mut cluster = Cluster::new(1);
     let id = cluster.create(topic("t", 1, 1)).topic_id;
     let by_name = DeleteTopicState { name: Some("t".to_owned()), ..DeleteTopicState::default() };
     let by_id = DeleteTopicState { topic_id: id, ..DeleteTopicState::default() };
     let topics = vec![by_name, by_id];
     let request = DeleteTopicsRequest { topics, ..DeleteTopicsRequest::default() };
-    let Response::DeleteTopics(response) = cluster.ask(&Request::DeleteTopics(request)) else {
-        panic!("another response");
+    let Response::DeleteTopics(response) = cluster.send(&Request::DeleteTopics(request)) else {
+        panic!("unexpected response");
     };
     assert!(response.responses.iter().all(|it| it.error_code == ErrorCode::INVALID_REQUEST));
     let more = |count| CreatePartitionsTopic { name: "t".to_owned(), count, assignments: None };
     let topics = vec![more(2), more(3)];
     let request = CreatePartitionsRequest { topics, ..CreatePartitionsRequest::default() };
-    let Response::CreatePartitions(response) = cluster.ask(&Request::CreatePartitions(request))
+    let Response::CreatePartitions(response) = cluster.send(&Request::CreatePartitions(request))
     else {
-        panic!("another response");
+        panic!("unexpected response");
     };
     assert!(response.results.iter().all(|it| it.error_code == ErrorCode::INVALID_REQUEST));
     assert_eq!(cluster.controller.state().topics.by_name("t").unwrap().partitions.len(), 1);
@@ -179,8 +179,8 @@ fn topics_are_deleted_by_name_or_by_id_with_their_configs() {
         ],
         ..DeleteTopicsRequest::default()
     };
-    let Response::DeleteTopics(response) = cluster.ask(&Request::DeleteTopics(request)) else {
-        panic!("no answer");
+    let Response::DeleteTopics(response) = cluster.send(&Request::DeleteTopics(request)) else {
+        panic!("unexpected response");
     };
     let codes: Vec<_> = response.responses.iter().map(|result| result.error_code).collect();
     assert_eq!(
@@ -197,14 +197,14 @@ fn topics_are_deleted_by_name_or_by_id_with_their_configs() {
 }
 
 #[test]
-fn partitions_are_added_never_taken_away() {
+fn partition_count_can_only_increase() {
     let mut cluster = Cluster::new(2);
     cluster.create(topic("t", 2, 2));
     let mut grow = |name: &str, count| {
         let topics =
             vec![CreatePartitionsTopic { name: name.to_owned(), count, assignments: None }];
         let request = CreatePartitionsRequest { topics, timeout_ms: 0, validate_only: false };
-        match cluster.ask(&Request::CreatePartitions(request)) {
+        match cluster.send(&Request::CreatePartitions(request)) {
             Response::CreatePartitions(response) => response.results[0].error_code,
             other => panic!("{other:?}"),
         }
@@ -219,7 +219,7 @@ fn partitions_are_added_never_taken_away() {
 }
 
 #[test]
-fn topics_whose_configs_no_follower_could_fetch_are_refused() {
+fn rejects_topics_beyond_the_batch_size_limit() {
     let mut cluster = Cluster::new(1);
     let replicas: Vec<String> = (0..4_000).map(|number| format!("{number}:0")).collect();
     let large = |number| CreatableTopic {
@@ -251,7 +251,7 @@ fn a_broker_gets_new_replicas_again_once_its_controlled_shutdown_is_over() {
     assert_eq!(cluster.create(topic("t", 1, 3)).error_code, ErrorCode::NONE);
     let topics = vec![CreatePartitionsTopic { name: "t".into(), count: 2, assignments: None }];
     let request = CreatePartitionsRequest { topics, timeout_ms: 0, validate_only: false };
-    cluster.ask(&Request::CreatePartitions(request));
+    cluster.send(&Request::CreatePartitions(request));
     cluster.create_on("manual", &[2, 1, 0]);
     let topics = &cluster.controller.state().topics;
     for (name, number) in [("t", 0), ("t", 1), ("manual", 0)] {

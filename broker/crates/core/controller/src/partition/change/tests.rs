@@ -1,12 +1,17 @@
-//! The records that Apache Kafka 4.3.1's `PartitionChangeBuilder` makes of random partitions.
+//! Compares records with those of Apache Kafka 4.3.1's `PartitionChangeBuilder` for random input.
 //!
-//! A line of `vectors.txt` is: replicas, ISR, removing, adding, ELR, last known leader, leader,
-//! recovery state, acceptable leaders, whether ELR is on, min.insync.replicas, election, target
-//! ISR, unclean shutdown, target replicas, adding, removing, target recovery state,
-//! metadata.version; and the record: leader, ISR, replicas, removing, adding, ELR, last known
-//! leader, recovery state. Left out are moves that end with an ISR below the minimum: there Kafka
-//! keeps as eligible who is no replica any more, which nobody is here. So are those where the
-//! minimum is met without the replicas that are being added, which Kafka counts at once.
+//! Each line of `vectors.txt` has the input (replicas, ISR, removing, adding, ELR, last known
+//! leader, leader, recovery state, acceptable leaders, ELR enabled, min.insync.replicas, election,
+//! target ISR, unclean shutdown, target replicas, adding, removing, target recovery state,
+//! metadata.version) and the record (leader, ISR, replicas, removing, adding, ELR, last known
+//! leader, recovery state).
+//!
+//! Two cases that differ from Kafka are omitted:
+//!
+//! * Reassignments that complete with the ISR below the minimum. Kafka keeps removed replicas in
+//!   the ELR.
+//! * Reassignments where the minimum is met only without the adding replicas. Kafka includes them
+//!   immediately.
 
 use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{LeaderRecoveryState, PartitionImage};
@@ -18,11 +23,11 @@ fn list(text: &str) -> Vec<i32> {
     if text == "-" { Vec::new() } else { text.split(',').map(|id| id.parse().unwrap()).collect() }
 }
 
-fn maybe(text: &str) -> Option<Vec<i32>> {
+fn optional_list(text: &str) -> Option<Vec<i32>> {
     (text != "null").then(|| list(text))
 }
 
-fn shown(list: Option<&Vec<i32>>) -> String {
+fn format_list(list: Option<&Vec<i32>>) -> String {
     match list.map(|list| list.iter().map(i32::to_string).collect::<Vec<_>>()) {
         None => "null".to_owned(),
         Some(list) if list.is_empty() => "-".to_owned(),
@@ -66,10 +71,10 @@ fn record(line: &str) -> String {
         .election(election)
         .recovery(recovery(cells[17]))
         .incomplete(list(cells[13]).first().copied());
-    if let Some(isr) = maybe(cells[12]) {
+    if let Some(isr) = optional_list(cells[12]) {
         change = change.isr(isr);
     }
-    if let Some(replicas) = maybe(cells[14]) {
+    if let Some(replicas) = optional_list(cells[14]) {
         let replicas = replicas.into_iter().map(|id| (id, Uuid::UNASSIGNED_DIR)).collect();
         let (adding, removing) = (list(cells[15]), list(cells[16]));
         change = change.reassign(Target { replicas, adding, removing });
@@ -81,18 +86,18 @@ fn record(line: &str) -> String {
     format!(
         "{} {} {} {} {} {} {} {}",
         record.leader,
-        shown(record.isr.as_ref()),
-        shown(record.replicas.as_ref()),
-        shown(record.removing_replicas.as_ref()),
-        shown(record.adding_replicas.as_ref()),
-        shown(record.eligible_leader_replicas.as_ref()),
-        shown(record.last_known_elr.as_ref()),
+        format_list(record.isr.as_ref()),
+        format_list(record.replicas.as_ref()),
+        format_list(record.removing_replicas.as_ref()),
+        format_list(record.adding_replicas.as_ref()),
+        format_list(record.eligible_leader_replicas.as_ref()),
+        format_list(record.last_known_elr.as_ref()),
         record.leader_recovery_state
     )
 }
 
 #[test]
-fn records_are_those_of_kafka() {
+fn records_match_kafka() {
     let mut different = Vec::new();
     for line in include_str!("vectors.txt").lines() {
         let (input, expected) = line.split_once(" => ").unwrap();

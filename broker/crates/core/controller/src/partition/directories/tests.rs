@@ -36,7 +36,7 @@ fn fail_first_directory(cluster: &mut Cluster) {
 
 /// Broker 1 registers after a clean shutdown, and stays fenced.
 fn restart(cluster: &mut Cluster, log_dirs: &[Uuid]) {
-    cluster.lose(1);
+    cluster.expire_session(1);
     let mut request = registration(1, 2);
     request.log_dirs = log_dirs.to_vec();
     request.previous_broker_epoch = cluster.broker(1).epoch;
@@ -55,7 +55,7 @@ fn assign(cluster: &mut Cluster, broker_id: i32, id: Uuid, topic_id: Uuid) -> Er
         broker_epoch: cluster.broker(broker_id).epoch,
         directories: vec![RequestDirectoryData { id, topics }],
     };
-    match cluster.ask(&Request::AssignReplicasToDirs(request)) {
+    match cluster.send(&Request::AssignReplicasToDirs(request)) {
         Response::AssignReplicasToDirs(response) => {
             assert_eq!(response.error_code, ErrorCode::NONE);
             response.directories[0].topics[0].partitions[0].error_code
@@ -65,7 +65,7 @@ fn assign(cluster: &mut Cluster, broker_id: i32, id: Uuid, topic_id: Uuid) -> Er
 }
 
 #[test]
-fn a_broker_says_where_its_replica_is() {
+fn assigns_replica_to_directory() {
     let mut cluster = cluster();
     let id = cluster.create_on("t", &[1, 0]);
     assert_eq!(cluster.partition("t").directories, [Uuid::UNASSIGNED_DIR, Uuid([100; 16])]);
@@ -74,11 +74,11 @@ fn a_broker_says_where_its_replica_is() {
     assert_eq!(partition.directories, [SECOND, Uuid([100; 16])]);
     assert_eq!((partition.leader, partition.leader_epoch), (1, 0));
     assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
-    assert_eq!(cluster.records, [], "it is there already");
+    assert_eq!(cluster.records, [], "already assigned");
 }
 
 #[test]
-fn a_replica_in_a_failed_directory_is_out_of_sync_and_leads_nothing() {
+fn replica_in_failed_directory_loses_isr_and_leadership() {
     let mut cluster = cluster();
     let id = cluster.create_on("t", &[1, 0]);
     assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NONE);
@@ -90,7 +90,7 @@ fn a_replica_in_a_failed_directory_is_out_of_sync_and_leads_nothing() {
     assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
     assert_eq!(cluster.elect_preferred(), 1);
-    assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NONE, "where it cannot be");
+    assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NONE, "offline directory");
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..]), (0, &[0][..]));
 }
@@ -113,9 +113,9 @@ fn a_replica_whose_failed_directory_was_removed_is_not_elected() {
     assert_eq!(cluster.partition("t").elr, [0; 0]);
     unfence(&mut cluster);
     assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(cluster.partition("t").leader, -1);
-    cluster.come_back(0, true);
+    cluster.restart(0, true);
     assert_eq!(cluster.partition("t").leader, 0);
 }
 
@@ -123,7 +123,7 @@ fn a_replica_whose_failed_directory_was_removed_is_not_elected() {
 fn a_replica_that_replaces_one_in_an_offline_directory_leaves_the_elr() {
     let (mut cluster, id) = replicated();
     fail_first_directory(&mut cluster);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.elr[..]), (-1, &[0][..]));
@@ -140,14 +140,14 @@ fn a_replica_that_moves_between_online_directories_stays_in_the_elr() {
 #[test]
 fn a_lost_replica_is_not_elected_as_eligible_or_as_last_known_leader() {
     let (mut cluster, id) = replicated();
-    cluster.lose(0);
+    cluster.expire_session(0);
     restart(&mut cluster, &[FIRST, SECOND]);
     assert_eq!(cluster.partition("t").last_known_elr, [1]);
     assert_eq!(assign(&mut cluster, 1, Uuid::LOST_DIR, id), ErrorCode::NONE);
     unfence(&mut cluster);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.elr[..]), (-1, &[0][..]));
-    cluster.come_back(0, false);
+    cluster.restart(0, false);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, partition.elr.len()), (-1, 0));
     // The files were restored.

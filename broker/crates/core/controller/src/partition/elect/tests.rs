@@ -10,7 +10,7 @@ fn elect(cluster: &mut Cluster, election_type: i8, partitions: Option<&[i32]>) -
     });
     let request =
         ElectLeadersRequest { election_type, topic_partitions, ..ElectLeadersRequest::default() };
-    match cluster.ask(&Request::ElectLeaders(request)) {
+    match cluster.send(&Request::ElectLeaders(request)) {
         Response::ElectLeaders(response) => {
             assert_eq!(response.error_code == ErrorCode::NONE, election_type < 2);
             let topics = response.replica_election_results.iter();
@@ -26,9 +26,9 @@ fn the_preferred_replica_leads_again_when_it_is_in_sync() {
     cluster.create_on("t", &[0, 1]);
     assert_eq!(elect(&mut cluster, 0, Some(&[0])), [ErrorCode::ELECTION_NOT_NEEDED]);
     assert_eq!(elect(&mut cluster, 0, None), []);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(elect(&mut cluster, 0, None), [ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE]);
-    cluster.come_back(0, true);
+    cluster.restart(0, true);
     assert_eq!(elect(&mut cluster, 0, Some(&[0])), [ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE]);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
     let epoch = cluster.partition("t").leader_epoch;
@@ -38,14 +38,14 @@ fn the_preferred_replica_leads_again_when_it_is_in_sync() {
 }
 
 #[test]
-fn an_unclean_election_takes_anybody_who_is_up() {
+fn unclean_election_picks_any_live_replica() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     assert_eq!(elect(&mut cluster, 1, Some(&[0])), [ErrorCode::ELECTION_NOT_NEEDED]);
-    cluster.lose(1);
-    cluster.lose(0);
+    cluster.expire_session(1);
+    cluster.expire_session(0);
     assert_eq!(elect(&mut cluster, 1, None), [ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE]);
-    cluster.come_back(1, true);
+    cluster.restart(1, true);
     assert_eq!(cluster.partition("t").leader, -1);
     assert_eq!(elect(&mut cluster, 1, Some(&[0])), [ErrorCode::NONE]);
     let partition = cluster.partition("t");
@@ -53,7 +53,7 @@ fn an_unclean_election_takes_anybody_who_is_up() {
 }
 
 #[test]
-fn what_does_not_exist_is_not_elected() {
+fn rejects_unknown_partitions_and_election_types() {
     let mut cluster = Cluster::new(1);
     let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     assert_eq!(elect(&mut cluster, 0, Some(&[0])), [unknown]);

@@ -84,6 +84,6 @@ fn the_preferred_replica_is_not_elected_while_it_is_full() {
 fn a_full_replica_leads_if_no_other_can() {
     let mut cluster = cluster();
     assert_eq!(settle(&mut cluster, [Full, Ample, Full]), 1);
-    cluster.lose(1);
+    cluster.expire_session(1);
     assert_eq!(cluster.partition("t").leader, 0);
 }

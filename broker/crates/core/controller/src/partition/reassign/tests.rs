@@ -27,7 +27,7 @@ fn reassign_as(
         allow_replication_factor_change,
         ..AlterPartitionReassignmentsRequest::default()
     };
-    match cluster.ask(&Request::AlterPartitionReassignments(request)) {
+    match cluster.send(&Request::AlterPartitionReassignments(request)) {
         Response::AlterPartitionReassignments(response) => {
             response.responses[0].partitions[0].error_code
         }
@@ -37,7 +37,7 @@ fn reassign_as(
 
 fn ongoing(cluster: &mut Cluster) -> Vec<OngoingPartitionReassignment> {
     let request = ListPartitionReassignmentsRequest::default();
-    match cluster.ask(&Request::ListPartitionReassignments(request)) {
+    match cluster.send(&Request::ListPartitionReassignments(request)) {
         Response::ListPartitionReassignments(response) => {
             response.topics.into_iter().flat_map(|topic| topic.partitions).collect()
         }
@@ -46,7 +46,7 @@ fn ongoing(cluster: &mut Cluster) -> Vec<OngoingPartitionReassignment> {
 }
 
 #[test]
-fn a_move_ends_when_everybody_added_is_in_sync() {
+fn completes_when_all_adding_replicas_are_in_sync() {
     let mut cluster = Cluster::new(6);
     cluster.create_on("t", &[0, 1, 2]);
     assert_eq!(reassign(&mut cluster, Some(&[5, 3, 0])), ErrorCode::NONE);
@@ -66,12 +66,12 @@ fn a_move_ends_when_everybody_added_is_in_sync() {
     assert_eq!(ongoing(&mut cluster), []);
     let partition = cluster.partition("t");
     assert_eq!((&partition.replicas[..], &partition.isr[..]), (&[5, 3, 0][..], &[0, 3, 5][..]));
-    assert_eq!((partition.leader, partition.leader_epoch), (0, 1), "who was dropped is fenced");
+    assert_eq!((partition.leader, partition.leader_epoch), (0, 1), "fences removed replicas");
     assert_eq!(partition.directories.len(), 3);
 }
 
 #[test]
-fn a_leader_that_moves_away_hands_over_in_the_last_record() {
+fn completion_replaces_a_removed_leader() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0]);
     assert_eq!(reassign(&mut cluster, Some(&[1])), ErrorCode::NONE);
@@ -81,7 +81,7 @@ fn a_leader_that_moves_away_hands_over_in_the_last_record() {
 }
 
 #[test]
-fn fewer_replicas_or_another_order_need_no_waiting() {
+fn shrinking_or_reordering_completes_immediately() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1, 2]);
     assert_eq!(reassign(&mut cluster, Some(&[2, 1, 0])), ErrorCode::NONE);
@@ -95,19 +95,19 @@ fn fewer_replicas_or_another_order_need_no_waiting() {
 }
 
 #[test]
-fn fewer_replicas_wait_for_those_that_stay() {
+fn shrinking_waits_for_remaining_replicas() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1, 2]);
-    cluster.lose(1);
+    cluster.expire_session(1);
     assert_eq!(reassign(&mut cluster, Some(&[1, 2])), ErrorCode::NONE);
     assert!(cluster.partition("t").is_reassigning(), "1 is not in sync");
-    cluster.come_back(1, true);
+    cluster.restart(1, true);
     assert_eq!(cluster.alter_isr("t", &[0, 1, 2]), ErrorCode::NEW_LEADER_ELECTED);
     assert_eq!(cluster.partition("t").replicas, [1, 2]);
 }
 
 #[test]
-fn a_cancelled_move_leaves_what_was_there() {
+fn cancellation_restores_original_replicas() {
     let mut cluster = Cluster::new(5);
     cluster.create_on("t", &[0, 1]);
     assert_eq!(reassign(&mut cluster, None), ErrorCode::NO_REASSIGNMENT_IN_PROGRESS);
@@ -128,19 +128,19 @@ fn another_target_replaces_the_first() {
     assert_eq!(cluster.alter_isr("t", &[0, 1, 3]), ErrorCode::NONE);
     assert_eq!(reassign(&mut cluster, Some(&[2, 4])), ErrorCode::NONE);
     let partition = cluster.partition("t");
-    assert_eq!(partition.replicas, [2, 4, 0, 1], "3 was added in vain");
+    assert_eq!(partition.replicas, [2, 4, 0, 1], "3 is no longer a target");
     assert_eq!((&partition.isr[..], &partition.adding_replicas[..]), (&[0, 1][..], &[2, 4][..]));
     assert_eq!(reassign(&mut cluster, None), ErrorCode::NONE);
     assert_eq!(cluster.partition("t").replicas, [0, 1]);
 }
 
 #[test]
-fn what_the_partition_relies_on_is_not_dropped_for_another_target() {
+fn new_target_keeps_replicas_needed_by_the_isr() {
     let mut cluster = Cluster::new(4);
     cluster.create_on("t", &[0]);
     assert_eq!(reassign(&mut cluster, Some(&[1, 2])), ErrorCode::NONE);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(cluster.partition("t").isr, [1]);
     assert_eq!(reassign(&mut cluster, Some(&[3])), ErrorCode::NONE);
     let partition = cluster.partition("t");
@@ -151,11 +151,11 @@ fn what_the_partition_relies_on_is_not_dropped_for_another_target() {
 }
 
 #[test]
-fn a_cancel_that_would_lose_records_has_to_be_allowed() {
+fn lossy_cancellation_requires_unclean_election() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0]);
     assert_eq!(reassign(&mut cluster, Some(&[1, 0])), ErrorCode::NONE);
-    // Completes at once when 1 is in sync, so that 0 has to be in sync only here.
+    // The reassignment completes as soon as 1 is in sync, leaving nothing to cancel.
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
     assert_eq!(reassign(&mut cluster, None), ErrorCode::NO_REASSIGNMENT_IN_PROGRESS);
 
@@ -163,11 +163,11 @@ fn a_cancel_that_would_lose_records_has_to_be_allowed() {
     cluster.create_on("t", &[0]);
     assert_eq!(reassign(&mut cluster, Some(&[1, 2])), ErrorCode::NONE);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
-    cluster.lose(0);
+    cluster.expire_session(0);
     assert_eq!(reassign(&mut cluster, None), ErrorCode::INVALID_REPLICA_ASSIGNMENT);
     assert_eq!(cluster.partition("t").leader, 1);
     cluster.configure(2, "t", "unclean.leader.election.enable", Some("true"));
-    cluster.come_back(0, true);
+    cluster.restart(0, true);
     assert_eq!(cluster.partition("t").isr, [1]);
     assert_eq!(reassign(&mut cluster, None), ErrorCode::NONE);
     let partition = cluster.partition("t");
@@ -176,7 +176,7 @@ fn a_cancel_that_would_lose_records_has_to_be_allowed() {
 }
 
 #[test]
-fn bad_targets_are_refused() {
+fn rejects_invalid_targets() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1]);
     for replicas in [&[][..], &[0, 0], &[0, 9]] {
@@ -186,30 +186,30 @@ fn bad_targets_are_refused() {
     let unknown = reassign_as(&mut cluster, 1, Some(&[0]), true);
     assert_eq!(unknown, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     let three = [0, 1, 2];
-    let refused = reassign_as(&mut cluster, 0, Some(&three), false);
-    assert_eq!(refused, ErrorCode::INVALID_REPLICATION_FACTOR);
+    let rejected = reassign_as(&mut cluster, 0, Some(&three), false);
+    assert_eq!(rejected, ErrorCode::INVALID_REPLICATION_FACTOR);
     assert_eq!(reassign_as(&mut cluster, 0, Some(&[0, 2]), false), ErrorCode::NONE);
-    let refused = reassign_as(&mut cluster, 0, Some(&three), false);
-    assert_eq!(refused, ErrorCode::INVALID_REPLICATION_FACTOR, "two are the target now");
+    let rejected = reassign_as(&mut cluster, 0, Some(&three), false);
+    assert_eq!(rejected, ErrorCode::INVALID_REPLICATION_FACTOR, "the target has two replicas");
     assert_eq!(reassign_as(&mut cluster, 0, Some(&[1, 2]), false), ErrorCode::NONE);
 }
 
 #[test]
-fn replicas_that_are_being_added_raise_no_minimum() {
+fn adding_replicas_do_not_raise_min_isr() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0]);
     cluster.configure(2, "t", "min.insync.replicas", Some("2"));
     assert_eq!(reassign(&mut cluster, Some(&[0, 1, 2])), ErrorCode::NONE);
     cluster.alter_isr("t", &[0, 1]);
     cluster.alter_isr("t", &[0]);
-    assert!(cluster.partition("t").elr.is_empty(), "0 commits alone what 1 lacks");
+    assert!(cluster.partition("t").elr.is_empty(), "0 can commit without 1");
     cluster.alter_isr("t", &[0, 1, 2]);
     cluster.alter_isr("t", &[0]);
     assert_eq!(cluster.partition("t").elr, [1, 2], "nothing is committed with one of three");
 }
 
 #[test]
-fn a_partition_that_is_named_twice_stays() {
+fn rejects_duplicate_partition() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1]);
     let to = |replicas: &[i32]| ReassignablePartition {
@@ -219,12 +219,12 @@ fn a_partition_that_is_named_twice_stays() {
     let topic = ReassignableTopic { name: "t".to_owned(), partitions: vec![to(&[2]), to(&[0])] };
     let request = AlterPartitionReassignmentsRequest { topics: vec![topic], ..Default::default() };
     let Response::AlterPartitionReassignments(response) =
-        cluster.ask(&Request::AlterPartitionReassignments(request))
+        cluster.send(&Request::AlterPartitionReassignments(request))
     else {
-        panic!("another response");
+        panic!("unexpected response");
     };
-    let answers = response.responses[0].partitions.iter();
-    assert!(answers.map(|answer| answer.error_code).all(|code| code == ErrorCode::INVALID_REQUEST));
+    let results = response.responses[0].partitions.iter();
+    assert!(results.map(|result| result.error_code).all(|code| code == ErrorCode::INVALID_REQUEST));
     assert_eq!(ongoing(&mut cluster), []);
 }
 
@@ -232,7 +232,7 @@ fn a_partition_that_is_named_twice_stays() {
 fn a_broker_that_is_down_can_be_a_target() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1]);
-    cluster.lose(2);
+    cluster.expire_session(2);
     assert_eq!(reassign(&mut cluster, Some(&[0, 2])), ErrorCode::NONE);
     assert_eq!(cluster.alter_isr("t", &[0, 1, 2]), ErrorCode::INELIGIBLE_REPLICA);
 }
