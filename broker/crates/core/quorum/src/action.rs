@@ -1,4 +1,4 @@
-//! What a node wants done.
+//! Side effects that the driver executes for a node.
 
 use bytes::Bytes;
 
@@ -14,34 +14,34 @@ pub enum Action {
     WriteQuorumState(Election),
     /// Send a request to a peer.
     Send {
-        /// Names the request in the answering event.
+        /// Correlates the request with its response event.
         id: RequestId,
         /// The peer that receives the request.
         to: Peer,
-        /// Where it is.
+        /// The peer's address.
         endpoint: Endpoint,
-        /// What to ask.
+        /// The request to send.
         request: Request,
     },
-    /// Answer a peer.
+    /// Respond to a peer.
     Respond {
         /// The peer's request.
         token: Token,
-        /// The complete answer; nothing has to be read from the log for it.
+        /// The complete response, which needs no log read.
         response: Response,
     },
-    /// Answer a Fetch with records read from the log.
+    /// Respond to a Fetch with records read from the log.
     RespondFetch {
         /// The peer's request.
         token: Token,
-        /// What to read.
+        /// The range to read.
         read: FetchRead,
     },
-    /// Answer a FetchSnapshot with bytes of a snapshot.
+    /// Respond to a FetchSnapshot with a snapshot chunk.
     RespondSnapshot {
         /// The peer's request.
         token: Token,
-        /// What to read.
+        /// The range to read.
         read: SnapshotRead,
     },
     /// Append control records as one batch of this epoch (leader).
@@ -53,16 +53,16 @@ pub enum Action {
     },
     /// Append a proposed batch (leader).
     Append {
-        /// The number that the `Propose` event gave to the proposal.
+        /// The proposal id from the `Propose` event.
         proposal: u64,
         /// The leader epoch of the batch.
         epoch: Epoch,
         /// The one complete batch of the `Propose` event.
         batch: Bytes,
     },
-    /// Refuse a proposal: this node does not lead in that epoch.
+    /// Reject a proposal because this node is not the leader of its epoch.
     Refuse {
-        /// The number that the `Propose` event gave to the proposal.
+        /// The proposal id from the `Propose` event.
         proposal: u64,
     },
     /// Append fetched batches as they are, after checking CRC, offsets and that no batch has an
@@ -70,21 +70,21 @@ pub enum Action {
     AppendFetched {
         /// The epoch that was fetched under.
         epoch: Epoch,
-        /// One or more batches; the last may be cut short.
+        /// One or more batches; the last may be partial.
         records: Bytes,
     },
-    /// Drop everything from the offset on.
+    /// Truncate the log.
     Truncate {
-        /// The new end.
+        /// The new log end offset.
         end_offset: i64,
     },
     /// Make the log durable and report [`crate::Event::Flushed`].
     Flush,
-    /// Write fetched bytes to a snapshot in progress (position 0 starts it anew).
+    /// Write a fetched snapshot chunk. Position 0 restarts the snapshot.
     WriteSnapshot {
         /// The end offset and epoch that name the snapshot being fetched.
         id: LogPosition,
-        /// Where the bytes go.
+        /// The byte position of the chunk.
         position: u64,
         /// The piece of the snapshot that the leader sent.
         bytes: Bytes,
@@ -100,33 +100,33 @@ pub enum Action {
         /// The high watermark.
         offset: i64,
     },
-    /// The leader, or the epoch, is another one.
+    /// The leader or the epoch changed.
     LeaderChanged {
         /// The epoch that this node is in now.
         epoch: Epoch,
         /// Its leader, when known.
         leader: Option<NodeId>,
     },
-    /// This node leads, and everything before its epoch is committed: the state machine above may
-    /// act as the active one.
+    /// This node is the leader and all earlier epochs are committed, so the controller may
+    /// activate.
     LeadershipEstablished {
         /// The epoch in which this node leads.
         epoch: Epoch,
     },
     /// The graceful shutdown is over.
     ShutdownComplete,
-    /// Going on would lose or contradict committed data: stop the process.
+    /// Stop the process: continuing would lose or contradict committed data.
     Fatal(Fault),
 }
 
 /// Records to read for a Fetch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchRead {
-    /// The leader, for the answer.
+    /// The leader, for the response.
     pub leadership: Leadership,
     /// First offset.
     pub offset: i64,
-    /// At least one whole batch, else at most so many bytes.
+    /// The size limit. At least one whole batch is returned.
     pub max_bytes: u32,
     /// The high watermark to report, -1 when not known.
     pub high_watermark: i64,
@@ -137,7 +137,7 @@ pub struct FetchRead {
 /// Bytes to read for a FetchSnapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SnapshotRead {
-    /// The leader, for the answer.
+    /// The leader, for the response.
     pub leadership: Leadership,
     /// The end offset and epoch that name the snapshot to read.
     pub id: LogPosition,
@@ -145,19 +145,19 @@ pub struct SnapshotRead {
     pub size: u64,
     /// First byte, below `size`.
     pub position: u64,
-    /// At most so many bytes.
+    /// The maximum number of bytes to read.
     pub max_bytes: u32,
 }
 
-/// Why a node cannot go on.
+/// An unrecoverable error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
-    /// The leader's log does not contain what this node knows to be committed.
+    /// The leader's log lacks records that are committed on this node.
     #[error("the leader's log diverges at {end_offset}, below the high watermark {high_watermark}")]
     DivergedBelowHighWatermark {
-        /// Where the logs part.
+        /// The offset at which the logs diverge.
         end_offset: i64,
-        /// What is known to be committed.
+        /// The local high watermark.
         high_watermark: i64,
     },
     /// Installing the leader's snapshot would drop records that are committed.
@@ -167,7 +167,7 @@ pub enum Fault {
     SnapshotBelowHighWatermark {
         /// The end of the snapshot.
         end_offset: i64,
-        /// What is known to be committed.
+        /// The local high watermark.
         high_watermark: i64,
     },
     /// Two nodes claim to lead in one epoch.
@@ -177,13 +177,13 @@ pub enum Fault {
         epoch: Epoch,
         /// The leader known so far.
         known: NodeId,
-        /// The other one.
+        /// The second node that claims leadership.
         claimed: NodeId,
     },
     /// A peer considers a request of this node malformed.
-    #[error("node {peer:?} refused a request as invalid")]
+    #[error("node {peer:?} rejected a request as invalid")]
     RefusedAsInvalid {
-        /// The peer that refused the request.
+        /// The peer that rejected the request.
         peer: Peer,
     },
 }

@@ -7,11 +7,11 @@ use crate::{Endpoint, NodeId, ReplicaKey};
 /// Identity, timers and limits of one node.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This node.
+    /// `node.id`.
     pub node: NodeId,
-    /// The directory of its metadata log.
+    /// The directory id of the metadata log.
     pub directory: Uuid,
-    /// `cluster.id`; requests that carry another one are refused.
+    /// `cluster.id`. Requests with a different id are rejected.
     pub cluster_id: String,
     /// The default controller listener: endpoints of that name are used for requests.
     pub listener: String,
@@ -21,7 +21,7 @@ pub struct Config {
     pub bootstrap: Vec<Endpoint>,
     /// Whether this node has the controller role, and so may become a voter.
     pub is_controller: bool,
-    /// `controller.quorum.auto.join.enable`: a controller that is no voter makes itself one.
+    /// `controller.quorum.auto.join.enable`: whether a controller adds itself to the voter set.
     pub auto_join: bool,
     /// Timers.
     pub timeouts: Timeouts,
@@ -32,7 +32,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// This node's name as a replica.
+    /// This node's replica key.
     #[must_use]
     pub fn key(&self) -> ReplicaKey {
         ReplicaKey::new(self.node, self.directory)
@@ -58,7 +58,7 @@ pub struct Timeouts {
     pub retry_backoff_ms: u64,
     /// How long a leader may hold this node's Fetch.
     pub fetch_max_wait_ms: u64,
-    /// An observer that has not fetched for so long is forgotten.
+    /// How long an observer is tracked after its last Fetch.
     pub observer_session_ms: u64,
     /// How long a graceful shutdown waits for a successor.
     pub shutdown_ms: u64,
@@ -86,9 +86,9 @@ pub struct Limits {
     pub fetch_max_bytes: u32,
     /// `controller.quorum.fetch.snapshot.max.bytes`.
     pub snapshot_chunk_max_bytes: u32,
-    /// Fetches parked at the leader; one above is answered at once.
+    /// Maximum fetches parked at the leader. Further fetches get an immediate response.
     pub parked_fetches_max: usize,
-    /// Observers that the leader remembers; further ones are served and not remembered.
+    /// Maximum observers that the leader tracks. Further observers are served but not tracked.
     pub observers_max: usize,
 }
 

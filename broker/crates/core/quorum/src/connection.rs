@@ -1,6 +1,6 @@
 //! Requests in flight: one per peer, with a back-off after a failure.
 //!
-//! A request ID is never reused. A request is forgotten when it times out or the role changes, so a
+//! A request ID is never reused. A request is discarded when it times out or the role changes, so a
 //! late response matches nothing and is dropped.
 
 use std::collections::BTreeMap;
@@ -10,11 +10,11 @@ use crate::{LogPosition, NodeId, Timeouts};
 /// The fetch size is halved at most this many times.
 const HALVINGS_MAX: u32 = 6;
 
-/// Names a request of this node until it is answered.
+/// Identifies an outbound request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestId(pub u64);
 
-/// Somebody to ask.
+/// The destination of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Peer {
     /// A node whose id is known.
@@ -59,7 +59,7 @@ impl Connections {
         })
     }
 
-    /// Whether the peer failed recently and is left alone at the moment.
+    /// Whether the peer is in backoff after a failure.
     pub(crate) fn is_backing_off(&self, peer: Peer, now_ms: u64) -> bool {
         self.peers.get(&peer).is_some_and(|connection| connection.ready_at_ms > now_ms)
     }
@@ -69,7 +69,7 @@ impl Connections {
         self.peers.get(&peer).map_or(0, |connection| connection.failures)
     }
 
-    /// Whether any peer that the predicate names has a request in flight.
+    /// Whether any matching peer has a request in flight.
     pub(crate) fn any_in_flight(&self, matches: impl Fn(Peer) -> bool) -> bool {
         self.peers.iter().any(|(peer, connection)| connection.in_flight.is_some() && matches(*peer))
     }
@@ -102,7 +102,7 @@ impl Connections {
         id
     }
 
-    /// The peer whose request in flight this is, which is in flight no longer.
+    /// Completes an in-flight request and returns its peer.
     pub(crate) fn finish(&mut self, id: RequestId) -> Option<Peer> {
         self.take(id).map(|(peer, _)| peer)
     }
@@ -121,7 +121,7 @@ impl Connections {
         self.peers.entry(peer).or_default().back_off(now_ms, timeouts);
     }
 
-    /// Gives up requests that were not answered in time.
+    /// Abandons requests that have timed out.
     pub(crate) fn expire(&mut self, now_ms: u64, timeouts: &Timeouts) {
         let slow_ms = timeouts.request_ms.min(timeouts.fetch_ms) / 2;
         for connection in self.peers.values_mut() {
@@ -135,7 +135,7 @@ impl Connections {
         }
     }
 
-    /// Forgets all requests in flight: their answers belong to another epoch or role.
+    /// Drops all in-flight requests, whose responses belong to a previous epoch or role.
     pub(crate) fn reset(&mut self) {
         for connection in self.peers.values_mut() {
             if let Some(request) = std::mem::take(connection).in_flight {
@@ -144,7 +144,7 @@ impl Connections {
         }
     }
 
-    /// When the state of a connection changes by itself.
+    /// The next request timeout or backoff expiry.
     pub(crate) fn deadline(&self, now_ms: u64, timeouts: &Timeouts) -> Option<u64> {
         self.peers
             .values()

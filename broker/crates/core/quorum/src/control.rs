@@ -37,7 +37,7 @@ impl ControlType {
         }
     }
 
-    /// The type of a number; absent for types that do not belong to the metadata log.
+    /// Converts from the type code. Returns `None` for types that the metadata log does not use.
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
         [
@@ -67,33 +67,33 @@ pub enum ControlRecord {
     Voters(VoterSet),
 }
 
-/// Who won an epoch, and by whose votes.
+/// The result of an election.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeaderChange {
     /// The node that won the election.
     pub leader: NodeId,
     /// All voters at the start of the epoch, however they voted.
     pub voters: Vec<NodeId>,
-    /// Those that voted for it.
+    /// The voters that granted their vote.
     pub granting: Vec<NodeId>,
 }
 
-/// What begins a snapshot.
+/// The first record of a snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SnapshotHeader {
     /// The append time of the last batch that the snapshot covers, in milliseconds.
     pub last_contained_log_timestamp_ms: i64,
 }
 
-/// Bytes that are no control record.
+/// A control record decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ControlError {
     /// The record ends early.
     #[error("a control record ends early")]
     Truncated,
-    /// The record does not belong into the metadata log.
-    #[error("control record type {0} does not belong into the metadata log")]
+    /// The record type is not valid in the metadata log.
+    #[error("control record type {0} is not valid in the metadata log")]
     UnknownType(i16),
     /// A version that this release cannot read.
     #[error("version {version} of control record type {kind} is not supported")]
@@ -134,10 +134,11 @@ impl ControlRecord {
         codec::encode(self)
     }
 
-    /// The record of a key and value.
+    /// Decodes a control record.
     ///
     /// # Errors
-    /// When the bytes are malformed, or of a type or version that the metadata log never holds.
+    ///
+    /// Fails if the bytes are malformed or have an unsupported type or version.
     pub fn decode(key: &[u8], value: &[u8]) -> Result<Self, ControlError> {
         let [_, _, high, low] = key.first_chunk::<4>().ok_or(ControlError::Truncated)?;
         let code = i16::from_be_bytes([*high, *low]);

@@ -1,68 +1,68 @@
-//! What can happen to a node.
+//! Inputs to the Raft state machine.
 
 use bytes::Bytes;
 
 use crate::{ControlRecord, Request, RequestId, Response};
 
-/// Names a request of a peer until it is answered.
+/// Identifies an inbound request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Token(pub u64);
 
 /// Input of [`crate::Raft::step`].
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// The time of [`crate::Raft::deadline`] has come.
+    /// [`crate::Raft::deadline`] was reached.
     Tick,
-    /// A peer asks.
+    /// A request from a peer.
     Request {
-        /// To be used in the answer.
+        /// The token to respond with.
         token: Token,
-        /// What it asks.
+        /// The request body.
         request: Request,
     },
-    /// A peer answered.
+    /// A response from a peer.
     Response {
-        /// The request that it answers.
+        /// The corresponding request.
         id: RequestId,
-        /// What the peer answered, which may be an error.
+        /// The response body, which may carry an error.
         response: Response,
     },
-    /// A request could not be delivered, or its connection broke before the answer.
+    /// A request could not be delivered, or its connection broke before the response.
     Unreachable {
         /// The request that failed.
         id: RequestId,
     },
-    /// Nobody listens where the peer was: its process ended.
+    /// The connection was refused: the peer's process has exited.
     Refused {
         /// The request that failed.
         id: RequestId,
     },
-    /// The process of a node was asked a question that needs neither its disk nor its quorum, and
-    /// did not answer for a while: it stands still, or is cut off. Ignored unless that node leads.
+    /// A probe that needs neither disk I/O nor the quorum timed out, so the node is stalled or
+    /// partitioned. Ignored unless that node is the leader.
     Silent {
-        /// The node that did not answer.
+        /// The unresponsive node.
         node: crate::NodeId,
     },
-    /// A peer does not know the version that a request needs (a pre-vote, to an old voter).
+    /// A peer does not support the required request version, such as pre-vote on an old voter.
     Unsupported {
         /// The request that failed.
         id: RequestId,
     },
-    /// The state machine above wants a batch in the log. Answered by `Append` or `Refuse`.
+    /// The controller proposes a batch, which is either appended or rejected.
     Propose {
-        /// Names the proposal in the answer.
+        /// Identifies the proposal in the resulting action.
         proposal: u64,
-        /// The epoch in which the proposer believes to lead.
+        /// The leader epoch that the proposer expects.
         epoch: crate::Epoch,
         /// One complete batch.
         batch: Bytes,
     },
-    /// The kraft.version is to be set, as [`crate::Raft::check_upgrade`] says is possible. Answered
-    /// by `AppendControl`, or by nothing if it is not.
+    /// Upgrade kraft.version. Results in `AppendControl` if [`crate::Raft::check_upgrade`] allows
+    /// it, and is ignored otherwise.
     UpgradeKraftVersion {
-        /// The epoch in which whoever asks believes to lead.
+        /// The leader epoch that the caller expects.
         epoch: crate::Epoch,
-        /// The level that `kraft.version` is to have.
+        /// The target level.
         version: i16,
     },
     /// An append or truncation has been executed. Always follows such an action.
@@ -80,7 +80,7 @@ pub enum Event {
         /// The control records in the snapshot.
         control: Vec<ControlRecord>,
     },
-    /// The state machine above cannot lead (a fault while it handled something).
+    /// Resign leadership because the controller hit a fault.
     Resign {
         /// Ignored unless this node leads in that epoch.
         epoch: crate::Epoch,

@@ -1,4 +1,4 @@
-//! Names of things in a quorum.
+//! Identifiers of nodes, replicas, epochs and log positions.
 
 use std::fmt;
 
@@ -39,7 +39,7 @@ impl fmt::Display for Epoch {
 pub struct ReplicaKey {
     /// The `node.id` of the node that holds the replica.
     pub id: NodeId,
-    /// Its metadata log directory.
+    /// The directory id of the metadata log.
     pub directory: Option<Uuid>,
 }
 
@@ -51,8 +51,7 @@ impl ReplicaKey {
     }
 }
 
-/// An end of a log, or the name of a snapshot: everything below `offset`, the last of it written
-/// in `epoch`.
+/// An end offset and epoch, which identify the end of a log or a snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LogPosition {
     /// The first offset that is not contained.
@@ -62,7 +61,7 @@ pub struct LogPosition {
 }
 
 impl LogPosition {
-    /// The bootstrap snapshot's name: voters of a dynamic quorum, never replicated.
+    /// The id of the bootstrap snapshot, which holds the initial voters and is never replicated.
     pub const BOOTSTRAP: Self = Self { offset: 0, epoch: Epoch(0) };
 
     /// Whether a log that ends here holds at least as much as one that ends at `other` (Raft's
@@ -73,7 +72,7 @@ impl LogPosition {
     }
 }
 
-/// Where a listener of a node can be reached.
+/// The address of a node's listener.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Endpoint {
     /// Listener name, for example `CONTROLLER`.

@@ -1,49 +1,49 @@
-//! How a voter finds out that the process of the leader stands still, before its Fetches time out.
+//! Probes that let a voter detect a stalled leader before the fetch timeout.
 
 use std::time::Duration;
 
 use crate::Timeouts;
 
-/// Pause between questions to a leader that answers.
+/// Interval between probes of a responsive leader.
 const INTERVAL: Duration = Duration::from_millis(300);
 /// How long a process may take to respond, in percent of the fetch timeout. A process that waits
 /// for its disk still responds.
-const SILENCE_PERCENT: u32 = 45;
-/// The same for a process that did not respond to the previous probe.
-const SILENT_AGAIN_PERCENT: u32 = 15;
-/// Pause after what says nothing about the process.
-const PAUSE: Duration = Duration::from_secs(1);
+const TIMEOUT_PERCENT: u32 = 45;
+/// The shorter limit that applies after a probe has timed out.
+const RETRY_TIMEOUT_PERCENT: u32 = 15;
+/// Backoff after an inconclusive probe.
+const BACKOFF: Duration = Duration::from_secs(1);
 
-/// A new connection to the leader, over which it is asked until it does not answer in time. That is
+/// Timing of one probe connection to the leader. Probes repeat until one times out, which is
 /// reported as [`Event::Silent`](crate::Event::Silent).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaderProbe {
-    /// Pause before the connection.
+    /// Delay before connecting.
     pub after: Duration,
-    /// How long connection and first answer may take.
+    /// Timeout for connecting and for the first response.
     pub first_limit: Duration,
-    /// Pause between two questions.
+    /// Interval between probes.
     pub interval: Duration,
-    /// How long each further answer may take.
+    /// Timeout for each later response.
     pub limit: Duration,
 }
 
 impl LeaderProbe {
-    /// The first one to a leader.
+    /// The first probe of a new leader.
     #[must_use]
     pub fn first(timeouts: &Timeouts) -> Self {
-        let limit = share(timeouts, SILENCE_PERCENT);
+        let limit = share(timeouts, TIMEOUT_PERCENT);
         Self { after: Duration::ZERO, first_limit: limit, interval: INTERVAL, limit }
     }
 
-    /// The next one, after the leader was silent or the connection broke. A process that ended is
-    /// noticed by the Fetch that it refuses.
+    /// The probe after a timeout or a broken connection. A leader that has exited is detected by
+    /// Fetch instead, whose connection is refused.
     #[must_use]
-    pub fn again(timeouts: &Timeouts, was_silent: bool) -> Self {
-        if was_silent {
-            Self { first_limit: share(timeouts, SILENT_AGAIN_PERCENT), ..Self::first(timeouts) }
+    pub fn again(timeouts: &Timeouts, timed_out: bool) -> Self {
+        if timed_out {
+            Self { first_limit: share(timeouts, RETRY_TIMEOUT_PERCENT), ..Self::first(timeouts) }
         } else {
-            Self { after: PAUSE, ..Self::first(timeouts) }
+            Self { after: BACKOFF, ..Self::first(timeouts) }
         }
     }
 }
@@ -58,15 +58,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_that_was_silent_is_asked_again_at_once_and_has_less_time() {
+    fn retries_immediately_with_shorter_timeout() {
         let timeouts = Timeouts::default();
         let (first, again) = (LeaderProbe::first(&timeouts), LeaderProbe::again(&timeouts, true));
         assert!(again.after.is_zero() && again.first_limit < first.first_limit);
-        assert_eq!(again.limit, first.limit, "it answers again");
+        assert_eq!(again.limit, first.limit, "normal timeout after a response");
     }
 
     #[test]
-    fn a_broken_connection_is_no_reason_to_hurry() {
+    fn backs_off_after_a_broken_connection() {
         let timeouts = Timeouts::default();
         let again = LeaderProbe::again(&timeouts, false);
         assert!(!again.after.is_zero());

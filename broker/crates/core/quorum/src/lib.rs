@@ -4,7 +4,7 @@
 //! [`Raft::step`] with the time and an [`Event`] and executes the [`Action`]s in order:
 //!
 //! ```text
-//!            Event (request, answer, flushed, tick, …)
+//!            Event (request, response, flushed, tick, …)
 //!   driver ───────────────────────────────────────────▶ Raft
 //!     ▲                                                  │
 //!     └──────────────────────────────────────────────────┘
@@ -15,7 +15,7 @@
 //! and log changes (`Append…`, `Truncate`, `InstallSnapshot`) are visible through [`LogView`]
 //! before the next step. Only `Flush` may complete later, reported by [`Event::Flushed`].
 //!
-//! It does not decode batches, map wire messages or decide what the log means.
+//! This crate does not decode batches, map wire messages or interpret metadata records.
 
 mod action;
 mod config;
@@ -27,7 +27,6 @@ mod id;
 mod leader_probe;
 mod log;
 mod progress;
-mod question;
 mod raft;
 mod random;
 mod role;
@@ -35,6 +34,7 @@ mod rpc;
 mod snapshot_schedule;
 mod stall;
 mod sync_schedule;
+mod typed_request;
 mod voter;
 mod voter_history;
 
@@ -47,7 +47,6 @@ pub use event::{Event, Token};
 pub use id::{Endpoint, Epoch, LogPosition, NodeId, ReplicaKey};
 pub use leader_probe::LeaderProbe;
 pub use log::LogView;
-pub use question::Question;
 pub use raft::{Initial, KRAFT_VERSION_MAX, QuorumView, Raft, ReplicaView, UpgradeError};
 pub use role::RoleName;
 pub use rpc::{
@@ -59,5 +58,6 @@ pub use rpc::{
 pub use snapshot_schedule::SnapshotSchedule;
 pub use stall::{FetchProgress, Observation, Stall, StallDetector};
 pub use sync_schedule::SyncSchedule;
+pub use typed_request::Question;
 pub use voter::{Voter, VoterSet};
 pub use voter_history::VoterHistory;

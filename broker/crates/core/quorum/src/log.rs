@@ -1,4 +1,4 @@
-//! What the core needs to know about the metadata log.
+//! The state machine's view of the metadata log.
 
 use crate::{Epoch, LogPosition};
 
@@ -11,14 +11,14 @@ pub trait LogView {
     /// The first offset in the log.
     fn start_offset(&self) -> i64;
 
-    /// The largest epoch at or below `epoch` that the log knows, and where that epoch ends; for an
+    /// The largest epoch at or below `epoch` in the log, and where that epoch ends; for an
     /// epoch below everything known, the start of the log (`LeaderEpochFileCache.endOffsetFor`).
     fn end_for_epoch(&self, epoch: Epoch) -> LogPosition;
 
-    /// The newest snapshot, the bootstrap snapshot left out.
+    /// The newest snapshot, excluding the bootstrap snapshot.
     fn latest_snapshot(&self) -> Option<LogPosition>;
 
-    /// The oldest snapshot, the bootstrap snapshot left out.
+    /// The oldest snapshot, excluding the bootstrap snapshot.
     fn earliest_snapshot(&self) -> Option<LogPosition>;
 
     /// The size of a snapshot in bytes.

@@ -1,13 +1,13 @@
-//! How far each replica has come, as the leader knows it.
+//! Replication progress tracked by the leader.
 
 use std::collections::BTreeMap;
 
 use crate::{NodeId, ReplicaKey, VoterSet};
 
-/// One replica as the leader knows it.
+/// The progress of one replica.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Replica {
-    /// The offset of its last Fetch; what it holds durably ends there.
+    /// The last fetch offset, which is the replica's durable log end.
     pub(crate) end_offset: Option<i64>,
     pub(crate) last_fetch_ms: Option<u64>,
     pub(crate) last_caught_up_ms: Option<u64>,
@@ -16,8 +16,8 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Notes a Fetch. Caught up now, or at the previous fetch if it has reached what was the end
-    /// then.
+    /// Records a Fetch. A replica that has reached the leader's end offset as of its previous Fetch
+    /// was caught up at that time.
     fn fetched(&mut self, now_ms: u64, offset: i64, leader_end: i64) {
         if offset >= leader_end {
             self.last_caught_up_ms = Some(now_ms);
@@ -34,12 +34,12 @@ impl Replica {
 
 /// All replicas but the leader.
 #[derive(Debug, Default)]
-pub(crate) struct Progress {
+pub(crate) struct ReplicaTracker {
     replicas: BTreeMap<ReplicaKey, Replica>,
 }
 
-impl Progress {
-    /// Notes a Fetch of a replica; an observer beyond the limit is not remembered.
+impl ReplicaTracker {
+    /// Records a Fetch. An unknown replica is added only if `remember` is set.
     pub(crate) fn fetched(&mut self, key: ReplicaKey, at: (u64, i64, i64), remember: bool) {
         let (now_ms, offset, leader_end) = at;
         if let Some(replica) = self.replicas.get_mut(&key) {
@@ -49,7 +49,7 @@ impl Progress {
         }
     }
 
-    /// What is known of the voter, whichever directory it fetches with if its own is not known.
+    /// The voter's progress. A voter without a directory id is matched by node id.
     pub(crate) fn of(&self, voter: &ReplicaKey) -> Replica {
         if voter.directory.is_some() {
             return self.replicas.get(voter).copied().unwrap_or_default();
@@ -80,15 +80,14 @@ impl Progress {
         self.replicas.iter().filter(|(key, _)| !voters.contains(key))
     }
 
-    /// Forgets observers that have not fetched since the time.
-    pub(crate) fn forget_observers(&mut self, voters: &VoterSet, since_ms: u64) {
+    /// Removes observers that have not fetched since `since_ms`.
+    pub(crate) fn expire_observers(&mut self, voters: &VoterSet, since_ms: u64) {
         self.replicas.retain(|key, replica| {
             voters.contains(key) || replica.last_fetch_ms.is_some_and(|at| at > since_ms)
         });
     }
 
-    /// The offset that a majority of the voters holds; the leader's own end counts only if it is
-    /// a voter.
+    /// The offset replicated to a majority of voters. The leader is included only if it is a voter.
     pub(crate) fn committed(&self, voters: &VoterSet, leader: NodeId, leader_end: i64) -> i64 {
         let mut ends: Vec<i64> = voters
             .iter()

@@ -1,4 +1,4 @@
-//! The node: one type, its rules spread over one file per subject.
+//! The Raft state machine. Each submodule implements one part of the protocol.
 
 mod describe;
 mod epoch;
@@ -31,14 +31,14 @@ use crate::{
     VoterHistory, VoterSet,
 };
 
-/// What a node finds on its disk.
+/// The persistent state loaded at startup.
 #[derive(Debug)]
 pub struct Initial {
     /// `quorum-state`; the default when there is none.
     pub election: Election,
     /// Voters from configuration, snapshot and log.
     pub voters: VoterHistory,
-    /// The end of the newest snapshot: what is certainly committed.
+    /// The end offset of the latest snapshot, which is known to be committed.
     pub high_watermark: Option<i64>,
 }
 
@@ -49,21 +49,20 @@ pub struct Raft {
     random: Random,
     epoch: Epoch,
     role: Role,
-    /// What was last written to `quorum-state`.
+    /// The state last written to `quorum-state`.
     durable: Election,
     history: VoterHistory,
     high_watermark: Option<i64>,
-    /// The leader's, from its last answer; the own one follows as far as the own log goes.
+    /// The high watermark from the leader's last response. The local one is capped by the log end.
     leader_high_watermark: Option<i64>,
-    /// Everything below is durable in the own log.
+    /// The durable end offset of the local log.
     flushed_end_offset: i64,
     connections: Connections,
-    /// Before this time a leader that refuses connections or is silent is no reason for another
-    /// election.
-    patient_until_ms: u64,
-    /// Before this time a controller that was taken out of the voters does not come back.
+    /// Until this time, an unreachable or unresponsive leader triggers no further early election.
+    cooldown_until_ms: u64,
+    /// The earliest time at which a removed voter may auto-join again.
     rejoin_at_ms: u64,
-    /// When the graceful shutdown is given up.
+    /// The graceful shutdown deadline.
     shutdown_at_ms: Option<u64>,
     /// The time of the last step. Timers that expired by then have been handled.
     stepped_at_ms: u64,
@@ -72,8 +71,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// A node that starts at `now_ms` with what it finds; the actions are to be executed before
-    /// the first step.
+    /// Starts a node from its persistent state. Execute the returned actions before the first step.
     #[must_use]
     pub fn start(
         config: Config,
@@ -96,7 +94,7 @@ impl Raft {
             leader_high_watermark: None,
             flushed_end_offset: log.end().offset,
             connections: Connections::default(),
-            patient_until_ms: 0,
+            cooldown_until_ms: 0,
             rejoin_at_ms: 0,
             shutdown_at_ms: None,
             stepped_at_ms: now_ms,
@@ -159,7 +157,7 @@ impl Raft {
         }
     }
 
-    /// For whom this node has voted in the epoch.
+    /// The candidate that this node voted for in the current epoch.
     #[must_use]
     pub fn vote(&self) -> Option<NodeId> {
         let Election { epoch, voted, .. } = self.durable;
@@ -172,8 +170,7 @@ impl Raft {
         self.high_watermark
     }
 
-    /// Whether this node knows everything to be committed that the quorum does, as far as it has
-    /// heard.
+    /// Whether this node has reached the leader's last known high watermark.
     #[must_use]
     pub fn is_current(&self) -> bool {
         match &self.role {
@@ -186,7 +183,7 @@ impl Raft {
         }
     }
 
-    /// The voters in force.
+    /// The current voter set.
     #[must_use]
     pub fn voters(&self) -> &VoterSet {
         self.history.voters()
@@ -221,7 +218,7 @@ impl Raft {
                 }
             }
             Event::Refused { id } => self.on_refused(now_ms, id),
-            Event::Silent { node } => self.on_silent(now_ms, node),
+            Event::Silent { node } => self.on_unresponsive(now_ms, node),
             Event::Unsupported { id } => self.on_unsupported(now_ms, id),
             Event::Propose { proposal, epoch, batch } => {
                 let accepted = self.leading() == Some(epoch) && self.shutdown_at_ms.is_none();
@@ -236,15 +233,15 @@ impl Raft {
             }
             Event::UpgradeKraftVersion { epoch, version } => self.on_upgrade(epoch, version),
             Event::LogChanged { control } => {
-                let voted = self.is_voter();
+                let was_voter = self.is_voter();
                 self.on_log_changed(now_ms, log, &control);
-                self.note_removal(now_ms, voted);
+                self.note_removal(now_ms, was_voter);
             }
             Event::Flushed { end_offset } => self.on_flushed(now_ms, log, end_offset),
             Event::SnapshotInstalled { control } => {
-                let voted = self.is_voter();
+                let was_voter = self.is_voter();
                 self.on_snapshot_installed(log, &control);
-                self.note_removal(now_ms, voted);
+                self.note_removal(now_ms, was_voter);
             }
             Event::Resign { epoch } => {
                 if self.leading() == Some(epoch) {

@@ -1,11 +1,11 @@
-//! The six roles that a node can play, and what each remembers.
+//! The six Raft roles and their state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::progress::Progress;
+use crate::progress::ReplicaTracker;
 use crate::{Endpoint, LogPosition, NodeId, ReplicaKey, Voter, VoterSet};
 
-/// What a node is doing in its epoch.
+/// A node's role in the current epoch.
 #[derive(Debug)]
 pub(crate) enum Role {
     Unattached(Unattached),
@@ -16,18 +16,18 @@ pub(crate) enum Role {
     Follower(Follower),
 }
 
-/// A role without its memory, for logs and metrics.
+/// A role without its state, for logs and metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoleName {
-    /// Knows the epoch and nobody to follow.
+    /// Has no leader to follow.
     Unattached,
-    /// Asks whether it could win (pre-vote).
+    /// Requests pre-votes.
     Prospective,
-    /// Asks for votes.
+    /// Requests votes.
     Candidate,
-    /// Leads.
+    /// Leads the current epoch.
     Leader,
-    /// Led, and waits for a successor.
+    /// Has resigned leadership and waits for a successor.
     Resigned,
     /// Follows a leader (as a voter or as an observer).
     Follower,
@@ -46,7 +46,7 @@ impl Role {
     }
 }
 
-/// Knows the epoch; maybe the leader's id or a vote, but no way to reach a leader.
+/// A node without a leader endpoint. It may have a leader id or have voted.
 #[derive(Debug)]
 pub(crate) struct Unattached {
     pub(crate) leader: Option<NodeId>,
@@ -54,13 +54,13 @@ pub(crate) struct Unattached {
     pub(crate) election_at_ms: u64,
 }
 
-/// Has not heard of a leader for an election timeout and asks whether an election would succeed.
+/// A voter that has timed out waiting for a leader and is requesting pre-votes.
 #[derive(Debug)]
 pub(crate) struct Prospective {
     pub(crate) leader: Option<(NodeId, Endpoint)>,
     pub(crate) leader_id: Option<NodeId>,
-    /// When the leader was last heard of, to go on from if the pre-vote is lost.
-    pub(crate) heard_at_ms: u64,
+    /// The last contact with the leader, restored if the pre-vote is lost.
+    pub(crate) last_contact_ms: u64,
     /// The transfer from that leader, to resume if the pre-vote is lost.
     pub(crate) snapshot: Option<SnapshotFetch>,
     pub(crate) voted: Option<ReplicaKey>,
@@ -68,41 +68,41 @@ pub(crate) struct Prospective {
     pub(crate) election_at_ms: u64,
 }
 
-/// Voted for itself in a new epoch.
+/// A voter that has voted for itself in a new epoch.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     pub(crate) votes: Votes,
     pub(crate) election_at_ms: u64,
 }
 
-/// Won the epoch.
+/// The leader of the current epoch.
 #[derive(Debug)]
 pub(crate) struct Leader {
     /// The first offset of this epoch.
     pub(crate) epoch_start_offset: i64,
     /// Whether a record of this epoch is committed.
     pub(crate) established: bool,
-    pub(crate) progress: Progress,
+    pub(crate) progress: ReplicaTracker,
     pub(crate) parked: Vec<ParkedFetch>,
-    /// When the majority must have been heard of again.
+    /// The deadline for contact with a majority of voters.
     pub(crate) check_quorum_at_ms: u64,
-    /// Voters heard of since the majority was last complete.
-    pub(crate) heard: BTreeSet<NodeId>,
-    /// Voters that acknowledged this leader, by when to remind them if they do not fetch.
+    /// Voters in contact since the check quorum timer was last reset.
+    pub(crate) fetched_voters: BTreeSet<NodeId>,
+    /// When to resend BeginQuorumEpoch to each voter that is not fetching.
     pub(crate) begin_at_ms: BTreeMap<NodeId, u64>,
-    /// Whether the last control records are in the log, or still on their way.
+    /// Whether the append of the latest control records has completed.
     pub(crate) voters_appended: bool,
     /// A voter is being added or removed.
     pub(crate) change: Option<VoterChange>,
-    /// What static voters reported about themselves (kraft.version 0).
+    /// The details that static voters have reported (kraft.version 0).
     pub(crate) reported: BTreeMap<NodeId, Voter>,
 }
 
-/// The change of a voter that somebody waits for.
+/// A pending AddVoter or RemoveVoter request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct VoterChange {
     pub(crate) token: crate::Token,
-    /// Or removes.
+    /// True for AddVoter, false for RemoveVoter.
     pub(crate) adds: bool,
     pub(crate) ack_when_committed: bool,
     /// The new voters are in the log.
@@ -110,7 +110,7 @@ pub(crate) struct VoterChange {
     pub(crate) expires_at_ms: u64,
 }
 
-/// A Fetch that waits for something to say.
+/// A Fetch that waits for new records or a new high watermark.
 #[derive(Debug)]
 pub(crate) struct ParkedFetch {
     pub(crate) token: crate::Token,
@@ -119,7 +119,7 @@ pub(crate) struct ParkedFetch {
     pub(crate) expires_at_ms: u64,
 }
 
-/// Led this epoch and never will again.
+/// A former leader, which never leads this epoch again.
 #[derive(Debug)]
 pub(crate) struct Resigned {
     pub(crate) election_at_ms: u64,
@@ -134,16 +134,16 @@ pub(crate) struct Follower {
     pub(crate) endpoint: Endpoint,
     pub(crate) voted: Option<ReplicaKey>,
     pub(crate) fetch_timeout_at_ms: u64,
-    /// When this leader last answered a Fetch, or began to be followed.
-    pub(crate) heard_at_ms: u64,
-    /// Whether this leader answered a Fetch: from then on others' pre-votes are refused.
+    /// The time of the leader's last response, or of becoming a follower.
+    pub(crate) last_contact_ms: u64,
+    /// Whether a Fetch from this leader has succeeded. If so, pre-votes are rejected.
     pub(crate) has_fetched: bool,
     pub(crate) snapshot: Option<SnapshotFetch>,
     /// When to check whether this voter has to report itself to the leader.
     pub(crate) membership_at_ms: u64,
-    /// Whether the leader knows what this static voter is.
+    /// Whether the leader has accepted this static voter's UpdateVoter.
     pub(crate) reported: bool,
-    /// Whether log changes were asked for and are not reported (and durable, for a voter) yet.
+    /// Whether a requested log change has not completed yet.
     pub(crate) log_busy: bool,
 }
 
@@ -163,7 +163,7 @@ pub(crate) struct Votes {
 }
 
 impl Votes {
-    /// Only the candidate's own vote, if it has one.
+    /// Starts an election with the candidate's own vote, if it is a voter.
     pub(crate) fn new(voters: &VoterSet, candidate: &ReplicaKey) -> Self {
         let own = voters.contains(candidate);
         let votes = voters
@@ -176,7 +176,7 @@ impl Votes {
         Self { votes, majority: voters.majority() }
     }
 
-    /// The first answer of a voter counts; answers of others do not.
+    /// Records a voter's first response. Repeated responses and non-voters are ignored.
     pub(crate) fn record(&mut self, voter: NodeId, granted: bool) {
         if let Some((_, vote)) = self.votes.get_mut(&voter) {
             vote.get_or_insert(granted);

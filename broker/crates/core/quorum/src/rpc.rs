@@ -1,4 +1,4 @@
-//! The quorum's requests and answers, free of versions and wire details.
+//! Quorum requests and responses, independent of wire versions.
 
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
@@ -8,53 +8,53 @@ use crate::{Endpoint, Epoch, LogPosition, NodeId, ReplicaKey, Voter};
 /// A request between nodes.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
-    /// Asks for a vote, or whether one would be granted.
+    /// Requests a vote or pre-vote.
     Vote(VoteRequest),
     /// A leader announces itself.
     BeginQuorumEpoch(BeginQuorumEpochRequest),
     /// A leader resigns.
     EndQuorumEpoch(EndQuorumEpochRequest),
-    /// A follower or observer asks for records.
+    /// Fetches records.
     Fetch(FetchRequest),
-    /// A follower or observer asks for a piece of a snapshot.
+    /// Fetches a snapshot chunk.
     FetchSnapshot(FetchSnapshotRequest),
-    /// Somebody adds a voter.
+    /// Adds a voter.
     AddVoter(AddVoterRequest),
-    /// Somebody removes a voter.
+    /// Removes a voter.
     RemoveVoter(RemoveVoterRequest),
-    /// A voter moved.
+    /// Updates a voter's endpoints or supported versions.
     UpdateVoter(UpdateVoterRequest),
 }
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Response {
-    /// To Vote.
+    /// Response to Vote.
     Vote(VoteResponse),
-    /// To BeginQuorumEpoch.
+    /// Response to BeginQuorumEpoch.
     BeginQuorumEpoch(BeginQuorumEpochResponse),
-    /// To EndQuorumEpoch.
+    /// Response to EndQuorumEpoch.
     EndQuorumEpoch(EndQuorumEpochResponse),
-    /// To Fetch.
+    /// Response to Fetch.
     Fetch(FetchResponse),
-    /// To FetchSnapshot.
+    /// Response to FetchSnapshot.
     FetchSnapshot(FetchSnapshotResponse),
-    /// To AddVoter.
+    /// Response to AddVoter.
     AddVoter(VoterChangeResponse),
-    /// To RemoveVoter.
+    /// Response to RemoveVoter.
     RemoveVoter(VoterChangeResponse),
-    /// To UpdateVoter.
+    /// Response to UpdateVoter.
     UpdateVoter(VoterChangeResponse),
 }
 
-/// The answering node's idea of the leader, in every answer.
+/// The responder's view of the epoch and leader, included in every response.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Leadership {
-    /// The latest epoch that the answering node knows.
+    /// The responder's current epoch.
     pub epoch: Epoch,
     /// The leader of that epoch, when known.
     pub leader: Option<NodeId>,
-    /// Where the leader's controller listener is, when known.
+    /// The leader's controller endpoint, if known.
     pub endpoint: Option<Endpoint>,
 }
 
@@ -63,24 +63,24 @@ pub struct Leadership {
 pub struct VoteRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// Whom the sender believes to ask.
+    /// The intended recipient.
     pub voter: ReplicaKey,
-    /// Who wants to lead.
+    /// The candidate.
     pub candidate: ReplicaKey,
-    /// Its epoch; for a pre-vote the current one.
+    /// The candidate's epoch, which a pre-vote does not increment.
     pub epoch: Epoch,
-    /// The end of its log.
+    /// The end of the candidate's log.
     pub last: LogPosition,
-    /// Only asks.
+    /// Whether this is a non-binding pre-vote.
     pub pre_vote: bool,
 }
 
-/// Answer to a Vote.
+/// Response to a Vote.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VoteResponse {
-    /// What is wrong with the request.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
     /// Whether the vote is granted.
     pub granted: bool,
@@ -97,16 +97,16 @@ pub struct BeginQuorumEpochRequest {
     pub leader: NodeId,
     /// The epoch that the new leader has won.
     pub epoch: Epoch,
-    /// Its endpoints; empty in version 0.
+    /// The leader's endpoints; empty in version 0.
     pub endpoints: Vec<Endpoint>,
 }
 
-/// Answer to a BeginQuorumEpoch.
+/// Response to a BeginQuorumEpoch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BeginQuorumEpochResponse {
-    /// What is wrong with the request.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
 }
 
@@ -125,12 +125,12 @@ pub struct EndQuorumEpochRequest {
     pub endpoints: Vec<Endpoint>,
 }
 
-/// Answer to an EndQuorumEpoch.
+/// Response to an EndQuorumEpoch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EndQuorumEpochResponse {
-    /// What is wrong with the request.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
 }
 
@@ -139,43 +139,43 @@ pub struct EndQuorumEpochResponse {
 pub struct FetchRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// The sender; absent for a reader that is no replica.
+    /// The sender; absent for a reader that is not a replica.
     pub replica: Option<ReplicaKey>,
-    /// Its idea of the current epoch.
+    /// The sender's current epoch.
     pub epoch: Epoch,
-    /// The end of its log.
+    /// The sender's log end offset.
     pub fetch_offset: i64,
-    /// The epoch of its last record.
+    /// The epoch of the sender's last record.
     pub last_fetched_epoch: Epoch,
-    /// How long the leader may wait for something to say.
+    /// How long the leader may wait for new data.
     pub max_wait_ms: i32,
-    /// At most so many bytes.
+    /// The maximum number of bytes to return.
     pub max_bytes: i32,
-    /// Its high watermark; absent before version 18, -1 when not known.
+    /// The sender's high watermark; absent before version 18, -1 if unknown.
     pub high_watermark: Option<i64>,
 }
 
-/// Answer to a Fetch.
+/// Response to a Fetch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchResponse {
-    /// What is wrong with the request.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
     /// The leader's high watermark, -1 when not known.
     pub high_watermark: i64,
     /// The leader's log start.
     pub log_start_offset: i64,
-    /// Records, or what to do instead.
+    /// Records, a divergence point or a snapshot id.
     pub body: FetchBody,
 }
 
-/// What a Fetch answer asks the follower to do.
+/// The payload of a Fetch response.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FetchBody {
-    /// Append these (may be empty).
+    /// Records to append; may be empty.
     Records(Bytes),
-    /// Truncate: the logs part here.
+    /// The logs diverge here, and the follower must truncate.
     Diverging(LogPosition),
     /// Fetch this snapshot.
     Snapshot(LogPosition),
@@ -186,30 +186,30 @@ pub enum FetchBody {
 pub struct FetchSnapshotRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// The sender; absent for a reader that is no replica.
+    /// The sender; absent for a reader that is not a replica.
     pub replica: Option<ReplicaKey>,
-    /// Its idea of the current epoch.
+    /// The sender's current epoch.
     pub epoch: Epoch,
-    /// The end offset and epoch that name the wanted snapshot.
+    /// The id of the requested snapshot.
     pub snapshot: LogPosition,
     /// First byte.
     pub position: i64,
-    /// At most so many bytes.
+    /// The maximum number of bytes to return.
     pub max_bytes: i32,
 }
 
-/// Answer to a FetchSnapshot.
+/// Response to a FetchSnapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchSnapshotResponse {
-    /// What is wrong with the request.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
-    /// The end offset and epoch that name the snapshot that was asked for.
+    /// The id of the requested snapshot.
     pub snapshot: LogPosition,
-    /// Its whole size.
+    /// The total snapshot size in bytes.
     pub size: u64,
-    /// Where the bytes belong.
+    /// The byte position of this chunk.
     pub position: u64,
     /// The piece of the snapshot that starts at `position`.
     pub bytes: Bytes,
@@ -224,7 +224,7 @@ pub struct AddVoterRequest {
     pub timeout_ms: i32,
     /// The new voter, with the versions that it was found to support.
     pub voter: Voter,
-    /// Answer when the change is committed, not when it is in the leader's log.
+    /// Whether to respond after the commit instead of after the append.
     pub ack_when_committed: bool,
 }
 
@@ -242,23 +242,23 @@ pub struct RemoveVoterRequest {
 pub struct UpdateVoterRequest {
     /// The sender's cluster id.
     pub cluster_id: Option<String>,
-    /// Its idea of the current epoch.
+    /// The sender's current epoch.
     pub epoch: Epoch,
     /// The voter as it is now.
     pub voter: Voter,
 }
 
-/// Answer to a change of the voters.
+/// Response to a change of the voters.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VoterChangeResponse {
-    /// Why it did not happen.
+    /// The error code.
     pub error: ErrorCode,
-    /// The current epoch and its leader, as the answering node knows them.
+    /// The responder's current epoch and leader.
     pub leadership: Leadership,
 }
 
 impl Request {
-    /// Whether the leader may append because of it.
+    /// Whether this request may change the voter set.
     #[must_use]
     pub fn changes_voters(&self) -> bool {
         matches!(self, Self::AddVoter(_) | Self::RemoveVoter(_) | Self::UpdateVoter(_))
@@ -266,7 +266,7 @@ impl Request {
 }
 
 impl Response {
-    /// What is wrong with the request.
+    /// The error code.
     #[must_use]
     pub fn error(&self) -> ErrorCode {
         match self {

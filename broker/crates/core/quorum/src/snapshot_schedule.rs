@@ -1,6 +1,6 @@
-//! When a snapshot of the metadata is written (`SnapshotGenerator`).
+//! Schedules metadata snapshots (`SnapshotGenerator`).
 
-/// Counts what was committed since the last snapshot.
+/// Tracks committed bytes and elapsed time since the last snapshot.
 #[derive(Debug)]
 pub struct SnapshotSchedule {
     /// `metadata.log.max.record.bytes.between.snapshots`.
@@ -18,19 +18,20 @@ impl SnapshotSchedule {
         Self { bytes_max, interval_ms, bytes: 0, last_ms: now_ms }
     }
 
-    /// Records were committed.
+    /// Adds newly committed bytes.
     pub fn committed(&mut self, bytes: u64) {
         self.bytes += bytes;
     }
 
-    /// Whether there is enough for a snapshot, or the last one is old and there is anything new.
+    /// Whether the size threshold is reached, or the interval has elapsed and there are new
+    /// records.
     #[must_use]
     pub fn is_due(&self, now_ms: u64) -> bool {
         let is_old = self.interval_ms > 0 && now_ms >= self.last_ms + self.interval_ms;
         self.bytes >= self.bytes_max || (is_old && self.bytes > 0)
     }
 
-    /// A snapshot of all that was committed is being written.
+    /// Resets the schedule when a snapshot starts.
     pub fn begin(&mut self, now_ms: u64) {
         self.bytes = 0;
         self.last_ms = now_ms;
@@ -42,10 +43,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_is_due_after_so_many_bytes() {
+    fn snapshot_is_due_at_size_threshold() {
         let mut schedule = SnapshotSchedule::new(100, 0, 0);
         schedule.committed(99);
-        assert!(!schedule.is_due(u64::MAX), "time alone does not count without an interval");
+        assert!(!schedule.is_due(u64::MAX), "the interval is disabled");
         schedule.committed(1);
         assert!(schedule.is_due(0));
         schedule.begin(0);
@@ -53,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_is_due_after_so_much_time_if_there_is_anything_new() {
+    fn snapshot_is_due_after_interval_with_new_records() {
         let mut schedule = SnapshotSchedule::new(100, 1_000, 500);
         assert!(!schedule.is_due(1_500), "nothing was committed");
         schedule.committed(1);

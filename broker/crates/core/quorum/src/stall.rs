@@ -9,10 +9,10 @@ const TICKS: u64 = 8;
 /// Why a node's metadata does not advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stall {
-    /// The node knows no voter and no bootstrap server.
+    /// The node has no voter or bootstrap server to fetch from.
     NobodyToAsk,
-    /// The node takes long to load its first image and to recover the logs in it. That is no
-    /// failure, and no reason to fence the node.
+    /// The node is still loading its first image and recovering logs. This is not a failure and
+    /// does not fence the node.
     Loading,
     /// The metadata thread does not respond.
     Blocked,
@@ -51,10 +51,10 @@ impl Stall {
     }
 }
 
-/// How far the metadata thread has come.
+/// The progress of the metadata thread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FetchProgress {
-    /// Grows whenever the node stores something new, or learns that there is nothing new.
+    /// Incremented whenever the node stores new data or confirms that there is none.
     pub steps: u64,
     /// See [`crate::Raft::is_current`].
     pub is_current: bool,
@@ -67,7 +67,7 @@ pub struct FetchProgress {
 /// The state of a node at one tick.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Observation {
-    /// What the metadata thread reported last.
+    /// The metadata thread's latest report.
     pub fetch: FetchProgress,
     /// Whether the metadata thread responded during this tick.
     pub is_responsive: bool,
@@ -79,12 +79,12 @@ pub struct Observation {
     pub replicas: usize,
 }
 
-/// Judges one [`Observation`] per tick. It counts ticks and not time, so that a process that was
-/// suspended does not find itself stalled.
+/// Evaluates one [`Observation`] per tick. Counting ticks instead of time avoids false stalls after
+/// the process was suspended.
 #[derive(Debug)]
 pub struct StallDetector {
     tick_ms: u64,
-    /// The controller counts as reachable for so many ticks after a heartbeat.
+    /// Number of ticks after a heartbeat during which the controller is considered reachable.
     heartbeat_ticks: u64,
     last: Observation,
     since_heartbeat: u64,
@@ -125,7 +125,7 @@ impl StallDetector {
         self.tick_ms
     }
 
-    /// Whether nothing has come from the quorum for the timeout. That alone is no stall: during a
+    /// Whether the quorum has been unreachable for the timeout. This alone is not a stall: during a
     /// controller outage nothing is committed, and brokers keep serving.
     #[must_use]
     pub fn is_out_of_contact(&self) -> bool {
@@ -136,7 +136,8 @@ impl StallDetector {
     /// [`Stall::Loading`] ends with its cause.
     pub fn observe(&mut self, now: Observation) -> Option<Stall> {
         let last = std::mem::replace(&mut self.last, now);
-        let count = |ticks: u64, goes_on: bool| if goes_on { ticks.saturating_add(1) } else { 0 };
+        let count =
+            |ticks: u64, continues: bool| if continues { ticks.saturating_add(1) } else { 0 };
         let has_stepped = now.fetch.steps != last.fetch.steps;
         self.since_heartbeat = count(self.since_heartbeat, now.heartbeats == last.heartbeats);
         self.since_step = count(self.since_step, !has_stepped);
@@ -193,7 +194,7 @@ mod tests {
             broker
         }
 
-        /// The first stall within so many ticks.
+        /// Returns the first stall within `ticks` ticks.
         fn run(&mut self, ticks: u64, change: impl Fn(&mut Observation)) -> Option<Stall> {
             (0..ticks).find_map(|_| {
                 change(&mut self.now);
@@ -234,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_outage_is_no_stall() {
+    fn a_controller_outage_is_not_a_stall() {
         let mut broker = Broker::healthy();
         assert_eq!(broker.run(100, |_| {}), None);
         assert!(broker.detector.is_out_of_contact());
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn waiting_for_the_first_image_is_no_stall() {
+    fn waiting_for_the_first_image_is_not_a_stall() {
         let now = Observation { is_responsive: true, applied: -1, ..Observation::default() };
         let mut broker = Broker { detector: StallDetector::new(9_000, 2_000), now };
         assert_eq!(broker.run(100, |_| {}), None);
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_transfer_or_a_large_image_is_no_stall_while_it_makes_progress() {
+    fn a_long_transfer_or_a_large_image_is_not_a_stall_while_it_makes_progress() {
         let mut broker = Broker::healthy();
         assert_eq!(broker.run(100, transfer), None);
         let open = |now: &mut Observation| {
@@ -288,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_with_nobody_to_ask_is_stalled_at_once() {
+    fn node_without_peers_stalls_immediately() {
         let stall = Broker::healthy().run(1, |now| now.fetch.has_nobody_to_ask = true);
         assert_eq!(stall, Some(Stall::NobodyToAsk));
     }

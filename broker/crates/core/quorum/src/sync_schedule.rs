@@ -1,12 +1,11 @@
-//! When the metadata log is synced.
+//! Schedules fsyncs of the metadata log.
 
-/// How long records may stay unsynced that nobody waits for, such as the NoOp records of an idle
-/// controller.
+/// How long records without waiters, such as NoOp records, may stay unsynced.
 const IDLE_MS: u64 = 5_000;
 
-/// One sync covers everything that was appended before it, so it comes after all events that are
-/// there already. The driver reports [`Action::Flush`](crate::Action::Flush) as
-/// [`SyncSchedule::appended`] and syncs when [`SyncSchedule::begin`] says so.
+/// Batches syncs. One sync covers all earlier appends, so it runs after all queued events. The
+/// driver reports [`Action::Flush`](crate::Action::Flush) with [`SyncSchedule::appended`] and syncs
+/// when [`SyncSchedule::begin`] returns true.
 #[derive(Debug, Default)]
 pub struct SyncSchedule {
     has_unsynced: bool,
@@ -15,24 +14,23 @@ pub struct SyncSchedule {
 }
 
 impl SyncSchedule {
-    /// Something was appended.
+    /// Records an unsynced append.
     pub fn appended(&mut self) {
         self.has_unsynced = true;
     }
 
-    /// Somebody waits for the next sync.
+    /// Records that the next sync has a waiter.
     pub fn awaited(&mut self) {
         self.is_awaited = true;
     }
 
-    /// When a sync is due that nobody waits for.
+    /// The deadline of a sync without waiters.
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
         self.idle_until_ms
     }
 
-    /// Whether the log has to be synced now. The sync counts as done: what is appended from here on
-    /// needs another.
+    /// Returns whether to sync now. If so, resets the schedule: later appends need another sync.
     #[must_use]
     pub fn begin(&mut self, now_ms: u64) -> bool {
         if !self.has_unsynced {
@@ -51,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_synced_at_once_if_somebody_waits_for_them() {
+    fn syncs_immediately_with_a_waiter() {
         let mut schedule = SyncSchedule::default();
         schedule.awaited();
         assert!(!schedule.begin(0), "there is nothing to sync");
@@ -61,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn records_that_nobody_waits_for_are_synced_together() {
+    fn batches_syncs_without_waiters() {
         let mut schedule = SyncSchedule::default();
         schedule.appended();
         assert!(!schedule.begin(100));
@@ -73,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_is_waited_for_takes_the_others_along() {
+    fn awaited_sync_covers_earlier_records() {
         let mut schedule = SyncSchedule::default();
         schedule.appended();
         assert!(!schedule.begin(0));

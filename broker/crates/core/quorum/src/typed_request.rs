@@ -1,4 +1,4 @@
-//! The requests of members with the types of their answers.
+//! Maps quorum request types to their response types.
 
 use crate::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EndQuorumEpochRequest,
@@ -7,29 +7,29 @@ use crate::{
     VoterChangeResponse,
 };
 
-/// What a member of the quorum can be asked, with the type of the answer.
+/// A typed quorum request and its response type.
 pub trait Question: Into<Request> {
-    /// The type of the member's answer to this question.
+    /// The matching response type.
     type Answer;
 
-    /// The answer in a response; none in a response to something else.
+    /// Extracts the typed response. Returns `None` for another API.
     fn answer(response: Response) -> Option<Self::Answer>;
 }
 
-macro_rules! questions {
-    ($($kind:ident($question:ident) -> $answer:ident,)*) => {$(
-        impl From<$question> for Request {
-            fn from(question: $question) -> Self {
-                Self::$kind(question)
+macro_rules! typed_requests {
+    ($($kind:ident($request:ident) -> $response:ident,)*) => {$(
+        impl From<$request> for Request {
+            fn from(request: $request) -> Self {
+                Self::$kind(request)
             }
         }
 
-        impl Question for $question {
-            type Answer = $answer;
+        impl Question for $request {
+            type Answer = $response;
 
-            fn answer(response: Response) -> Option<$answer> {
+            fn answer(response: Response) -> Option<$response> {
                 match response {
-                    Response::$kind(answer) => Some(answer),
+                    Response::$kind(response) => Some(response),
                     _ => None,
                 }
             }
@@ -37,7 +37,7 @@ macro_rules! questions {
     )*};
 }
 
-questions! {
+typed_requests! {
     Vote(VoteRequest) -> VoteResponse,
     BeginQuorumEpoch(BeginQuorumEpochRequest) -> BeginQuorumEpochResponse,
     EndQuorumEpoch(EndQuorumEpochRequest) -> EndQuorumEpochResponse,

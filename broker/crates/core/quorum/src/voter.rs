@@ -1,4 +1,4 @@
-//! Who may vote.
+//! Voters and voter sets.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use crate::{Endpoint, NodeId, ReplicaKey};
 /// One voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Voter {
-    /// Who it is; without a directory id while voters are static.
+    /// The voter's identity. Static voters have no directory id.
     pub key: ReplicaKey,
-    /// Its controller endpoints.
+    /// The voter's controller endpoints.
     pub endpoints: Vec<Endpoint>,
     /// The lowest kraft.version that it supports.
     pub kraft_version_min: i16,
@@ -25,14 +25,14 @@ impl Voter {
     }
 }
 
-/// The nodes whose votes and log ends count.
+/// The nodes that elect leaders and commit records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VoterSet {
     voters: BTreeMap<NodeId, Voter>,
 }
 
 impl VoterSet {
-    /// A set of the given voters; of two with one id the later one counts.
+    /// Creates a set. If ids repeat, the last voter wins.
     #[must_use]
     pub fn new(voters: impl IntoIterator<Item = Voter>) -> Self {
         Self { voters: voters.into_iter().map(|voter| (voter.key.id, voter)).collect() }
@@ -57,13 +57,13 @@ impl VoterSet {
         self.voters.values()
     }
 
-    /// How many there are.
+    /// The number of voters.
     #[must_use]
     pub fn len(&self) -> usize {
         self.voters.len()
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.voters.is_empty()
@@ -89,7 +89,7 @@ impl VoterSet {
         self.len() == 1 && self.contains(key)
     }
 
-    /// How many votes decide.
+    /// The size of a majority.
     #[must_use]
     pub fn majority(&self) -> usize {
         self.len() / 2 + 1

@@ -1,4 +1,4 @@
-//! Who could vote when, as the log says it.
+//! The history of voter sets in the log.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use crate::{ControlRecord, VoterSet};
 
 /// The voter sets and kraft.versions in the log, by offset.
 ///
-/// The newest counts whether committed or not; truncation restores the one before.
+/// The latest entry applies even if it is uncommitted. Truncation restores the previous one.
 #[derive(Clone, Debug)]
 pub struct VoterHistory {
-    /// Static voters, or those of the bootstrap snapshot: in force until the log says otherwise.
+    /// The static or bootstrap voters, which apply until the log has a voter set.
     initial: VoterSet,
     initial_version: i16,
     sets: BTreeMap<i64, VoterSet>,
@@ -29,7 +29,7 @@ impl VoterHistory {
         }
     }
 
-    /// Takes note of a control record at an offset. Records of other kinds are ignored.
+    /// Applies a voters or kraft.version record. Other records are ignored.
     pub fn apply(&mut self, offset: i64, record: &ControlRecord) {
         match record {
             ControlRecord::Voters(voters) => {
@@ -42,31 +42,31 @@ impl VoterHistory {
         }
     }
 
-    /// Forgets everything at or above the offset.
+    /// Removes all entries at or above `end_offset`.
     pub fn truncate(&mut self, end_offset: i64) {
         self.sets.split_off(&end_offset);
         self.versions.split_off(&end_offset);
     }
 
-    /// The voters in force.
+    /// The voters in effect.
     #[must_use]
     pub fn voters(&self) -> &VoterSet {
         self.sets.last_key_value().map_or(&self.initial, |(_, voters)| voters)
     }
 
-    /// The offset of the voters in force; absent when they are not in the log.
+    /// The offset of the voters in effect; absent when they are not in the log.
     #[must_use]
     pub fn voters_offset(&self) -> Option<i64> {
         self.sets.last_key_value().map(|(offset, _)| *offset)
     }
 
-    /// The voters in force at the end of a snapshot.
+    /// The voters in effect at the end of a snapshot.
     #[must_use]
     pub fn voters_at(&self, end_offset: i64) -> &VoterSet {
         self.sets.range(..end_offset).next_back().map_or(&self.initial, |(_, voters)| voters)
     }
 
-    /// The kraft.version in force at the end of a snapshot.
+    /// The kraft.version in effect at the end of a snapshot.
     #[must_use]
     pub fn kraft_version_at(&self, end_offset: i64) -> i16 {
         let known = self.versions.range(..end_offset).next_back();

@@ -42,18 +42,18 @@ fn static_voters_move_into_the_log_under_faults() {
         let mut cluster = Cluster::new(3, seed, Faults::none());
         // The voters need a moment to report to the leader.
         cluster.run_ms(6_000);
-        cluster.disturb(Faults::with_upgrades());
+        cluster.set_faults(Faults::with_upgrades());
         cluster.run_ms(40_000);
         early += usize::from(cluster.upgraded() > 0);
         settle(&mut cluster, seed);
         cluster.upgrade();
         cluster.run_ms(1_000);
-        assert_eq!(cluster.upgraded(), 3, "seed {seed}: everybody has the voters in its log");
+        assert_eq!(cluster.upgraded(), 3, "seed {seed}: all nodes are upgraded");
         for node in 0..3 {
             cluster.restart(node);
         }
         settle(&mut cluster, seed);
-        assert_eq!(cluster.upgraded(), 3, "seed {seed}: and still has them after a restart");
+        assert_eq!(cluster.upgraded(), 3, "seed {seed}: the upgrade survives a restart");
     }
     assert!(early > 10, "only {early} upgrades happened amidst faults");
 }
@@ -81,7 +81,7 @@ fn one_node_leads_at_once_and_needs_no_timer() {
 }
 
 #[test]
-fn controllers_join_one_that_led_alone_for_long() {
+fn controllers_join_a_long_running_sole_voter() {
     for seed in 0..SEEDS / 3 {
         let mut cluster = Cluster::with_voters(3, 1, seed, Faults::none());
         cluster.run_ms(10_000);
@@ -92,7 +92,7 @@ fn controllers_join_one_that_led_alone_for_long() {
             cluster.add_voter(node);
             cluster.run_ms(10_000);
             assert_eq!(cluster.voters(), node + 1, "seed {seed}");
-            assert_eq!(cluster.leader(), Some(0), "seed {seed}: voter {node} replaces nobody");
+            assert_eq!(cluster.leader(), Some(0), "seed {seed}: voter {node} caused an election");
             assert_eq!(cluster.epoch(0), epoch, "seed {seed}");
         }
         settle(&mut cluster, seed);
@@ -117,7 +117,7 @@ fn the_same_seed_gives_the_same_run() {
 }
 
 #[test]
-fn a_cut_off_node_does_not_disturb_the_leader_when_it_returns() {
+fn an_isolated_node_does_not_disturb_the_leader_when_it_returns() {
     let mut cluster = Cluster::new(3, 3, Faults::none());
     cluster.run_ms(5_000);
     let leader = cluster.leader().expect("a leader");
@@ -132,13 +132,13 @@ fn a_cut_off_node_does_not_disturb_the_leader_when_it_returns() {
 }
 
 #[test]
-fn a_cut_off_leader_steps_down_and_another_takes_over() {
+fn an_isolated_leader_steps_down_and_another_takes_over() {
     let mut cluster = Cluster::new(3, 5, Faults::none());
     cluster.run_ms(5_000);
     let leader = cluster.leader().expect("a leader");
     cluster.isolate(leader);
     cluster.run_ms(6_000);
-    assert_eq!(cluster.leaders(), 1, "check quorum ends the reign of the cut-off leader");
+    assert_eq!(cluster.leaders(), 1, "check quorum makes the isolated leader resign");
     assert_ne!(cluster.leader(), Some(leader));
 }
 
@@ -153,7 +153,7 @@ fn a_graceful_shutdown_hands_over_within_an_election_back_off() {
     assert_ne!(next, leader);
 }
 
-/// Faults for a while, then peace: progress must resume. Returns the hash of the trace.
+/// Injects faults, then checks that progress resumes. Returns the hash of the trace.
 fn run(seed: u64, nodes: usize) -> u64 {
     let mut cluster = Cluster::new(nodes, seed, Faults::some());
     cluster.run_ms(40_000);
@@ -161,14 +161,14 @@ fn run(seed: u64, nodes: usize) -> u64 {
     cluster.trace()
 }
 
-/// Peace: progress must resume.
+/// Stops all faults and checks that progress resumes.
 fn settle(cluster: &mut Cluster, seed: u64) {
-    cluster.calm();
+    cluster.clear_faults();
     cluster.run_ms(20_000);
     let before = cluster.committed();
     cluster.propose();
     cluster.run_ms(5_000);
-    assert_eq!(cluster.leaders(), 1, "seed {seed}: one leader in calm");
-    assert!(cluster.committed() > before, "seed {seed}: a proposal commits in calm");
-    assert!(cluster.all_caught_up(), "seed {seed}: everybody has everything in calm");
+    assert_eq!(cluster.leaders(), 1, "seed {seed}: one leader after recovery");
+    assert!(cluster.committed() > before, "seed {seed}: a proposal commits after recovery");
+    assert!(cluster.all_caught_up(), "seed {seed}: all nodes catch up");
 }

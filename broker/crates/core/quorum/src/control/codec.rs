@@ -1,5 +1,5 @@
-//! The flexible encoding of control records. They are few and older than any release that could
-//! negotiate their versions, so each has exactly the one that is written.
+//! The flexible encoding of control records. Their versions are not negotiated, so version 0 is
+//! always written.
 
 use barnabas_wire::Uuid;
 use bytes::{BufMut, Bytes, BytesMut};
@@ -84,7 +84,7 @@ fn put_text(out: &mut BytesMut, text: &str) {
     out.put_slice(text.as_bytes());
 }
 
-/// A compact length: one more, as an unsigned varint.
+/// Writes a compact length: `length + 1` as an unsigned varint.
 fn put_length(out: &mut BytesMut, length: usize) {
     let mut rest = length as u64 + 1;
     while rest >= 0x80 {

@@ -34,7 +34,7 @@ fn samples() -> Vec<ControlRecord> {
 }
 
 #[test]
-fn every_record_survives_its_bytes() {
+fn every_record_round_trips() {
     for record in samples() {
         assert_eq!(ControlRecord::decode(&record.key(), &record.value()), Ok(record));
     }
@@ -51,7 +51,7 @@ fn a_leader_change_has_kafkas_bytes() {
 }
 
 #[test]
-fn every_prefix_of_a_record_is_refused() {
+fn rejects_truncated_records() {
     for record in samples() {
         let value = record.value();
         for length in 0..value.len() {
@@ -61,7 +61,7 @@ fn every_prefix_of_a_record_is_refused() {
 }
 
 #[test]
-fn transaction_markers_do_not_belong_into_the_metadata_log() {
+fn rejects_transaction_markers() {
     assert_eq!(ControlRecord::decode(&[0, 0, 0, 1], &[]), Err(ControlError::UnknownType(1)));
 }
 

@@ -1,4 +1,4 @@
-//! DescribeQuorum: how far everybody is (KIP-595, KIP-836).
+//! DescribeQuorum: replication status (KIP-595, KIP-836).
 
 use super::Raft;
 use crate::progress::Replica;
@@ -27,11 +27,11 @@ pub struct QuorumView {
 pub struct ReplicaView {
     /// The node and the directory of the replica.
     pub key: ReplicaKey,
-    /// Where its log ends, absent until it has fetched.
+    /// The log end offset, or `None` before the first Fetch.
     pub end_offset: Option<i64>,
-    /// When it last fetched, in the driver's milliseconds.
+    /// The time of the last Fetch, in the driver's milliseconds.
     pub last_fetch_ms: Option<u64>,
-    /// When it last had everything.
+    /// The last time at which the replica was caught up.
     pub last_caught_up_ms: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch and EndQuorumEpoch: how a leader comes and goes (KIP-595).
+//! BeginQuorumEpoch and EndQuorumEpoch (KIP-595).
 
 use barnabas_wire::ErrorCode;
 
@@ -21,7 +21,7 @@ impl Raft {
             let listener = &self.config.listener;
             let endpoint =
                 request.endpoints.into_iter().find(|endpoint| endpoint.listener == *listener);
-            self.learn(now_ms, request.epoch, Some(request.leader), endpoint);
+            self.maybe_transition(now_ms, request.epoch, Some(request.leader), endpoint);
             match request.voter {
                 Some(voter) if !self.is_own_key(voter) => ErrorCode::INVALID_VOTER_KEY,
                 _ => ErrorCode::NONE,
@@ -41,15 +41,16 @@ impl Raft {
             let listener = &self.config.listener;
             let endpoint =
                 request.endpoints.into_iter().find(|endpoint| endpoint.listener == *listener);
-            self.learn(now_ms, request.epoch, Some(request.leader), endpoint);
-            self.succeed(now_ms, request.leader, &request.successors);
+            self.maybe_transition(now_ms, request.epoch, Some(request.leader), endpoint);
+            self.schedule_succession(now_ms, request.leader, &request.successors);
         }
         let error = error.unwrap_or(ErrorCode::NONE);
         EndQuorumEpochResponse { error, leadership: self.leadership() }
     }
 
-    /// The most caught-up follower stands at once, the others give it a head start.
-    fn succeed(&mut self, now_ms: u64, leader: NodeId, successors: &[ReplicaKey]) {
+    /// Schedules an election: immediately for the preferred successor, with a backoff for the
+    /// others.
+    fn schedule_succession(&mut self, now_ms: u64, leader: NodeId, successors: &[ReplicaKey]) {
         let own = self.key();
         let cap = self.config.timeouts.election_backoff_max_ms;
         let Role::Follower(role) = &mut self.role else { return };
@@ -69,7 +70,7 @@ impl Raft {
             None => cap,
         };
         role.fetch_timeout_at_ms = now_ms + backoff_ms;
-        // The leader said itself that it is gone: nothing is left to protect from an election.
+        // The leader has resigned, so pre-votes can be granted.
         role.has_fetched = false;
     }
 
@@ -118,7 +119,7 @@ impl Raft {
         }
     }
 
-    /// A leader that resigned says so until everybody knows.
+    /// Sends EndQuorumEpoch to each voter until it acknowledges.
     pub(super) fn poll_end_quorum_epoch(&mut self, now_ms: u64) {
         let Role::Resigned(role) = &self.role else { return };
         let request = EndQuorumEpochRequest {
@@ -135,7 +136,7 @@ impl Raft {
     }
 }
 
-/// A place in the list as a number of bits.
-fn shift(place: usize) -> u32 {
-    u32::try_from(place).unwrap_or(u32::MAX)
+/// Converts a list index to a shift amount.
+fn shift(index: usize) -> u32 {
+    u32::try_from(index).unwrap_or(u32::MAX)
 }

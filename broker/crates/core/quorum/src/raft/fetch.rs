@@ -1,4 +1,4 @@
-//! Fetch, the leader's side: what a replica gets, and when (KIP-595).
+//! Fetch handling on the leader (KIP-595).
 
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
@@ -76,7 +76,7 @@ impl Raft {
         self.respond(token, Response::Fetch(response));
     }
 
-    /// -1 while it is not known what the leaders before this one had committed.
+    /// The high watermark, or -1 until a record of this epoch is committed.
     fn high_watermark_to_send(&self) -> i64 {
         let established = matches!(&self.role, Role::Leader(leader) if leader.established);
         self.high_watermark.filter(|_| established).unwrap_or(-1)
@@ -105,20 +105,20 @@ impl Raft {
         let leader_end = log.end().offset;
         let voter = self.history.voters().contains(&key);
         let Role::Leader(leader) = &mut self.role else { return };
-        let room = leader.progress.len() < self.config.limits.observers_max;
-        leader.progress.fetched(key, (now_ms, offset, leader_end), voter || room);
-        self.heard_from(now_ms, key);
+        let has_capacity = leader.progress.len() < self.config.limits.observers_max;
+        leader.progress.fetched(key, (now_ms, offset, leader_end), voter || has_capacity);
+        self.record_contact(now_ms, key);
         self.advance_high_watermark(log);
     }
 
-    /// Records were appended, or the high watermark moved.
+    /// Completes parked fetches after an append or a high watermark change.
     pub(super) fn complete_parked(&mut self, log: &impl LogView, all: bool) {
         let end = log.end().offset;
         let Role::Leader(leader) = &mut self.role else { return };
         let parked = std::mem::take(&mut leader.parked);
         let (ready, waiting) = parked.into_iter().partition(|fetch| all || end > fetch.offset);
         leader.parked = waiting;
-        self.answer_parked(log, ready);
+        self.respond_to_parked(log, ready);
     }
 
     pub(super) fn expire_parked(&mut self, now_ms: u64, log: &impl LogView) {
@@ -129,16 +129,16 @@ impl Raft {
         let parked = std::mem::take(&mut leader.parked);
         let (ready, waiting) = parked.into_iter().partition(|fetch| fetch.expires_at_ms <= now_ms);
         leader.parked = waiting;
-        self.answer_parked(log, ready);
+        self.respond_to_parked(log, ready);
     }
 
-    fn answer_parked(&mut self, log: &impl LogView, fetches: Vec<ParkedFetch>) {
+    fn respond_to_parked(&mut self, log: &impl LogView, fetches: Vec<ParkedFetch>) {
         for fetch in fetches {
             self.read_for(fetch.token, log, fetch.offset, fetch.max_bytes);
         }
     }
 
-    /// This node does not lead any longer.
+    /// Fails parked fetches after leadership is lost.
     pub(super) fn fail_parked(&mut self, fetches: Vec<ParkedFetch>) {
         for fetch in fetches {
             let response = FetchResponse {
@@ -153,8 +153,7 @@ impl Raft {
     }
 }
 
-/// What a follower must do before it can have records from where it stands: truncate, or fetch a
-/// snapshot.
+/// Returns the truncation point or snapshot that a follower needs before it can fetch records.
 fn redirect(log: &impl LogView, request: &FetchRequest) -> Option<FetchBody> {
     let offset = request.fetch_offset;
     let last_epoch = request.last_fetched_epoch;

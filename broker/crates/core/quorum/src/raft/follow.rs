@@ -21,7 +21,7 @@ impl Raft {
         let epoch = self.epoch;
         let Role::Follower(role) = &mut self.role else { return };
         role.fetch_timeout_at_ms = now_ms + fetch_ms;
-        role.heard_at_ms = now_ms;
+        role.last_contact_ms = now_ms;
         role.has_fetched = true;
         match response.body {
             FetchBody::Records(records) if records.is_empty() => {
@@ -55,7 +55,7 @@ impl Raft {
         }
     }
 
-    /// Cuts what the leader does not have: at most up to where the leader's epoch ends here.
+    /// Truncates the log to the point where it diverges from the leader's.
     fn truncate_to(&mut self, log: &impl LogView, end: LogPosition) {
         let own = log.end_for_epoch(end.epoch);
         let end_offset =
@@ -75,7 +75,7 @@ impl Raft {
         self.out.push(Action::Truncate { end_offset });
     }
 
-    /// What a voter acknowledges by its next Fetch must be durable.
+    /// Flushes on controllers, because a voter's next Fetch acknowledges its log as durable.
     fn flush_if_voter(&mut self) {
         if self.config.is_controller {
             self.out.push(Action::Flush);
@@ -122,19 +122,19 @@ impl Raft {
                 // timeout. So a voter retries the leader once first.
                 let retries = self.is_voter() && self.connections.failures(leader) == 1;
                 if self.connections.is_ready(leader, now_ms) {
-                    self.ask_leader(now_ms, log);
+                    self.send_to_leader(now_ms, log);
                 } else if self.connections.is_backing_off(leader, now_ms)
                     && (!retries || fetches_twice)
                 {
-                    self.ask_around(now_ms, log, Some(role.leader));
+                    self.discover_leader(now_ms, log, Some(role.leader));
                 }
             }
-            Role::Unattached(_) => self.ask_around(now_ms, log, None),
+            Role::Unattached(_) => self.discover_leader(now_ms, log, None),
             _ => {}
         }
     }
 
-    fn ask_leader(&mut self, now_ms: u64, log: &impl LogView) {
+    fn send_to_leader(&mut self, now_ms: u64, log: &impl LogView) {
         let Role::Follower(role) = &mut self.role else { return };
         let (leader, endpoint) = (Peer::Node(role.leader), role.endpoint.clone());
         let snapshot = role.snapshot;
@@ -182,12 +182,12 @@ impl Raft {
         })
     }
 
-    /// Fetches from a random node, whose answer names the leader.
-    fn ask_around(&mut self, now_ms: u64, log: &impl LogView, besides: Option<NodeId>) {
-        let candidates = self.others_to_ask(besides);
-        let asked =
-            self.connections.any_in_flight(|peer| besides.is_none_or(|n| peer != Peer::Node(n)));
-        if asked || candidates.is_empty() {
+    /// Fetches from a random node to discover the leader.
+    fn discover_leader(&mut self, now_ms: u64, log: &impl LogView, except: Option<NodeId>) {
+        let candidates = self.discovery_peers(except);
+        let in_flight =
+            self.connections.any_in_flight(|peer| except.is_none_or(|n| peer != Peer::Node(n)));
+        if in_flight || candidates.is_empty() {
             return;
         }
         let ready: Vec<_> = candidates
@@ -202,23 +202,23 @@ impl Raft {
         }
     }
 
-    /// Whether this node is no voter and knows no leader, voter or bootstrap server to fetch from.
+    /// Whether this node is an observer with no leader, voter or bootstrap server to fetch from.
     #[must_use]
     pub fn has_nobody_to_ask(&self) -> bool {
         matches!(self.role, Role::Unattached(_))
             && !self.is_voter()
-            && self.others_to_ask(None).is_empty()
+            && self.discovery_peers(None).is_empty()
     }
 
-    fn others_to_ask(&self, besides: Option<NodeId>) -> Vec<(Peer, Endpoint)> {
+    fn discovery_peers(&self, except: Option<NodeId>) -> Vec<(Peer, Endpoint)> {
         let own = self.config.own_endpoint();
         let voters = self.history.voters().iter().filter_map(|voter| {
             let id = voter.key.id;
             let endpoint = voter.endpoint(&self.config.listener)?.clone();
-            (id != self.config.node && Some(id) != besides).then_some((Peer::Node(id), endpoint))
+            (id != self.config.node && Some(id) != except).then_some((Peer::Node(id), endpoint))
         });
-        // An observer learns of a new leader only by asking. If the old one's host is down, a Fetch
-        // to it as a bootstrap server would hold up the search for another request timeout.
+        // An observer discovers a new leader only by fetching. If the old leader's host is down,
+        // using it as a bootstrap server would delay discovery by another request timeout.
         let skips_leader = !self.is_voter() && !is_seeded(Bug::FetchMetadataTwice);
         let leader = match &self.role {
             Role::Follower(role) if skips_leader => Some(&role.endpoint),

@@ -1,4 +1,4 @@
-//! The leader's own bookkeeping: what is durable, what is committed, who was heard of.
+//! Leader bookkeeping: flushed offset, high watermark and check quorum.
 
 use super::Raft;
 use crate::role::Role;
@@ -34,8 +34,8 @@ impl Raft {
         }
     }
 
-    /// Timers that depend on who votes start again: what they measured before was another quorum,
-    /// or none at all while the leader was the only voter.
+    /// Resets the timers that depend on the voter set. They applied to the previous set, or were
+    /// unused while the leader was the only voter.
     fn voters_changed(&mut self, now_ms: u64) {
         let voter = self.is_voter();
         let timeout = self.election_timeout();
@@ -46,7 +46,7 @@ impl Raft {
                 role.election_at_ms = now_ms + timeout;
             }
             Role::Leader(leader) => {
-                leader.heard.clear();
+                leader.fetched_voters.clear();
                 leader.check_quorum_at_ms = now_ms + check_quorum_ms;
             }
             _ => {}
@@ -62,8 +62,8 @@ impl Raft {
         }
     }
 
-    /// Commits what a majority holds durably, once a record of the own epoch is among it: records
-    /// of older epochs alone could still be overwritten (Raft, figure 8).
+    /// Commits the records that are durable on a majority, once they include a record of the
+    /// current epoch. Records of older epochs alone could still be overwritten (Raft, figure 8).
     pub(super) fn advance_high_watermark(&mut self, log: &impl LogView) {
         let voters = self.history.voters();
         let Role::Leader(leader) = &mut self.role else { return };
@@ -93,9 +93,9 @@ impl Raft {
         }
     }
 
-    /// Check quorum: a leader that hears of no majority steps down, so that its clients learn of
-    /// the new one.
-    pub(super) fn heard_from(&mut self, now_ms: u64, key: ReplicaKey) {
+    /// Records contact with a voter for check quorum. A leader without contact to a majority
+    /// resigns, so that its clients find the new leader.
+    pub(super) fn record_contact(&mut self, now_ms: u64, key: ReplicaKey) {
         let voters = self.history.voters();
         if !voters.contains(&key) {
             return;
@@ -104,9 +104,9 @@ impl Raft {
         let majority = voters.majority();
         let timeout = self.check_quorum_ms();
         let Role::Leader(leader) = &mut self.role else { return };
-        leader.heard.insert(key.id);
-        if leader.heard.len() + own >= majority {
-            leader.heard.clear();
+        leader.fetched_voters.insert(key.id);
+        if leader.fetched_voters.len() + own >= majority {
+            leader.fetched_voters.clear();
             leader.check_quorum_at_ms = now_ms + timeout;
         }
     }

@@ -1,4 +1,4 @@
-//! Voters come, go and move (KIP-853): the leader's side, and the wishes of a follower.
+//! Adding, removing and updating voters (KIP-853), on the leader and on followers.
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::ErrorCode;
@@ -14,9 +14,8 @@ use crate::{
 const RECENT_MS: u64 = 3_600_000;
 /// The highest kraft.version that this release supports; the lowest is 0.
 pub const KRAFT_VERSION_MAX: i16 = 1;
-/// A controller that was taken out of the voters makes itself one again after this time, and not
-/// at once as Kafka's does: whoever took it out has to stop it, and may have to be started again
-/// first.
+/// Delay before a removed voter auto-joins again; Kafka has none. It gives the tool that removed
+/// the voter time to stop it, even if that tool must restart first.
 pub(super) const REJOIN_MS: u64 = 300_000;
 
 impl Raft {
@@ -63,7 +62,7 @@ impl Raft {
         );
     }
 
-    /// A voter that moved or was upgraded; answered when it is in the log.
+    /// Updates a voter's endpoints or supported versions. Responds after the append.
     pub(super) fn on_update_voter(
         &mut self,
         now_ms: u64,
@@ -83,7 +82,7 @@ impl Raft {
                 (!known).then_some(ErrorCode::VOTER_NOT_FOUND)
             });
         if error.is_none() {
-            self.heard_from(now_ms, request.voter.key);
+            self.record_contact(now_ms, request.voter.key);
             let voters = self.history.voters().clone().with(request.voter.clone());
             self.append_voters(voters);
         }
@@ -116,7 +115,7 @@ impl Raft {
         Ok(())
     }
 
-    /// Why no voter can change now.
+    /// The error that currently prevents a voter change, if any.
     fn change_error(&self, cluster_id: Option<&String>) -> Option<ErrorCode> {
         if let Some(error) = self.cluster_mismatch(cluster_id) {
             return Some(error);
@@ -163,7 +162,8 @@ impl Raft {
         self.out.push(Action::Flush);
     }
 
-    /// The new voters are in the log: in force from now on, committed by their own majority.
+    /// Handles the append of a new voter set, which takes effect immediately and is committed by
+    /// its own majority.
     pub(super) fn change_appended(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(change) = &mut leader.change else { return };
@@ -173,7 +173,7 @@ impl Raft {
         }
     }
 
-    /// Answers when the change is committed, or took too long; then it may commit all the same.
+    /// Responds when the change commits or times out. A timed-out change may still commit.
     pub(super) fn poll_change(&mut self, now_ms: u64) {
         let Role::Leader(leader) = &self.role else { return };
         let Some(change) = &leader.change else { return };
@@ -189,11 +189,11 @@ impl Raft {
     fn finish_change(&mut self, error: ErrorCode) {
         let Role::Leader(leader) = &mut self.role else { return };
         if let Some(change) = leader.change.take() {
-            self.answer_change(change, error);
+            self.respond_to_change(change, error);
         }
     }
 
-    pub(super) fn answer_change(&mut self, change: VoterChange, error: ErrorCode) {
+    pub(super) fn respond_to_change(&mut self, change: VoterChange, error: ErrorCode) {
         let response = self.change_response(error);
         let response = if change.adds {
             Response::AddVoter(response)
@@ -203,15 +203,14 @@ impl Raft {
         self.respond(change.token, response);
     }
 
-    /// Remembers when this node was taken out of the voters. `voted` says whether it was one before
-    /// the event.
-    pub(super) fn note_removal(&mut self, now_ms: u64, voted: bool) {
-        if voted && !self.is_voter() {
+    /// Starts the rejoin delay if this node was just removed from the voter set.
+    pub(super) fn note_removal(&mut self, now_ms: u64, was_voter: bool) {
+        if was_voter && !self.is_voter() {
             self.rejoin_at_ms = now_ms + REJOIN_MS;
         }
     }
 
-    /// What a follower has to say about its place among the voters.
+    /// The request, if any, that brings this follower's entry in the voter set up to date.
     pub(super) fn membership_request(&self, now_ms: u64) -> Option<Request> {
         if !self.config.is_controller {
             return None;
@@ -220,11 +219,11 @@ impl Raft {
         let own = self.own_voter();
         if self.history.kraft_version() == 0 {
             let reported = !matches!(&self.role, Role::Follower(role) if !role.reported);
-            let silent =
+            let skip =
                 reported || !self.is_voter() || own.endpoint(&self.config.listener).is_none();
             let epoch = self.epoch;
             let report = UpdateVoterRequest { cluster_id, epoch, voter: own };
-            return (!silent).then_some(Request::UpdateVoter(report));
+            return (!skip).then_some(Request::UpdateVoter(report));
         }
         match self.history.voters().by_id(self.config.node) {
             Some(known) if known.key == own.key => (*known != own).then(|| {
@@ -232,7 +231,7 @@ impl Raft {
                 Request::UpdateVoter(UpdateVoterRequest { cluster_id, epoch, voter: own })
             }),
             _ if !self.config.auto_join || now_ms < self.rejoin_at_ms => None,
-            // The same node with another disk: the old one is gone.
+            // Same node id with a new directory id: remove the stale entry first.
             Some(known) => {
                 let key = known.key;
                 Some(Request::RemoveVoter(RemoveVoterRequest { cluster_id, key }))

@@ -1,16 +1,16 @@
-//! What time alone changes, and when to look again.
+//! Timer handling and deadlines.
 
 use super::Raft;
 use crate::connection::Peer;
 use crate::role::Role;
 use crate::{Action, Endpoint, LogView, NodeId, Request};
 
-/// Roles entered within one poll at most: Unattached, Prospective, Candidate, Leader and back.
+/// Maximum role transitions per poll: Unattached, Prospective, Candidate, Leader and back.
 const TRANSITIONS_MAX: usize = 6;
 
 impl Raft {
     pub(super) fn poll(&mut self, now_ms: u64, log: &impl LogView) {
-        // Before a leader that was removed resigns.
+        // Must run before a removed leader resigns.
         self.poll_change(now_ms);
         for _ in 0..TRANSITIONS_MAX {
             let before = (self.epoch, self.role.name());
@@ -25,7 +25,7 @@ impl Raft {
         match &self.role {
             Role::Leader(_) => {
                 self.expire_parked(now_ms, log);
-                self.forget_observers(now_ms);
+                self.expire_observers(now_ms);
                 self.poll_begin_quorum_epoch(now_ms);
             }
             Role::Resigned(_) => self.poll_end_quorum_epoch(now_ms),
@@ -41,7 +41,7 @@ impl Raft {
                 self.become_prospective(now_ms);
             }
             Role::Prospective(role) if role.election_at_ms <= now_ms => {
-                self.give_up_pre_vote(now_ms);
+                self.abandon_pre_vote(now_ms);
             }
             Role::Candidate(role) if role.votes.is_won() => self.become_leader(now_ms, log),
             Role::Candidate(role) if role.election_at_ms <= now_ms => {
@@ -72,7 +72,7 @@ impl Raft {
     }
 
     fn poll_shutdown(&mut self, now_ms: u64) {
-        let Some(give_up_at_ms) = self.shutdown_at_ms else { return };
+        let Some(deadline_ms) = self.shutdown_at_ms else { return };
         let done = match &self.role {
             Role::Resigned(role) => role.unacknowledged.is_empty(),
             Role::Leader(_) => {
@@ -83,7 +83,7 @@ impl Raft {
             Role::Candidate(_) => false,
             Role::Unattached(_) | Role::Follower(_) | Role::Prospective(_) => true,
         };
-        if done || give_up_at_ms <= now_ms {
+        if done || deadline_ms <= now_ms {
             self.finish_shutdown();
         }
     }
@@ -93,12 +93,12 @@ impl Raft {
         self.out.push(Action::ShutdownComplete);
     }
 
-    fn forget_observers(&mut self, now_ms: u64) {
+    fn expire_observers(&mut self, now_ms: u64) {
         let session_ms = self.config.timeouts.observer_session_ms;
         if let Role::Leader(leader) = &mut self.role {
             let since = now_ms.saturating_sub(session_ms);
             if since > 0 {
-                leader.progress.forget_observers(self.history.voters(), since);
+                leader.progress.expire_observers(self.history.voters(), since);
             }
         }
     }
@@ -144,7 +144,7 @@ impl Raft {
         let Role::Leader(leader) = &self.role else { return None };
         let parked = leader.parked.iter().map(|fetch| fetch.expires_at_ms).min();
         let quorum = self.check_quorum_applies().then_some(leader.check_quorum_at_ms);
-        // One that is due and was not sent waits for its connection, which has its own deadline.
+        // An overdue BeginQuorumEpoch is waiting for its connection, which has its own deadline.
         let begin = leader.begin_at_ms.values().copied().filter(|at| *at > now_ms).min();
         let change = leader.change.as_ref().map(|change| change.expires_at_ms);
         [parked, quorum, begin, change].into_iter().flatten().min()

@@ -1,4 +1,4 @@
-//! Requests of peers: who answers them.
+//! Dispatches requests from peers.
 
 use barnabas_wire::ErrorCode;
 
@@ -44,7 +44,7 @@ impl Raft {
         self.out.push(Action::Respond { token, response });
     }
 
-    /// The check of requests that only a leader serves.
+    /// Validates a request that only the leader can serve.
     pub(super) fn leader_error(&self, epoch: Epoch) -> Option<ErrorCode> {
         if epoch < self.epoch {
             Some(ErrorCode::FENCED_LEADER_EPOCH)

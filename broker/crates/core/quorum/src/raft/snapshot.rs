@@ -22,7 +22,7 @@ impl Raft {
         match self.snapshot_to_read(log, request) {
             Ok(read) => {
                 if let Some(key) = request.replica {
-                    self.heard_from(now_ms, key);
+                    self.record_contact(now_ms, key);
                 }
                 self.out.push(Action::RespondSnapshot { token, read });
             }
@@ -74,7 +74,7 @@ impl Raft {
         let fetch_ms = self.fetch_timeout_ms();
         let Role::Follower(role) = &mut self.role else { return };
         role.fetch_timeout_at_ms = now_ms + fetch_ms;
-        role.heard_at_ms = now_ms;
+        role.last_contact_ms = now_ms;
         role.has_fetched = true;
         let Some(fetch) = &mut role.snapshot else { return };
         let is_next_chunk = response.error == ErrorCode::NONE

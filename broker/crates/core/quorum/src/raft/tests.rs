@@ -1,4 +1,4 @@
-//! The rule tables of elections and replication, one receiver at a time.
+//! Election and replication rules, tested on a single node.
 
 mod fetching;
 mod membership;
@@ -113,7 +113,7 @@ impl Fixture {
         Self::candidate().elected()
     }
 
-    /// The candidate with another vote.
+    /// Grants the candidate a second vote, making it the leader.
     fn elected(self) -> Self {
         let mut fixture = self;
         fixture.raft.epoch = Epoch(5);
@@ -131,7 +131,7 @@ impl Fixture {
         self.raft.step(self.now, &self.log, event)
     }
 
-    fn ask(&mut self, request: Request) -> Option<Response> {
+    fn send(&mut self, request: Request) -> Option<Response> {
         let actions = self.step(Event::Request { token: Token(1), request });
         actions.into_iter().find_map(|action| match action {
             Action::Respond { response, .. } => Some(response),
@@ -148,7 +148,7 @@ impl Fixture {
             last: LogPosition { offset: last.0, epoch: Epoch(last.1) },
             pre_vote,
         };
-        match self.ask(Request::Vote(request)) {
+        match self.send(Request::Vote(request)) {
             Some(Response::Vote(response)) => response,
             other => panic!("no vote: {other:?}"),
         }
@@ -252,7 +252,7 @@ fn votes_by_role() {
 }
 
 #[test]
-fn bad_votes_are_refused_in_kafkas_order() {
+fn rejects_invalid_votes_in_kafkas_order() {
     let mut fixture = Fixture::unattached();
     assert_eq!(fixture.vote(false, 4, (10, 3)).error, ErrorCode::FENCED_LEADER_EPOCH);
     assert_eq!(fixture.vote(false, 5, (10, 5)).error, ErrorCode::INVALID_REQUEST);
@@ -266,16 +266,16 @@ fn bad_votes_are_refused_in_kafkas_order() {
         last: LogPosition::default(),
         pre_vote: false,
     };
-    let other = fixture.ask(Request::Vote(request.clone()));
+    let other = fixture.send(Request::Vote(request.clone()));
     assert_eq!(other.unwrap().error(), ErrorCode::INCONSISTENT_CLUSTER_ID);
     let request = VoteRequest { cluster_id: None, voter: key(2), ..request };
-    let misled = fixture.ask(Request::Vote(request));
+    let misled = fixture.send(Request::Vote(request));
     assert_eq!(misled.unwrap().error(), ErrorCode::INVALID_VOTER_KEY);
-    assert_eq!(fixture.raft.epoch(), Epoch(6), "the epoch counts even if the key does not");
+    assert_eq!(fixture.raft.epoch(), Epoch(6), "the epoch advances despite the invalid key");
 }
 
 #[test]
-fn a_higher_epoch_unseats_everybody() {
+fn higher_epoch_makes_every_role_unattached() {
     for mut fixture in [Fixture::leader(), Fixture::candidate(), Fixture::follower()] {
         fixture.vote(true, 9, (0, 0));
         assert_eq!((fixture.raft.role(), fixture.raft.epoch()), (RoleName::Unattached, Epoch(9)));
@@ -294,17 +294,17 @@ fn a_new_leader_is_followed_and_a_second_one_is_fatal() {
         })
     };
     let mut fixture = Fixture::unattached();
-    fixture.ask(begin(2));
+    fixture.send(begin(2));
     assert_eq!(fixture.raft.leader(), Some(NodeId(2)));
     let actions = fixture.step(Event::Request { token: Token(1), request: begin(3) });
     assert!(actions.iter().any(|action| matches!(action, Action::Fatal(_))));
 }
 
 #[test]
-fn successors_wait_by_their_place() {
+fn successor_backoff_depends_on_position() {
     let timeout_of = |successors: Vec<ReplicaKey>| {
         let mut fixture = Fixture::follower();
-        fixture.ask(Request::EndQuorumEpoch(EndQuorumEpochRequest {
+        fixture.send(Request::EndQuorumEpoch(EndQuorumEpochRequest {
             cluster_id: None,
             leader: NodeId(2),
             epoch: Epoch(5),
@@ -316,7 +316,7 @@ fn successors_wait_by_their_place() {
             _ => None,
         }
     };
-    assert_eq!(timeout_of(vec![key(1), key(3)]), None, "the first stands at once");
+    assert_eq!(timeout_of(vec![key(1), key(3)]), None, "no backoff for the first");
     assert_eq!(timeout_of(vec![key(3), key(1)]), Some(500));
     assert_eq!(timeout_of(vec![key(3)]), Some(1000));
 }
@@ -333,7 +333,7 @@ fn only_a_majority_commits_and_only_with_a_record_of_the_epoch() {
 }
 
 #[test]
-fn what_is_not_flushed_is_not_committed() {
+fn unflushed_records_are_not_committed() {
     let mut fixture = Fixture::leader();
     fixture.fetch(2, 11, 5);
     fixture.log.epochs[1] = (5, 12);
@@ -345,7 +345,7 @@ fn what_is_not_flushed_is_not_committed() {
 }
 
 #[test]
-fn a_leader_answers_records_divergence_or_a_snapshot() {
+fn fetch_returns_records_divergence_or_snapshot() {
     let body_of = |fixture: &mut Fixture, offset, epoch| {
         fixture.fetch(2, offset, epoch).into_iter().find_map(|action| match action {
             Action::Respond { response: Response::Fetch(response), .. } => Some(response.body),
@@ -366,24 +366,24 @@ fn a_leader_answers_records_divergence_or_a_snapshot() {
 }
 
 #[test]
-fn a_fetch_with_nothing_to_say_waits_until_it_expires_or_leadership_ends() {
+fn empty_fetch_waits_until_timeout_or_resignation() {
     let mut fixture = Fixture::leader();
     fixture.fetch(2, 11, 5);
     assert!(fixture.fetch(3, 11, 5).is_empty());
     fixture.now = 600;
     let actions = fixture.step(Event::Tick);
-    let answered = actions.iter().filter(|a| matches!(a, Action::RespondFetch { .. })).count();
-    assert_eq!(answered, 2);
+    let responses = actions.iter().filter(|a| matches!(a, Action::RespondFetch { .. })).count();
+    assert_eq!(responses, 2);
     fixture.fetch(2, 11, 5);
-    let refused = fixture.step(Event::Resign { epoch: Epoch(5) }).into_iter().any(|action| {
+    let rejected = fixture.step(Event::Resign { epoch: Epoch(5) }).into_iter().any(|action| {
         matches!(action, Action::Respond { response, .. }
             if response.error() == ErrorCode::NOT_LEADER_OR_FOLLOWER)
     });
-    assert!(refused);
+    assert!(rejected);
 }
 
 #[test]
-fn a_follower_truncates_to_where_the_logs_part_but_never_below_what_is_committed() {
+fn follower_never_truncates_below_high_watermark() {
     let mut fixture = Fixture::follower();
     let diverging = FetchBody::Diverging(LogPosition { offset: 7, epoch: Epoch(4) });
     let actions = fixture.fetched(-1, diverging.clone());
@@ -396,7 +396,7 @@ fn a_follower_truncates_to_where_the_logs_part_but_never_below_what_is_committed
 }
 
 #[test]
-fn a_voter_fetches_again_only_when_what_it_has_is_durable() {
+fn voter_flushes_before_next_fetch() {
     let sends = |actions: &[Action]| actions.iter().any(|a| matches!(a, Action::Send { .. }));
     let mut fixture = Fixture::follower();
     let actions = fixture.fetched(-1, FetchBody::Records(Bytes::from_static(b"batch")));
@@ -421,7 +421,7 @@ fn snapshot_requests_are_checked() {
             position,
             max_bytes: 10,
         };
-        fixture.ask(Request::FetchSnapshot(request)).map(|response| response.error())
+        fixture.send(Request::FetchSnapshot(request)).map(|response| response.error())
     };
     assert_eq!(error(snapshot, 0), None);
     assert_eq!(error(snapshot, 100), Some(ErrorCode::POSITION_OUT_OF_RANGE));
@@ -455,7 +455,7 @@ fn a_leader_without_a_majority_steps_down() {
     assert_eq!(fixture.raft.role(), RoleName::Resigned);
 }
 
-fn stands_at(fixture: &Fixture) -> Option<u64> {
+fn election_at(fixture: &Fixture) -> Option<u64> {
     match &fixture.raft.role {
         Role::Follower(role) => Some(role.fetch_timeout_at_ms),
         _ => None,
@@ -463,44 +463,44 @@ fn stands_at(fixture: &Fixture) -> Option<u64> {
 }
 
 #[test]
-fn a_leader_that_stands_still_is_succeeded_before_the_fetch_timeout() {
+fn stalled_leader_is_replaced_before_fetch_timeout() {
     let mut fixture = Fixture::follower();
     fixture.now = 1_000;
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_900;
     fixture.step(Event::Silent { node: NodeId(3) });
-    assert_eq!(stands_at(&fixture), Some(3_000), "it does not lead");
+    assert_eq!(election_at(&fixture), Some(3_000), "not the leader");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(2_030), "two waits of its last answer");
-    assert!(fixture.vote(true, 5, (10, 4)).granted, "somebody else may be first");
+    assert_eq!(election_at(&fixture), Some(2_030), "two fetch waits after last contact");
+    assert!(fixture.vote(true, 5, (10, 4)).granted, "another voter may start first");
     fixture.now = 2_030;
     fixture.step(Event::Tick);
     assert_eq!(fixture.raft.role(), RoleName::Prospective);
-    fixture.raft.give_up_pre_vote(2_050);
+    fixture.raft.abandon_pre_vote(2_050);
     fixture.now = 2_300;
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(2_330), "it was last heard before the lost pre-vote");
+    assert_eq!(election_at(&fixture), Some(2_330), "last contact predates the pre-vote");
 }
 
 #[test]
-fn a_leader_that_answers_fetches_is_not_silent() {
+fn ignores_probe_timeout_while_fetches_succeed() {
     let mut fixture = Fixture::follower();
     fixture.now = 1_000;
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_500;
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(3_000));
+    assert_eq!(election_at(&fixture), Some(3_000));
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
     fixture.now = 1_900;
     fixture.step(Event::Silent { node: NodeId(2) });
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
-    assert_eq!(stands_at(&fixture), Some(3_900), "its answer was only late");
+    assert_eq!(election_at(&fixture), Some(3_900), "the response was only late");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
 }
 
 #[test]
-fn lags_are_described_by_the_leader_alone() {
+fn only_the_leader_describes_the_quorum() {
     let mut fixture = Fixture::leader();
     fixture.now = 100;
     fixture.fetch(2, 11, 5);
@@ -513,7 +513,7 @@ fn lags_are_described_by_the_leader_alone() {
 }
 
 #[test]
-fn a_sole_voter_that_led_is_stored_in_no_state_from_which_it_leads_that_epoch_again() {
+fn restarted_sole_voter_never_reuses_its_epoch() {
     let election = Election { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
     let fixture = Fixture::with(election);
     let voters = VoterHistory::new(VoterSet::new([voter(1)]), 1);

@@ -1,11 +1,11 @@
-//! From role to role (KIP-595, KIP-996).
+//! Role transitions (KIP-595, KIP-996).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::ErrorCode;
 
 use super::Raft;
-use crate::progress::Progress;
+use crate::progress::ReplicaTracker;
 use crate::role::{Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached, Votes};
 use crate::{
     Action, ControlRecord, Election, Endpoint, Epoch, Fault, LeaderChange, LogView, NodeId,
@@ -13,8 +13,8 @@ use crate::{
 };
 
 impl Raft {
-    /// The role after a start. A node that led never leads again in that epoch, because what it
-    /// appended there and did not flush may be gone.
+    /// Selects the initial role. A former leader never leads the same epoch again, because it may
+    /// have lost unflushed records.
     pub(super) fn take_first_role(&mut self, now_ms: u64, log: &impl LogView, stored: Election) {
         let log_epoch = log.end().epoch;
         if log_epoch > stored.epoch {
@@ -35,7 +35,7 @@ impl Raft {
                     self.become_follower(now_ms, stored.epoch, leader, endpoint);
                 }
                 (leader, _) => {
-                    let election_at_ms = self.observer_or(now_ms);
+                    let election_at_ms = self.next_election_ms(now_ms);
                     let voted = stored.voted;
                     self.role = Role::Unattached(Unattached { leader, voted, election_at_ms });
                 }
@@ -46,8 +46,8 @@ impl Raft {
         }
     }
 
-    /// Moves to what a peer says about the epoch and its leader. Does nothing for an older epoch.
-    pub(super) fn learn(
+    /// Adopts the epoch and leader reported by a peer. Ignores older epochs.
+    pub(super) fn maybe_transition(
         &mut self,
         now_ms: u64,
         epoch: Epoch,
@@ -94,8 +94,8 @@ impl Raft {
         }
     }
 
-    /// Unattached keeps the timer of an election that is still open, so that a node which sees
-    /// ever new epochs gets its turn.
+    /// Keeps a running election timer, so that repeated epoch bumps cannot postpone this node's
+    /// candidacy forever.
     pub(super) fn become_unattached(&mut self, now_ms: u64, epoch: Epoch, leader: Option<NodeId>) {
         let inherited = match &self.role {
             Role::Unattached(role) => Some(role.election_at_ms),
@@ -106,28 +106,35 @@ impl Raft {
         };
         let election_at_ms = match inherited {
             Some(at) if self.is_voter() && at != u64::MAX => at,
-            _ => self.observer_or(now_ms),
+            _ => self.next_election_ms(now_ms),
         };
         let voted = (epoch == self.epoch).then(|| self.voted()).flatten();
         self.enter(epoch, Role::Unattached(Unattached { leader, voted, election_at_ms }));
     }
 
     pub(super) fn become_prospective(&mut self, now_ms: u64) {
-        let (leader, heard_at_ms, snapshot) = match &self.role {
+        let (leader, last_contact_ms, snapshot) = match &self.role {
             Role::Follower(role) => {
-                (Some((role.leader, role.endpoint.clone())), role.heard_at_ms, role.snapshot)
+                (Some((role.leader, role.endpoint.clone())), role.last_contact_ms, role.snapshot)
             }
             _ => (None, now_ms, None),
         };
-        // A sole voter comes here from Resigned: that it led stays stored, so that a crash before
-        // its candidacy is durable cannot make it lead the old epoch again.
+        // A sole voter gets here from Resigned. Keep it stored as the leader, so that a crash
+        // before its candidacy is durable cannot make it lead the old epoch again.
         let leader_id = self.leader();
         let election_at_ms = now_ms + self.election_timeout();
         let votes = Votes::new(self.history.voters(), &self.key());
         let won = votes.is_won();
         let voted = self.voted();
-        let role =
-            Prospective { leader, leader_id, heard_at_ms, snapshot, voted, votes, election_at_ms };
+        let role = Prospective {
+            leader,
+            leader_id,
+            last_contact_ms,
+            snapshot,
+            voted,
+            votes,
+            election_at_ms,
+        };
         self.enter(self.epoch, Role::Prospective(role));
         if won {
             self.become_candidate(now_ms);
@@ -153,10 +160,10 @@ impl Raft {
         let role = Leader {
             epoch_start_offset: log.end().offset,
             established: false,
-            progress: Progress::default(),
+            progress: ReplicaTracker::default(),
             parked: Vec::new(),
             check_quorum_at_ms: now_ms + self.check_quorum_ms(),
-            heard: BTreeSet::new(),
+            fetched_voters: BTreeSet::new(),
             begin_at_ms: self.other_voters().into_iter().map(|id| (id, now_ms)).collect(),
             voters_appended: false,
             change: None,
@@ -167,8 +174,8 @@ impl Raft {
         self.out.push(Action::Flush);
     }
 
-    /// The bootstrap snapshot is not replicated, so the first leader copies its voters into the
-    /// log; and a leader whose endpoints changed says so.
+    /// The voter records for a new epoch. The first leader copies the voters from the bootstrap
+    /// snapshot, which is not replicated. Later leaders write them only if their endpoints changed.
     fn voters_for_epoch_start(&self) -> Vec<ControlRecord> {
         let version = self.history.kraft_version();
         if version < 1 {
@@ -211,7 +218,7 @@ impl Raft {
             endpoint,
             voted,
             fetch_timeout_at_ms: now_ms + self.config.timeouts.fetch_ms,
-            heard_at_ms: now_ms,
+            last_contact_ms: now_ms,
             has_fetched: false,
             snapshot: None,
             membership_at_ms: now_ms + self.config.timeouts.fetch_ms,
@@ -221,7 +228,7 @@ impl Raft {
         self.enter(epoch, Role::Follower(role));
     }
 
-    /// Whom this node voted for in the current epoch.
+    /// The candidate that this node voted for in the current epoch.
     pub(super) fn voted(&self) -> Option<ReplicaKey> {
         match &self.role {
             Role::Unattached(role) => role.voted,
@@ -231,7 +238,7 @@ impl Raft {
         }
     }
 
-    /// Stores what must survive before anything else of this step is done.
+    /// Persists the election state, if it changed, before any later action of this step.
     pub(super) fn persist(&mut self) {
         let voted = match &self.role {
             Role::Candidate(_) => Some(self.key()),
@@ -259,7 +266,7 @@ impl Raft {
     }
 
     /// A new election time for a voter; never for an observer.
-    fn observer_or(&mut self, now_ms: u64) -> u64 {
+    fn next_election_ms(&mut self, now_ms: u64) -> u64 {
         if self.is_voter() { now_ms + self.election_timeout() } else { u64::MAX }
     }
 
@@ -276,7 +283,7 @@ impl Raft {
         if let Role::Leader(leader) = left {
             self.fail_parked(leader.parked);
             if let Some(change) = leader.change {
-                self.answer_change(change, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+                self.respond_to_change(change, ErrorCode::NOT_LEADER_OR_FOLLOWER);
             }
         }
         if (self.epoch, self.leader()) != before {

@@ -1,7 +1,7 @@
-//! From static voters to voters in the log: kraft.version 0 to 1 (KIP-853).
+//! Upgrade from a static to a dynamic quorum: kraft.version 0 to 1 (KIP-853).
 //!
-//! Static voters have ids only. Each reports to its leader once which directory, endpoints and
-//! versions it has; the leader keeps that in memory until somebody asks for the upgrade.
+//! Static voters have no directory ids. Each reports its directory, endpoints and supported
+//! versions once to the leader, which keeps them in memory until the upgrade is requested.
 
 use barnabas_wire::ErrorCode;
 
@@ -10,22 +10,22 @@ use super::membership::KRAFT_VERSION_MAX;
 use crate::role::Role;
 use crate::{Action, ControlRecord, Epoch, NodeId, UpdateVoterRequest, Voter, VoterSet};
 
-/// Why the kraft.version stays as it is.
+/// The reason that kraft.version cannot be changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UpgradeError {
-    /// Another node decides.
+    /// This node is not the leader.
     #[error("this node does not lead the metadata quorum")]
     NotLeader,
-    /// Voters without directories cannot come back.
-    #[error("it is at {from} and cannot go back to {to}")]
+    /// Downgrades to a static quorum are not supported.
+    #[error("it cannot be downgraded from {from} to {to}")]
     Downgrade {
         /// The finalized version.
         from: i16,
-        /// What was asked for.
+        /// The requested version.
         to: i16,
     },
-    /// No release knows it.
+    /// The version is unknown.
     #[error("there is no level {0}")]
     Unknown(i16),
     /// An earlier change is not in the log yet.
@@ -35,16 +35,17 @@ pub enum UpgradeError {
     /// directory when they last fetched.
     #[error("the directory ids of voters {} are not known", list(.0))]
     Missing(Vec<NodeId>),
-    /// Voters of a release that cannot.
+    /// Voters that do not support the version.
     #[error("voters {} do not support it", list(.0))]
     Unsupported(Vec<NodeId>),
 }
 
 impl Raft {
-    /// Whether the kraft.version would change if it were set to `version` now.
+    /// Returns whether setting kraft.version to `version` would change it.
     ///
     /// # Errors
-    /// Why it cannot be set.
+    ///
+    /// Fails if the version cannot be set now.
     pub fn check_upgrade(&self, version: i16) -> Result<bool, UpgradeError> {
         let Role::Leader(leader) = &self.role else { return Err(UpgradeError::NotLeader) };
         let from = self.history.kraft_version();
@@ -92,7 +93,7 @@ impl Raft {
         self.out.push(Action::Flush);
     }
 
-    /// What a static voter says of itself.
+    /// Handles UpdateVoter from a static voter.
     pub(super) fn on_report(&mut self, now_ms: u64, request: &UpdateVoterRequest) -> ErrorCode {
         let voter = &request.voter;
         let error = self
@@ -107,18 +108,17 @@ impl Raft {
             return error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         };
         if !leader.voters_appended {
-            // The voters of the log are on their way.
+            // The control records are still being appended.
             return error.unwrap_or(ErrorCode::REQUEST_TIMED_OUT);
         }
         if error.is_none() {
             leader.reported.insert(voter.key.id, voter.clone());
-            self.heard_from(now_ms, voter.key);
+            self.record_contact(now_ms, voter.key);
         }
         error.unwrap_or(ErrorCode::NONE)
     }
 
-    /// What is known of a static voter; a report of a process that has another disk now counts for
-    /// nothing.
+    /// A static voter's report, unless the voter has since fetched with another directory id.
     fn reported(&self, id: NodeId) -> Option<Voter> {
         if id == self.config.node {
             return Some(self.own_voter())

@@ -1,4 +1,4 @@
-//! Votes: who gets one, and what an answer changes (KIP-595, KIP-996).
+//! Vote requests and responses (KIP-595, KIP-996).
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::ErrorCode;
@@ -63,13 +63,13 @@ impl Raft {
         VoteResponse { error, leadership: self.leadership(), granted }
     }
 
-    /// Whether a request names this node; one without a directory names it by id.
+    /// Whether `key` identifies this node. A key without a directory id matches by node id.
     pub(super) fn is_own_key(&self, key: crate::ReplicaKey) -> bool {
         key.id == self.config.node
             && key.directory.is_none_or(|directory| directory == self.config.directory)
     }
 
-    /// A node that hears from its leader helps nobody to disturb it.
+    /// The leader and followers in contact with it reject pre-votes, to avoid needless elections.
     fn grants_pre_vote(&self, up_to_date: bool) -> bool {
         match &self.role {
             Role::Leader(_) => false,
@@ -105,7 +105,7 @@ impl Raft {
                 if won {
                     self.become_candidate(now_ms);
                 } else if lost {
-                    self.give_up_pre_vote(now_ms);
+                    self.abandon_pre_vote(now_ms);
                 }
             }
             Role::Candidate(role) => {
@@ -118,15 +118,15 @@ impl Raft {
         }
     }
 
-    /// A lost or timed-out pre-vote: back to the leader that is still known, if any.
-    pub(super) fn give_up_pre_vote(&mut self, now_ms: u64) {
+    /// After a lost or timed-out pre-vote, follows the last known leader again, if any.
+    pub(super) fn abandon_pre_vote(&mut self, now_ms: u64) {
         let Role::Prospective(role) = &self.role else { return };
-        let (heard_at_ms, snapshot) = (role.heard_at_ms, role.snapshot);
+        let (last_contact_ms, snapshot) = (role.last_contact_ms, role.snapshot);
         match role.leader.clone() {
             Some((leader, endpoint)) => {
                 self.become_follower(now_ms, self.epoch, leader, endpoint);
                 if let Role::Follower(role) = &mut self.role {
-                    role.heard_at_ms = heard_at_ms;
+                    role.last_contact_ms = last_contact_ms;
                     role.snapshot = snapshot;
                 }
             }

@@ -1,4 +1,4 @@
-//! Nodes, a network between them, and the checks.
+//! A simulated cluster and network, with safety checks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -16,9 +16,9 @@ use crate::disk::{Disk, Entry, decode, encode};
 pub(crate) struct Faults {
     /// Out of 1000 messages, how many are lost.
     lost: u64,
-    /// Out of 1000 milliseconds, how many see a fault begin.
+    /// Faults injected per 1000 ms, on average.
     events: u64,
-    /// Out of 1000 milliseconds, how many see somebody ask for kraft.version 1.
+    /// kraft.version upgrade requests per 1000 ms, on average.
     upgrades: u64,
     /// Out of 1000 responses, how many are delayed while later messages pass.
     late: u64,
@@ -63,7 +63,7 @@ pub(crate) struct Cluster {
     now: u64,
     random: u64,
     nodes: Vec<Node>,
-    /// How many of the nodes the configuration names as voters: the first ones.
+    /// Number of statically configured voters, starting from node 0.
     static_voters: usize,
     /// By time of arrival and order of sending.
     messages: BTreeMap<(u64, u64), Message>,
@@ -163,7 +163,7 @@ impl Cluster {
         }
     }
 
-    /// Asks the leader to make a node a voter, as `kafka-metadata-quorum add-controller` does.
+    /// Adds a voter, like `kafka-metadata-quorum add-controller`.
     pub(crate) fn add_voter(&mut self, n: usize) {
         let Some(leader) = self.leader() else { return };
         let voter = Voter {
@@ -182,7 +182,7 @@ impl Cluster {
         self.step(leader, Event::Request { token: Token(self.next_token), request });
     }
 
-    /// How many voters the leader knows.
+    /// The size of the leader's voter set.
     pub(crate) fn voters(&self) -> usize {
         self.leader().and_then(|leader| self.raft(leader)).map_or(0, |raft| raft.voters().len())
     }
@@ -199,11 +199,11 @@ impl Cluster {
         self.isolated.clear();
     }
 
-    pub(crate) fn disturb(&mut self, faults: Faults) {
+    pub(crate) fn set_faults(&mut self, faults: Faults) {
         self.faults = faults;
     }
 
-    pub(crate) fn calm(&mut self) {
+    pub(crate) fn clear_faults(&mut self) {
         self.heal();
         self.faults = Faults::none();
         for n in 0..self.nodes.len() {
@@ -379,7 +379,7 @@ impl Cluster {
     fn execute_one(&mut self, n: usize, action: Action, events: &mut Vec<Event>) {
         match action {
             Action::Send { id, to, request, .. } => self.send(n, id, to, request),
-            Action::Respond { token, response } => self.answer(token, response),
+            Action::Respond { token, response } => self.respond(token, response),
             Action::RespondFetch { token, read } => {
                 let entries = &self.nodes[n].disk.entries;
                 let to = entries.len().min(read.offset as usize + 8);
@@ -390,7 +390,7 @@ impl Cluster {
                     log_start_offset: read.log_start_offset,
                     body: FetchBody::Records(encode(&entries[read.offset as usize..to])),
                 };
-                self.answer(token, Response::Fetch(response));
+                self.respond(token, Response::Fetch(response));
             }
             Action::RespondSnapshot { token, read } => {
                 let snapshots = &self.nodes[n].disk.snapshots;
@@ -405,7 +405,7 @@ impl Cluster {
                     position: read.position,
                     bytes: bytes.slice(from..to),
                 };
-                self.answer(token, Response::FetchSnapshot(response));
+                self.respond(token, Response::FetchSnapshot(response));
             }
             Action::HighWatermark { offset } => self.check_committed(n, offset),
             Action::LeaderChanged { epoch, leader } => {
@@ -481,14 +481,14 @@ impl Cluster {
         events.push(Event::LogChanged { control });
     }
 
-    /// A node that cuts its log back to `end_offset` drops no committed record.
+    /// Checks that truncating to `end_offset` drops no committed record.
     fn check_kept(&self, n: usize, end_offset: i64) {
         let own = self.nodes[n].disk.entries.iter();
         let held = own.zip(&self.committed).take_while(|(own, committed)| own == committed).count();
         assert!(held as i64 <= end_offset, "node {n} drops committed records {end_offset}..{held}");
     }
 
-    /// What any node believes to be committed is a prefix of, or extends, what is committed.
+    /// Checks that the node's committed records agree with those of all other nodes.
     fn check_committed(&mut self, n: usize, offset: i64) {
         let node = &mut self.nodes[n];
         assert!(offset > node.high_watermark, "the high watermark of {n} went back");
@@ -513,16 +513,16 @@ impl Cluster {
         }
     }
 
-    fn answer(&mut self, token: Token, response: Response) {
+    fn respond(&mut self, token: Token, response: Response) {
         if let Some((to, id, incarnation, from)) = self.tokens.remove(&token.0) {
             self.post(from, to, |_, to| Message::Response { to, id, incarnation, response });
         }
     }
 
     fn post(&mut self, from: usize, to: usize, make: impl FnOnce(usize, usize) -> Message) {
-        let cut = self.isolated.contains(&from) || self.isolated.contains(&to);
+        let partitioned = self.isolated.contains(&from) || self.isolated.contains(&to);
         let lost = self.below(1000) < self.faults.lost;
-        if cut || lost {
+        if partitioned || lost {
             return;
         }
         let message = make(from, to);
@@ -562,7 +562,7 @@ fn endpoint(n: usize) -> Endpoint {
     Endpoint { listener: "CONTROLLER".into(), host: format!("node-{n}"), port: 9093 }
 }
 
-/// A node and its only disk.
+/// The replica key of node `n`.
 fn key(n: usize) -> ReplicaKey {
     ReplicaKey::new(NodeId(n as i32), Uuid([n as u8 + 1; 16]))
 }

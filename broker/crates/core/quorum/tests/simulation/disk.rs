@@ -73,7 +73,7 @@ impl Disk {
     }
 
     pub(crate) fn truncate(&mut self, end: i64) {
-        assert!(end >= self.start, "the log is cut below its start");
+        assert!(end >= self.start, "truncation below the log start");
         self.entries.truncate(end as usize);
         self.flushed = self.flushed.min(end);
     }

@@ -78,7 +78,7 @@ fn position(actions: &[Action]) -> i64 {
 }
 
 #[test]
-fn the_leader_is_not_asked_while_a_fetch_to_a_bootstrap_server_is_in_flight() {
+fn only_one_fetch_is_in_flight_across_peers() {
     let mut fixture = Fixture::follower();
     let first = fixture.in_flight();
     let id = fixture.fetch_from_bootstrap(first);
@@ -100,12 +100,12 @@ fn a_voter_retries_the_leader_before_it_waits_for_another_peer() {
 }
 
 #[test]
-fn an_observer_does_not_ask_its_failed_leader_as_a_bootstrap_server() {
+fn observer_skips_failed_leader_in_bootstrap_servers() {
     let election = Election { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
     let voters = VoterHistory::new(VoterSet::new([voter(2), voter(3)]), 1);
     let mut fixture = Fixture::with_voters(election, voters);
     fixture.raft.config.bootstrap = vec![endpoint(2), endpoint(3)];
-    let (mut id, mut asked) = (fixture.in_flight(), Vec::new());
+    let (mut id, mut peers) = (fixture.in_flight(), Vec::new());
     for _ in 0..20 {
         let mut actions = fixture.step(Event::Unreachable { id });
         if sent(&actions).is_none() {
@@ -114,10 +114,10 @@ fn an_observer_does_not_ask_its_failed_leader_as_a_bootstrap_server() {
         }
         let (next, to, _) = sent(&actions).unwrap();
         id = next;
-        asked.push(to);
+        peers.push(to);
     }
-    assert!(asked.contains(&Peer::Bootstrap(1)), "{asked:?}");
-    assert!(!asked.contains(&Peer::Bootstrap(0)), "{asked:?}");
+    assert!(peers.contains(&Peer::Bootstrap(1)), "{peers:?}");
+    assert!(!peers.contains(&Peer::Bootstrap(0)), "{peers:?}");
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn a_response_from_before_a_role_change_changes_nothing() {
         let mut fixture = Fixture::follower();
         let late = fixture.in_flight();
         fixture.raft.become_prospective(0);
-        fixture.raft.give_up_pre_vote(0);
+        fixture.raft.abandon_pre_vote(0);
         assert!(sent(&fixture.step(Event::Tick)).is_some());
         assert_eq!(fixture.respond(late, body), []);
         assert!(!fixture.raft.is_fetching_snapshot());
@@ -164,7 +164,7 @@ fn a_transfer_resumes_after_a_failed_request_and_after_a_lost_pre_vote() {
     assert_eq!(position(&fixture.respond(id, FetchBody::Snapshot(SNAPSHOT))), 3);
     fixture.raft.become_prospective(fixture.now);
     assert!(fixture.raft.is_fetching_snapshot());
-    fixture.raft.give_up_pre_vote(fixture.now);
+    fixture.raft.abandon_pre_vote(fixture.now);
     assert_eq!(position(&fixture.step(Event::Tick)), 3);
 }
 
@@ -177,25 +177,25 @@ fn an_empty_chunk_ends_the_transfer() {
 }
 
 #[test]
-fn a_leader_that_sends_a_snapshot_is_not_silent() {
+fn ignores_probe_timeout_during_snapshot_transfer() {
     let (mut fixture, _) = Fixture::amid_snapshot(1_000);
     fixture.now = 1_400;
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(3_000));
+    assert_eq!(election_at(&fixture), Some(3_000));
 }
 
 #[test]
-fn a_longer_fetch_timeout_tolerates_a_longer_silence() {
+fn longer_fetch_timeout_tolerates_longer_stall() {
     let mut fixture = Fixture::follower();
     fixture.raft.config.timeouts =
         Timeouts { fetch_ms: 20_000, request_ms: 20_000, ..Timeouts::default() };
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_600;
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(20_000));
+    assert_eq!(election_at(&fixture), Some(20_000));
     fixture.now = 9_000;
     fixture.step(Event::Silent { node: NodeId(2) });
-    assert_eq!(stands_at(&fixture), Some(10_030));
+    assert_eq!(election_at(&fixture), Some(10_030));
 }
 
 #[test]

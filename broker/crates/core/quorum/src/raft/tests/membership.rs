@@ -1,4 +1,4 @@
-//! Voters that come and go, and leaders that are gone.
+//! Voter changes and leader failures.
 
 use barnabas_wire::Uuid;
 
@@ -62,29 +62,29 @@ fn append(fixture: &mut Fixture, actions: &[Action]) -> Vec<Action> {
 }
 
 #[test]
-fn a_voter_is_added_when_it_has_caught_up_and_a_majority_has_the_news() {
+fn adding_a_voter_requires_catch_up_and_commit() {
     let mut fixture = leader();
-    assert_eq!(error(fixture.ask(add(3))), Some(ErrorCode::DUPLICATE_VOTER));
-    assert_eq!(error(fixture.ask(add(4))), Some(ErrorCode::REQUEST_TIMED_OUT), "not caught up");
+    assert_eq!(error(fixture.send(add(3))), Some(ErrorCode::DUPLICATE_VOTER));
+    assert_eq!(error(fixture.send(add(4))), Some(ErrorCode::REQUEST_TIMED_OUT), "not caught up");
     fetch(&mut fixture, 4, 11);
     let actions = fixture.step(Event::Request { token: Token(7), request: add(4) });
     let appended = append(&mut fixture, &actions);
     assert!(fixture.raft.voters().by_id(NodeId(4)).is_some(), "in force before it is committed");
     assert!(!appended.iter().any(|action| matches!(action, Action::Respond { .. })));
-    assert_eq!(error(fixture.ask(add(5))), Some(ErrorCode::REQUEST_TIMED_OUT), "one at a time");
+    assert_eq!(error(fixture.send(add(5))), Some(ErrorCode::REQUEST_TIMED_OUT), "one at a time");
     fetch(&mut fixture, 2, 12);
-    // Two of four are no majority any more.
+    // Two of four voters are not a majority.
     assert_eq!(fixture.raft.high_watermark(), Some(11));
     let actions = fetch(&mut fixture, 4, 12);
-    let answer = actions.into_iter().find_map(|action| match action {
+    let result = actions.into_iter().find_map(|action| match action {
         Action::Respond { token: Token(7), response } => Some(response),
         _ => None,
     });
-    assert_eq!(error(answer), Some(ErrorCode::NONE));
+    assert_eq!(error(result), Some(ErrorCode::NONE));
 }
 
 #[test]
-fn a_leader_that_led_alone_gives_its_first_follower_time_to_be_heard_of() {
+fn adding_second_voter_resets_check_quorum() {
     let voters = VoterHistory::new(VoterSet::new([voter(1)]), 1);
     let stored = Election { epoch: Epoch(4), leader: None, voted: None };
     let mut fixture = Fixture::with_voters(stored, voters);
@@ -97,36 +97,36 @@ fn a_leader_that_led_alone_gives_its_first_follower_time_to_be_heard_of() {
     fetch(&mut fixture, 2, 11);
     let actions = fixture.step(Event::Request { token: Token(7), request: add(2) });
     append(&mut fixture, &actions);
-    assert_eq!(fixture.raft.role(), RoleName::Leader, "an hour alone is no silence of voter 2");
+    assert_eq!(fixture.raft.role(), RoleName::Leader, "the check quorum timer was reset");
     fixture.now += fixture.raft.check_quorum_ms() - 1;
     fixture.step(Event::Tick);
     assert_eq!(fixture.raft.role(), RoleName::Leader);
     fixture.now += 1;
     fixture.step(Event::Tick);
-    assert_eq!(fixture.raft.role(), RoleName::Resigned, "from now on its silence counts");
+    assert_eq!(fixture.raft.role(), RoleName::Resigned, "check quorum expired");
 }
 
 #[test]
-fn a_leader_that_is_removed_answers_and_then_resigns() {
+fn removed_leader_responds_and_resigns() {
     let mut fixture = leader();
     let remove = |key| Request::RemoveVoter(RemoveVoterRequest { cluster_id: None, key });
-    let stranger = ReplicaKey::new(NodeId(2), Uuid([99; 16]));
-    assert_eq!(error(fixture.ask(remove(stranger))), Some(ErrorCode::VOTER_NOT_FOUND));
+    let unknown = ReplicaKey::new(NodeId(2), Uuid([99; 16]));
+    assert_eq!(error(fixture.send(remove(unknown))), Some(ErrorCode::VOTER_NOT_FOUND));
     let actions = fixture.step(Event::Request { token: Token(7), request: remove(key(1)) });
     append(&mut fixture, &actions);
     fetch(&mut fixture, 2, 12);
     assert_eq!(fixture.raft.role(), RoleName::Leader);
     let actions = fetch(&mut fixture, 3, 12);
-    let answer = actions.into_iter().find_map(|action| match action {
+    let result = actions.into_iter().find_map(|action| match action {
         Action::Respond { token: Token(7), response } => Some(response),
         _ => None,
     });
-    assert_eq!(error(answer), Some(ErrorCode::NONE));
+    assert_eq!(error(result), Some(ErrorCode::NONE));
     assert_eq!(fixture.raft.role(), RoleName::Resigned);
 }
 
 #[test]
-fn a_controller_that_was_removed_does_not_come_back_at_once() {
+fn removed_voter_delays_auto_join() {
     let mut fixture = Fixture::follower();
     fixture.raft.config.auto_join = true;
     fixture.log.epochs.push((5, 11));
@@ -156,21 +156,21 @@ fn request_to_leader(fixture: &mut Fixture) -> RequestId {
 }
 
 #[test]
-fn a_leader_whose_process_ended_is_replaced_long_before_the_fetch_timeout() {
+fn exited_leader_is_replaced_before_fetch_timeout() {
     let mut fixture = Fixture::follower();
     fixture.now = 100;
     fixture.raft.connections.reset();
     let id = request_to_leader(&mut fixture);
     fixture.step(Event::Refused { id });
     assert_eq!(fixture.raft.role(), RoleName::Follower);
-    assert!(fixture.vote(true, 5, (10, 4)).granted, "it helps others, too");
+    assert!(fixture.vote(true, 5, (10, 4)).granted, "pre-votes are granted");
     fixture.now += 200;
     fixture.step(Event::Tick);
     assert_eq!(fixture.raft.role(), RoleName::Prospective);
 }
 
 #[test]
-fn a_connection_that_broke_is_no_reason_for_an_election() {
+fn broken_connection_does_not_trigger_election() {
     let mut fixture = Fixture::follower();
     fixture.now = 100;
     fixture.raft.connections.reset();

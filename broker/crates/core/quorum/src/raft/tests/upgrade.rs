@@ -1,9 +1,9 @@
-//! Static voters become voters of the log.
+//! Upgrade from a static to a dynamic quorum.
 
 use super::*;
 use crate::UpdateVoterRequest;
 
-/// Voters 1 to 3 as the settings name them.
+/// Statically configured voters 1 to 3.
 fn static_voters() -> VoterHistory {
     let named = |id| Voter {
         key: ReplicaKey { id: NodeId(id), directory: None },
@@ -33,7 +33,7 @@ fn follower() -> Fixture {
 fn report(fixture: &mut Fixture, voter: Voter) -> ErrorCode {
     let cluster_id = Some("cluster".into());
     let request = UpdateVoterRequest { cluster_id, epoch: Epoch(5), voter };
-    match fixture.ask(Request::UpdateVoter(request)) {
+    match fixture.send(Request::UpdateVoter(request)) {
         Some(Response::UpdateVoter(response)) => response.error,
         other => panic!("{other:?}"),
     }
@@ -56,7 +56,7 @@ fn append(fixture: &mut Fixture, records: Vec<ControlRecord>) {
 }
 
 #[test]
-fn an_upgrade_needs_to_know_every_voter_and_names_those_that_it_does_not() {
+fn upgrade_requires_all_directory_ids() {
     let mut fixture = leader();
     let missing =
         |ids: &[i32]| Err(UpgradeError::Missing(ids.iter().map(|id| NodeId(*id)).collect()));
@@ -68,7 +68,7 @@ fn an_upgrade_needs_to_know_every_voter_and_names_those_that_it_does_not() {
     assert_eq!(fixture.raft.check_upgrade(1), Ok(true));
     assert_eq!(fixture.raft.check_upgrade(0), Ok(false));
     assert_eq!(fixture.raft.check_upgrade(2), Err(UpgradeError::Unknown(2)));
-    assert!(fixture.raft.check_upgrade(1).is_ok(), "asking changes nothing");
+    assert!(fixture.raft.check_upgrade(1).is_ok(), "the check has no side effects");
     assert_eq!(
         UpgradeError::Missing(vec![NodeId(2), NodeId(3)]).to_string(),
         "the directory ids of voters 2, 3 are not known"
@@ -81,7 +81,7 @@ fn an_upgrade_puts_version_and_voters_into_the_log_together() {
     for id in [2, 3] {
         assert_eq!(report(&mut fixture, voter(id)), ErrorCode::NONE);
     }
-    let records = upgrade(&mut fixture).expect("all is known");
+    let records = upgrade(&mut fixture).expect("all voters reported");
     let voters = VoterSet::new([voter(1), voter(2), voter(3)]);
     let expected = [ControlRecord::KraftVersion(1), ControlRecord::Voters(voters.clone())];
     assert_eq!(records, expected);
@@ -92,27 +92,27 @@ fn an_upgrade_puts_version_and_voters_into_the_log_together() {
     assert_eq!(fixture.raft.high_watermark(), Some(13));
     assert_eq!(fixture.raft.role(), RoleName::Leader);
     assert_eq!(fixture.raft.check_upgrade(1), Ok(false));
-    let refused = Err(UpgradeError::Downgrade { from: 1, to: 0 });
-    assert_eq!(fixture.raft.check_upgrade(0), refused);
-    // What is not committed may be lost, both at once.
+    let rejected = Err(UpgradeError::Downgrade { from: 1, to: 0 });
+    assert_eq!(fixture.raft.check_upgrade(0), rejected);
+    // Truncation reverts the version and the voters together.
     fixture.raft.history.truncate(11);
     assert_eq!(fixture.raft.history().kraft_version(), 0);
     assert_eq!(fixture.raft.voters(), static_voters().voters());
 }
 
 #[test]
-fn an_upgrade_is_refused_while_a_voter_cannot_follow() {
+fn rejects_upgrade_unsupported_by_a_voter() {
     let mut fixture = leader();
     report(&mut fixture, voter(2));
     let old = Voter { kraft_version_max: 0, ..voter(3) };
     assert_eq!(report(&mut fixture, old), ErrorCode::NONE);
-    let refused = Err(UpgradeError::Unsupported(vec![NodeId(3)]));
-    assert_eq!(fixture.raft.check_upgrade(1), refused);
+    let rejected = Err(UpgradeError::Unsupported(vec![NodeId(3)]));
+    assert_eq!(fixture.raft.check_upgrade(1), rejected);
     assert_eq!(upgrade(&mut fixture), None);
 }
 
 #[test]
-fn a_voter_that_has_another_disk_by_now_has_to_report_it() {
+fn voter_must_report_a_new_directory_id() {
     let mut fixture = leader();
     report(&mut fixture, voter(2));
     report(&mut fixture, voter(3));
@@ -123,12 +123,12 @@ fn a_voter_that_has_another_disk_by_now_has_to_report_it() {
     fixture.step(Event::Request { token: Token(8), request: Request::Fetch(fetch) });
     assert_eq!(fixture.raft.check_upgrade(1), Err(UpgradeError::Missing(vec![NodeId(3)])));
     assert_eq!(report(&mut fixture, Voter { key: elsewhere, ..voter(3) }), ErrorCode::NONE);
-    let records = upgrade(&mut fixture).expect("all is known");
+    let records = upgrade(&mut fixture).expect("all voters reported");
     assert!(matches!(&records[1], ControlRecord::Voters(voters) if voters.contains(&elsewhere)));
 }
 
 #[test]
-fn reports_that_are_of_no_use_are_refused() {
+fn rejects_invalid_voter_updates() {
     let mut fixture = leader();
     assert_eq!(report(&mut fixture, voter(4)), ErrorCode::VOTER_NOT_FOUND);
     let unreachable = Voter { endpoints: Vec::new(), ..voter(2) };
@@ -137,7 +137,7 @@ fn reports_that_are_of_no_use_are_refused() {
     assert!(matches!(follower().raft.check_upgrade(1), Err(UpgradeError::NotLeader)));
 }
 
-/// What the follower sends by itself at a time, answered with an error.
+/// Ticks the follower and responds to its UpdateVoter with `error`. Returns the reported voter.
 fn reports_at(fixture: &mut Fixture, now: u64, error: ErrorCode) -> Option<Voter> {
     fixture.now = now;
     if let Role::Follower(role) = &mut fixture.raft.role {
@@ -160,7 +160,7 @@ fn reports_at(fixture: &mut Fixture, now: u64, error: ErrorCode) -> Option<Voter
 fn a_static_voter_reports_to_each_leader_once() {
     let mut fixture = follower();
     assert_eq!(reports_at(&mut fixture, 100, ErrorCode::NONE), None);
-    // Whatever it answers: there is no need to stop for it.
+    // Errors are retried and are not fatal.
     for (now, error) in [(2_100, ErrorCode::REQUEST_TIMED_OUT), (4_200, ErrorCode::INVALID_REQUEST)]
     {
         assert_eq!(reports_at(&mut fixture, now, error), Some(voter(1)), "{now}");
