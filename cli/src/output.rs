@@ -248,7 +248,7 @@ mod tests {
         let parsed: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
         assert_eq!(parsed[0], json!({"name": "orders", "partitions": 12, "inSync": [1, 2]}));
         assert_eq!(parsed[1]["name"], "a\u{1b}[2J");
-        let first = "- inSync:\n    - 1\n    - 2\n  name: orders\n  partitions: 12\n";
+        let first = "- inSync:\n  - 1\n  - 2\n  name: orders\n  partitions: 12\n";
         assert!(report.render(Format::Yaml).starts_with(first));
         let both = report.and("more", Table::new(&["name"])).render(Format::Json);
         let parsed: Value = serde_json::from_str(&both).unwrap();

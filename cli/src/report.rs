@@ -57,7 +57,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, gather: &Gather) -> Re
     let list = archive.list();
     archive.add("contents.txt", "this list", Ok(list.render(Format::Table)));
     let written = File::create_new(&path)
-        .and_then(|mut file| file.write_all(&archive.compressed(now.unsigned_abs())));
+        .and_then(|mut file| file.write_all(&archive.compressed(now.unsigned_abs())?));
     written.map_err(|error| Error::Failed(format!("cannot write {}: {error}", path.display())))?;
     remark(&format!(
         "{} is written. Look through it before you pass it on: it may name hosts, namespaces, \

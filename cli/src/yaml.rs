@@ -1,61 +1,67 @@
-//! JSON as YAML, in the forms that all versions of YAML read alike. Pure.
+//! YAML input and output through `serde_yaml`. No I/O.
+//!
+//! `serde_yaml` follows YAML 1.2, whereas kubectl follows YAML 1.1, in which unquoted `yes` is a
+//! boolean and `1_000` is a number. Both directions account for the difference.
+
+mod read;
 
 use serde_json::Value;
 
+pub(crate) use self::read::documents;
 use crate::text::printable_json;
 
-/// Words that some versions of YAML take for something else than text.
-const WORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
-/// Characters that YAML allows only as escapes, and JSON as they are.
+/// Characters that JSON allows literally but YAML only as escapes.
 const ESCAPED: [char; 3] = ['\u{feff}', '\u{fffe}', '\u{ffff}'];
+/// Encloses the index in a placeholder. Never part of an unquoted string.
+const MARKER: char = '$';
 
-/// The lines of a value.
+/// Serializes `value` so that YAML 1.1 and 1.2 read it alike and a terminal can safely print it.
+///
+/// `serde_yaml` has no option to force quotes or escapes, so strings that need them are serialized
+/// as placeholders and substituted afterwards.
 pub(crate) fn text(value: &Value) -> String {
-    lines(value).into_iter().map(|line| line + "\n").collect()
-}
-
-fn lines(value: &Value) -> Vec<String> {
-    match value {
-        Value::Array(items) if !items.is_empty() => items.iter().flat_map(item).collect(),
-        Value::Object(members) if !members.is_empty() => members.iter().flat_map(member).collect(),
-        Value::String(text) => vec![scalar(text)],
-        // Numbers, null, [] and others are the same in both.
-        other => vec![other.to_string()],
-    }
-}
-
-fn item(value: &Value) -> Vec<String> {
-    let heads = std::iter::once("- ").chain(std::iter::repeat("  "));
-    heads.zip(lines(value)).map(|(head, line)| format!("{head}{line}")).collect()
-}
-
-fn member((name, value): (&String, &Value)) -> Vec<String> {
-    let name = scalar(name);
-    let is_nested = match value {
-        Value::Array(items) => !items.is_empty(),
-        Value::Object(members) => !members.is_empty(),
-        _ => false,
+    let mut quoted = Vec::new();
+    let Ok(yaml) = serde_yaml::to_string(&with_placeholders(value, &mut quoted)) else {
+        // Not expected for a JSON value. JSON is valid YAML.
+        return printable_json(&format!("{value}\n"));
     };
-    if !is_nested {
-        return vec![format!("{name}: {}", lines(value).concat())];
-    }
-    let below = lines(value).into_iter().map(|line| format!("  {line}"));
-    std::iter::once(format!("{name}:")).chain(below).collect()
+    let parts = yaml.split(MARKER).enumerate().map(|(position, part)| {
+        let index = part.parse::<usize>().ok().filter(|_| position % 2 == 1);
+        index.and_then(|index| quoted.get(index)).map_or(part, String::as_str)
+    });
+    parts.collect()
 }
 
-/// A text, in quotes unless it surely means itself.
-fn scalar(text: &str) -> String {
+fn with_placeholders(value: &Value, quoted: &mut Vec<String>) -> serde_yaml::Value {
+    match value {
+        Value::String(text) => scalar(text, quoted),
+        Value::Array(items) => items.iter().map(|item| with_placeholders(item, quoted)).collect(),
+        Value::Object(fields) => {
+            let entry = |(name, field): (&String, &Value)| {
+                (scalar(name, quoted), with_placeholders(field, quoted))
+            };
+            serde_yaml::Value::Mapping(fields.iter().map(entry).collect())
+        }
+        other => serde_yaml::to_value(other).unwrap_or_default(),
+    }
+}
+
+/// Returns `text` if it is safe without quotes, or else a placeholder for its entry in `quoted`.
+fn scalar(text: &str, quoted: &mut Vec<String>) -> serde_yaml::Value {
     let is_plain = text.starts_with(|first: char| first.is_ascii_alphabetic())
         && text.chars().all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '_' | '.' | '/'))
-        && !WORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
+        && read::boolean(text).is_none()
+        && !text.eq_ignore_ascii_case("null");
     if is_plain {
-        return text.to_owned();
+        return text.into();
     }
-    // The escapes of JSON are also those of YAML.
-    let quoted = printable_json(&Value::from(text).to_string());
-    ESCAPED.iter().fold(quoted, |quoted, hidden| {
-        quoted.replace(*hidden, &format!("\\u{:04x}", u32::from(*hidden)))
-    })
+    let placeholder = format!("{MARKER}{}{MARKER}", quoted.len());
+    // JSON escapes are valid in YAML.
+    let json = printable_json(&Value::from(text).to_string());
+    quoted.push(ESCAPED.iter().fold(json, |json, character| {
+        json.replace(*character, &format!("\\u{:04x}", u32::from(*character)))
+    }));
+    placeholder.into()
 }
 
 #[cfg(test)]
@@ -65,25 +71,35 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_and_objects_are_indented() {
+    fn writes_block_style() {
         let value = json!([
             {"name": "orders", "inSync": [1, 2], "configs": {"retention.ms": "60000"}},
             {"name": null, "inSync": [], "configs": {}},
             [true, [1.5]],
         ]);
-        let expected = "- configs:\n    retention.ms: \"60000\"\n  inSync:\n    - 1\n    - 2\n  \
+        let expected = "- configs:\n    retention.ms: \"60000\"\n  inSync:\n  - 1\n  - 2\n  \
                         name: orders\n- configs: {}\n  inSync: []\n  name: null\n- - true\n  - - \
                         1.5\n";
         assert_eq!(text(&value), expected);
     }
 
     #[test]
-    fn text_stays_text() {
-        let plain = ["orders", "a-b_c.d/e", "SCRAM-SHA-512"];
-        assert_eq!(plain.map(scalar), plain);
-        for quoted in ["", "12", "1e3", "No", "null", "~", "- a", "a: b", "a #b", "*", "b:9092"] {
-            assert_eq!(scalar(quoted), format!("\"{quoted}\""));
+    fn quotes_ambiguous_keys_and_values() {
+        for plain in ["orders", "a-b_c.d/e", "SCRAM-SHA-512"] {
+            assert_eq!(text(&json!([plain])), format!("- {plain}\n"));
         }
-        assert_eq!(scalar("a\"\\\n\u{1b}\u{85}\u{feff}é"), r#""a\"\\\n\u001b\u0085\ufeffé""#);
+        let any = ["", "12", "1e3", "null", "~", "- a", "a: b", "a #b", "*", "b:9092", "$0$"];
+        let yaml_1_1 = ["yes", "No", "on", "OFF", "y", "n", "0755", "1_000", "1:30", "2026-01-01"];
+        for string in any.into_iter().chain(yaml_1_1) {
+            let value = json!({string: string});
+            assert_eq!(text(&value), format!("\"{string}\": \"{string}\"\n"));
+            assert_eq!(documents(&text(&value)).unwrap(), [value]);
+        }
+    }
+
+    #[test]
+    fn escapes_control_characters() {
+        let yaml = text(&json!(["a\"\\\n\u{1b}\u{85}\u{feff}\u{202e}é"]));
+        assert_eq!(yaml.trim_end(), r#"- "a\"\\\n\u001b\u0085\ufeff\u202eé""#);
     }
 }
