@@ -1,4 +1,4 @@
-//! Resources that let the operator do what a command would do. Pure.
+//! Generates the custom resources that are equivalent to CLI commands. No I/O.
 
 use barnabas_records::crc::crc32c;
 use serde_json::{Value, json};
@@ -6,22 +6,22 @@ use serde_json::{Value, json};
 use crate::error::{Error, Result};
 use crate::yaml;
 
-/// Longest name of a resource.
+/// Maximum length of a resource name.
 const NAME_MAX: usize = 253;
-/// How much of a name stays when a checksum follows it.
+/// Maximum length of the part of a name that precedes a checksum.
 const STEM_MAX: usize = 200;
 
-/// Whose resources they are.
+/// The cluster that generated resources refer to.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Home<'a> {
-    /// The KafkaCluster.
+    /// Name of the KafkaCluster.
     pub cluster: &'a str,
-    /// Its namespace, if it is not to be chosen when the resource is applied.
+    /// `None` leaves the namespace to `kubectl apply`.
     pub namespace: Option<&'a str>,
 }
 
-/// A resource for something that has a name in Kafka. If Kubernetes cannot have this name, the
-/// field of the spec has it.
+/// Renders the resource for a topic or user. If `name` is not a valid Kubernetes name, the resource
+/// gets a derived name and `spec.<field>` holds the original.
 pub(crate) fn document(
     home: Home<'_>,
     kind: &str,
@@ -31,15 +31,15 @@ pub(crate) fn document(
     let is_allowed = |it: char| it.is_ascii_alphanumeric() || matches!(it, '.' | '_' | '-');
     if name.is_empty() || !name.chars().all(is_allowed) {
         let text = "letters, digits, '.', '_' and '-'";
-        return Err(Error::Usage(format!("the name of a {kind} can have {text}: {name:?}")));
+        return Err(Error::Usage(format!("a {kind} name must consist of {text}: {name:?}")));
     }
-    let own = resource_name(name);
-    let mut metadata = json!({"name": own});
+    let resource = resource_name(name);
+    let mut metadata = json!({"name": resource});
     if let Some(namespace) = home.namespace {
         metadata["namespace"] = json!(namespace);
     }
     spec["clusterRef"] = json!({"name": home.cluster});
-    if own != name {
+    if resource != name {
         spec[field] = json!(name);
     }
     let version = "kafka.barnabas.dev/v1alpha1";
@@ -47,11 +47,11 @@ pub(crate) fn document(
     Ok(yaml::text(&all))
 }
 
-/// The same name where Kubernetes can have it. Others get a checksum, so that `a_b` and `a-b` do
-/// not become one resource.
+/// Derives a valid Kubernetes name. A changed name gets a checksum, so that `a_b` and `a-b` do not
+/// collide.
 fn resource_name(name: &str) -> String {
-    let known = name.to_ascii_lowercase().replace('_', "-");
-    let parts = known.split('.').map(|part| part.trim_matches('-'));
+    let lowercase = name.to_ascii_lowercase().replace('_', "-");
+    let parts = lowercase.split('.').map(|part| part.trim_matches('-'));
     let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
     let valid = parts.join(".");
     if valid == name && name.len() <= NAME_MAX {
@@ -67,14 +67,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_kubernetes_can_have_stay() {
+    fn keeps_valid_names() {
         for name in ["orders", "a-b.c", "0", &"a".repeat(253)] {
             assert_eq!(resource_name(name), name);
         }
     }
 
     #[test]
-    fn other_names_become_valid_and_stay_different() {
+    fn derived_names_are_valid_and_distinct() {
         let names = ["Orders", "a_b", "A-b", "a-B", "a..b", ".a", "a-.b", "_", &"a".repeat(255)];
         let mut seen: Vec<String> = names.iter().map(|name| resource_name(name)).collect();
         for name in &seen {
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn the_spec_has_the_name_in_kafka_where_it_is_another_one() {
+    fn spec_holds_kafka_name_if_it_differs() {
         let home = Home { cluster: "events", namespace: Some("kafka") };
         let text = document(home, "KafkaUser", ("userName", "Shop_App"), json!({})).unwrap();
         assert!(text.contains("  userName: Shop_App\n"), "{text}");

@@ -1,12 +1,12 @@
-//! `barnabas import-strimzi`: resources of Strimzi as resources of ours. It reads a namespace or
-//! files, and changes nothing.
+//! `barnabas import-strimzi`: converts Strimzi resources from a namespace or from files to Barnabas
+//! resources. Read-only.
 //!
-//! Each field that is used is taken out of its resource ([`object::Object`]). What is left in the
-//! end is reported, with what the tables in `advice` say about it. So no field gets lost, and one
-//! that is new in Strimzi is reported, too.
+//! Each converted field is removed from its [`object::Object`]. The remaining fields are reported
+//! with hints from `advice`, so that no field is dropped silently, including fields of future
+//! Strimzi versions.
 //!
-//! What is printed has to be accepted when it is applied, and must not open what was closed: a
-//! listener without authentication asks for one if the cluster had access control.
+//! The output must pass admission and must not widen access: if the cluster used authorization,
+//! unauthenticated listeners get authentication.
 
 mod advice;
 mod cluster;
@@ -38,22 +38,24 @@ use crate::output::Report;
 use crate::yaml;
 
 const GROUP: &str = "kafka.strimzi.io/";
-/// What Strimzi makes for itself, such as StrimziPodSets. `kubectl get strimzi` lists them, too.
+/// API group of Strimzi's internal resources, such as StrimziPodSets, which `kubectl get strimzi`
+/// also lists.
 const INTERNAL: &str = "core.strimzi.io/";
-/// Stands for the standard input.
+/// File name for standard input.
 const STDIN: &str = "-";
-/// Only a Kafka says what nodes have in common, and who may do everything.
+/// Pools and users cannot be converted without their Kafka, which holds the node defaults and the
+/// super users.
 const WITHOUT_KAFKA: &str = "left out: its Kafka is not in the input";
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportStrimzi {
-    /// Files with resources of Strimzi, as YAML or JSON; - is the standard input. Without it, the
-    /// namespace is read that -n and --context name.
+    /// YAML or JSON files with Strimzi resources, or - for standard input. By default, resources
+    /// are read from the namespace selected by -n and --context.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
 }
 
-/// What becomes of resources of Strimzi.
+/// The converted resources, with notes and errors for the user.
 #[derive(Default)]
 struct Conversion {
     resources: Vec<Value>,
@@ -66,24 +68,24 @@ pub(crate) async fn run(
     import: &ImportStrimzi,
 ) -> Result<Report> {
     let all = if import.files.is_empty() {
-        in_namespace(connection.kubernetes()?).await?
+        read_namespace(connection.kubernetes()?).await?
     } else {
-        in_files(connection, &import.files)?
+        read_files(connection, &import.files)?
     };
-    let mut outcome = convert(all)?;
-    if outcome.resources.is_empty() && outcome.failures.is_empty() {
-        let text = "there is no Kafka, KafkaTopic or KafkaUser of Strimzi to import: name their \
-                    namespace with -n, or their files with -f";
-        outcome.failures.push(Error::NotFound(text.to_owned()));
+    let mut conversion = convert(all)?;
+    if conversion.resources.is_empty() && conversion.failures.is_empty() {
+        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser found: select a namespace with -n, or \
+             files with -f";
+        conversion.failures.push(Error::NotFound(text.to_owned()));
     }
-    let texts: Vec<String> = outcome.resources.iter().map(yaml::text).collect();
+    let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
     let mut report = Report::default().saying(texts.join("---\n"));
-    report.gaps = outcome.notes.lines();
-    report.failures = outcome.failures;
+    report.gaps = conversion.notes.lines();
+    report.failures = conversion.failures;
     Ok(report)
 }
 
-async fn in_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
+async fn read_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
     if kubernetes.name_a_resource() {
         let text = "this command reads a whole namespace: remove -c and --user";
         return Err(Error::Usage(text.to_owned()));
@@ -91,17 +93,17 @@ async fn in_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
     live::read(&kubernetes.namespace().await?).await
 }
 
-fn in_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
+fn read_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
     if connection.in_kubernetes().is_some_and(KubernetesArguments::are_given) {
-        let text = "with -f, this command asks no Kubernetes: remove -c, -n, --context, \
-                    --kubeconfig and --user. `kubectl apply -n` chooses the namespace of what is \
-                    printed";
+        let text = "with -f, this command does not contact Kubernetes: remove -c, -n, --context, \
+             --kubeconfig and --user. Choose the target namespace with `kubectl apply -n`";
         return Err(Error::Usage(text.to_owned()));
     }
     let mut all = Vec::new();
     for file in files {
         let name = file.display();
-        let text = read(file).map_err(|error| Error::Usage(format!("cannot read {name}: {error}")));
+        let text =
+            read(file).map_err(|error| Error::Usage(format!("failed to read {name}: {error}")));
         let found = documents::read(&text?);
         all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
     }
@@ -118,52 +120,52 @@ fn read(file: &Path) -> io::Result<String> {
 fn convert(documents: Vec<Value>) -> Result<Conversion> {
     let all = documents.into_iter().map(Object::read);
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
-    let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_known);
+    let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_convertible);
     let namespaces: BTreeSet<&str> = all.iter().map(|object| object.namespace.as_str()).collect();
     let namespaces: Vec<&str> = namespaces.into_iter().filter(|name| !name.is_empty()).collect();
     if namespaces.len() > 1 {
-        let text = "import one namespace at a time: these resources are of";
+        let text = "import one namespace at a time: the input has resources from";
         return Err(Error::Usage(format!("{text} {}", namespaces.join(", "))));
     }
-    let mut outcome = Conversion::default();
+    let mut conversion = Conversion::default();
     for object in &others {
-        outcome.notes.add(&object.kind, &object.name, why_left_out(object));
+        conversion.notes.add(&object.kind, &object.name, skip_reason(object));
     }
-    let mut of =
+    let mut take_kind =
         |kind: &str| -> Vec<Object> { all.extract_if(.., |object| object.kind == kind).collect() };
-    let (clusters, mut pools) = (of("Kafka"), of("KafkaNodePool"));
-    let (topics, users) = (of("KafkaTopic"), of("KafkaUser"));
-    // The users of each cluster that may do everything; without access control that is everybody.
+    let (clusters, mut pools) = (take_kind("Kafka"), take_kind("KafkaNodePool"));
+    let (topics, users) = (take_kind("KafkaTopic"), take_kind("KafkaUser"));
+    // The super users of each cluster. Without authorization, all users have full access.
     let mut administrators = Vec::new();
     for mut kafka in clusters {
         let own = pools.extract_if(.., |pool| pool.cluster == kafka.name).collect();
         let super_users = cluster::super_users(&mut kafka, &users);
         administrators.push((kafka.name.clone(), super_users.clone()));
-        outcome.add_cluster(kafka, own, super_users.is_some());
+        conversion.add_cluster(kafka, own, super_users.is_some());
     }
     for pool in &pools {
-        outcome.notes.add(&pool.kind, &pool.name, WITHOUT_KAFKA);
+        conversion.notes.add(&pool.kind, &pool.name, WITHOUT_KAFKA);
     }
     for topic in topics {
-        outcome.add_topic(topic);
+        conversion.add_topic(topic);
     }
     for user in users {
         let known = administrators.iter().find(|(cluster, _)| *cluster == user.cluster);
         let Some((_, names)) = known else {
-            outcome.notes.add(&user.kind, &user.name, WITHOUT_KAFKA);
+            conversion.notes.add(&user.kind, &user.name, WITHOUT_KAFKA);
             continue;
         };
         let principal = user::principal(&user);
-        let may_do_all = names.as_ref().is_none_or(|names| names.contains(&principal));
-        outcome.add_user(user, may_do_all);
+        let has_full_access = names.as_ref().is_none_or(|names| names.contains(&principal));
+        conversion.add_user(user, has_full_access);
     }
-    if !outcome.resources.is_empty() {
-        let text = "apply what is printed in another namespace than that of Strimzi, whose Secrets \
-                    have the same names. `metadata.namespace`, `status` and all that the API \
-                    server wrote are left out";
-        outcome.notes.add("", "", text);
+    if !conversion.resources.is_empty() {
+        let text = "apply the output in a different namespace from the Strimzi cluster, whose Secrets \
+             have the same names. `metadata.namespace`, `status` and server-generated fields are \
+             left out";
+        conversion.notes.add("", "", text);
     }
-    Ok(outcome)
+    Ok(conversion)
 }
 
 impl Conversion {
@@ -195,20 +197,20 @@ impl Conversion {
             Ok(spec) => {
                 self.add("KafkaTopic", &topic.name, &spec);
                 topic.finish(&mut self.notes);
-                let text = "a topic stays when its KafkaTopic is deleted, unless its \
-                            `deletionPolicy` is `Delete`";
+                let text =
+                    "deleting a KafkaTopic retains the topic, unless `deletionPolicy` is `Delete`";
                 self.notes.add("", "", text);
             }
             Err(reason) => self.notes.add(&topic.kind, &topic.name, reason),
         }
     }
 
-    fn add_user(&mut self, mut user: Object, may_do_all: bool) {
-        match user::spec(&mut user, may_do_all) {
+    fn add_user(&mut self, mut user: Object, has_full_access: bool) {
+        match user::spec(&mut user, has_full_access) {
             Ok(spec) => {
                 if let Some(kind) = self.missing_listener(&spec) {
                     user.remark(&format!(
-                        "cannot log in, and does not get ready (`NoListener`): give the \
+                        "cannot authenticate and will not become ready (`NoListener`): give the \
                          KafkaCluster a listener with `tls: true` and `authentication: {{type: \
                          {kind}}}`"
                     ));
@@ -222,33 +224,33 @@ impl Conversion {
         }
     }
 
-    /// The authentication that a KafkaUser has, if no listener of its KafkaCluster asks for it.
+    /// Returns the user's authentication type if no listener of its KafkaCluster offers that type.
     fn missing_listener<'a>(&self, user: &'a Value) -> Option<&'a str> {
         let kind = user["authentication"]["type"].as_str()?.trim_end_matches("-external");
         let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
         let name = &user["clusterRef"]["name"];
         let cluster = clusters.find(|cluster| cluster["metadata"]["name"] == *name)?;
         let mut listeners = cluster["spec"]["listeners"].as_array()?.iter();
-        let is_there = listeners.any(|listener| listener["authentication"]["type"] == kind);
-        (!is_there).then_some(kind)
+        let exists = listeners.any(|listener| listener["authentication"]["type"] == kind);
+        (!exists).then_some(kind)
     }
 }
 
-/// Whether something of ours can be made of it.
-fn is_known(object: &Object) -> bool {
+fn is_convertible(object: &Object) -> bool {
     let belongs = ["KafkaNodePool", "KafkaTopic", "KafkaUser"].contains(&object.kind.as_str());
-    let is_meant = object.kind == "Kafka" || belongs && !object.cluster.is_empty();
-    object.version.starts_with(GROUP) && is_meant
+    let is_supported = object.kind == "Kafka" || belongs && !object.cluster.is_empty();
+    object.version.starts_with(GROUP) && is_supported
 }
 
-fn why_left_out(object: &Object) -> &'static str {
+fn skip_reason(object: &Object) -> &'static str {
     match object.kind.as_str() {
-        _ if !object.version.starts_with(GROUP) => "left out: it is no part of a Kafka of Strimzi",
+        _ if !object.version.starts_with(GROUP) => "left out: not a Strimzi Kafka resource",
         "KafkaNodePool" | "KafkaTopic" | "KafkaUser" => {
-            "left out: without the label strimzi.io/cluster, Strimzi ignores it, too"
+            "left out: the label strimzi.io/cluster is missing, so Strimzi also ignores this \
+             resource"
         }
         "KafkaRebalance" => "left out: drain a broker, or set `placement` of a KafkaTopic",
-        _ => "left out: run it as with any other Kafka",
+        _ => "left out: deploy it separately, as with any Kafka cluster",
     }
 }
 

@@ -30,13 +30,13 @@ pub use status::{
 };
 pub use template::{PodMetadata, PodTemplate};
 
-/// Annotation of a KafkaCluster that is to go back to a release whose nodes know no TLS.
+/// KafkaCluster annotation that disables TLS between nodes, to prepare a downgrade to a release
+/// without it.
 pub const PLAINTEXT_NODES: &str = "kafka.barnabas.dev/plaintext-nodes";
-/// How the annotations of a KafkaCluster begin that have a broker drained if they are `true`. The
-/// id of the broker follows.
+/// Prefix of the KafkaCluster annotation `<prefix><broker ID>: "true"`, which drains a broker.
 pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
 
-/// A Kafka cluster, run by the Barnabas operator.
+/// The desired state of a Kafka cluster.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[kube(
     group = "kafka.barnabas.dev",
@@ -48,8 +48,8 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
     namespaced,
     status = "KafkaClusterStatus",
     derive = "PartialEq",
-    doc = "A Kafka cluster: its brokers, listeners and configuration. The smallest useful one has \
-           one node pool with a storage size, and one listener.",
+    doc = "KafkaCluster describes a Kafka cluster: its nodes, listeners and configuration. A \
+         minimal cluster has one listener and one node pool with a storage size.",
     printcolumn(
         name = "Ready",
         type_ = "string",
@@ -60,13 +60,13 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         name = "Brokers",
         type_ = "string",
         json_path = ".status.brokers",
-        description = "Ready brokers of all brokers"
+        description = "Ready brokers out of all brokers"
     ),
     printcolumn(
         name = "Under-Replicated",
         type_ = "integer",
         json_path = ".status.partitions.underReplicated",
-        description = "Partitions with fewer replicas in sync than they have"
+        description = "Partitions with out-of-sync replicas"
     ),
     printcolumn(
         name = "Offline",
@@ -78,20 +78,20 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         name = "Doing",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Reconciling\")].reason",
-        description = "What the operator is working on, empty when at rest"
+        description = "Reason of the Reconciling condition, empty when idle"
     ),
     printcolumn(
         name = "Stalled",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Stalled\")].reason",
-        description = "Why the operator cannot go on, empty when it can"
+        description = "Reason why reconciliation is stalled, if it is"
     ),
     printcolumn(
         name = "Controller",
         type_ = "integer",
         priority = 1,
         json_path = ".status.quorum.leaderId",
-        description = "Node id of the active controller"
+        description = "Node ID of the active controller"
     ),
     printcolumn(
         name = "Bootstrap",
@@ -105,7 +105,7 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "How it stands, in words"
+        description = "Message of the Ready condition"
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     validation = Rule::new(
@@ -120,36 +120,43 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         "self.spec.nodePools.all(p, size(self.metadata.name) + size(p.name) <= 51)"
     )
     .message(
-        "the cluster's name and a pool's name become a pod's name: together they may have 51 \
-         characters, shorten one"
+        "the cluster name and a pool name form pod names and must not exceed 51 characters \
+         together: shorten one of them"
     ),
-    validation = Rule::new(rules::POOL_STAYS).message(
+    validation = Rule::new(rules::POOL_NOT_REMOVED).message(
         "a node pool cannot be removed or renamed: its brokers hold data. Restore the pool's name, \
          or delete the cluster"
     ),
-    validation = Rule::new(rules::ROLES_STAY)
-        .message("roles cannot change: restore them, or make another pool"),
-    validation = Rule::new(rules::IDS_STAY)
-        .message("firstNodeId cannot change: brokers keep their ids. Restore it"),
-    validation = Rule::new(rules::CLASS_STAYS)
-        .message("the storage class of existing disks cannot change: restore it"),
+    validation = Rule::new(rules::ROLES_IMMUTABLE)
+        .message("roles cannot change: restore them, or create another pool"),
+    validation = Rule::new(rules::IDS_IMMUTABLE)
+        .message("firstNodeId cannot change: node IDs are permanent. Restore it"),
+    validation = Rule::new(rules::CLASS_IMMUTABLE)
+        .message("the storage class of existing volumes cannot change: restore it"),
     validation = Rule::new(
         "!has(self.spec.networkPolicy) || self.spec.networkPolicy == 'Managed' || \
          self.spec.listeners.all(l, !has(l.networkPolicy))"
     )
     .message(
-        "with networkPolicy: Unmanaged nothing would keep others from the listeners: remove it, or \
-         the networkPolicy of the listeners"
+        "a listener's networkPolicy is not enforced with networkPolicy: Unmanaged: remove one of \
+         the two settings"
     ),
     validation = Rule::new(
-        "!has(self.spec.authority) || self.spec.listeners.exists(l, has(l.tls) && l.tls)"
+        "!(has(self.spec.caSecretName) || has(self.spec.authority)) || \
+         self.spec.listeners.exists(l, has(l.tls) && l.tls)"
     )
-    .message("authority is for listeners with tls: true: add one, or remove authority")
+    .message("caSecretName (or authority) requires a listener with tls: true: add one, or remove the \
+         field"),
+    validation = Rule::new(
+        "!has(self.spec.caSecretName) || !has(self.spec.authority) || \
+         self.spec.caSecretName == self.spec.authority"
+    )
+    .message("caSecretName and its deprecated alias authority differ: remove authority")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaClusterSpec {
-    /// Groups of nodes that share roles, storage, resources and scheduling. Of all nodes, 1, 3 or
-    /// 5 are controllers; controllers and brokers can be added and removed.
+    /// Groups of nodes that share roles, storage, resources and scheduling. The pools must have 1,
+    /// 3 or 5 controllers in total. Controllers and brokers can be added and removed later.
     #[schemars(length(min = 1, max = 16))]
     #[x_kube(
         merge_strategy = ListMerge::Map(vec!["name".into()]),
@@ -157,8 +164,8 @@ pub struct KafkaClusterSpec {
             "self.map(p, 'controller' in p.roles ? p.replicas : 0).sum() in [1, 3, 5]"
         )
         .message(
-            "a cluster has 1, 3 or 5 controllers: correct the replicas of the pools that have the \
-             role, and put further brokers into a pool with roles: [broker]"
+            "a cluster must have 1, 3 or 5 controllers: adjust replicas of the controller pools, \
+             and put additional brokers in a pool with roles: [broker]"
         ),
         validation = Rule::new("self.exists(p, 'broker' in p.roles)")
             .message("a cluster needs brokers: give a node pool the role broker"),
@@ -168,17 +175,17 @@ pub struct KafkaClusterSpec {
              b.firstNodeId + b.replicas <= a.firstNodeId))"
         )
         .message(
-            "two node pools have the same node ids, which run from firstNodeId: give each pool a \
-             range of its own, for example firstNodeId: 100"
+            "node pools have overlapping node IDs: give each pool its own range, for example \
+             with firstNodeId: 100"
         ),
     )]
     pub node_pools: Vec<NodePool>,
 
-    /// Where the racks of brokers come from, by default the zones of the nodes that they run on.
+    /// Configures rack awareness. By default, a broker's rack is the zone of its Kubernetes node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rack: Option<Rack>,
 
-    /// Where clients connect. Each listener is reachable at
+    /// The listeners that clients connect to. Each is reachable at
     /// `<cluster>-bootstrap.<namespace>.svc:<port>`.
     #[schemars(length(min = 1, max = 16))]
     #[x_kube(
@@ -189,8 +196,9 @@ pub struct KafkaClusterSpec {
             "self.all(n, !oldSelf.exists(o, (o.name == n.name) != (o.port == n.port)))"
         )
         .message(
-            "a listener keeps its name and port, since clients would lose it while the brokers are \
-             restarted: add another listener, move the clients, then remove this one"
+            "a listener's name and port cannot change, because clients would lose access during \
+             the rolling restart: add a new listener, migrate the clients, then remove the old \
+             listener"
         ),
         validation = Rule::new(
             "self.all(n, !oldSelf.exists(o, o.name == n.name && \
@@ -199,23 +207,28 @@ pub struct KafkaClusterSpec {
              (has(n.authentication) ? n.authentication.type : ''))))"
         )
         .message(
-            "a listener keeps its tls and authentication, since clients would lose it: add another \
-             listener, move the clients, then remove this one"
+            "a listener's tls and authentication cannot change, because clients would lose \
+             access: add a new listener, migrate the clients, then remove the old listener"
         ),
     )]
     pub listeners: Vec<Listener>,
 
-    /// Secret with an authority of your own and its key, as cert-manager writes it (`tls.crt`,
-    /// `tls.key`). It vouches for the certificates that the operator makes for listeners and
-    /// KafkaUsers.
+    /// Name of a Secret in this namespace with your CA certificate and key (`tls.crt` and
+    /// `tls.key`, as cert-manager writes them). Certificates that the operator issues for listeners
+    /// and KafkaUsers chain to this CA. Requires a listener with `tls: true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
+    pub ca_secret_name: Option<String>,
+
+    /// Deprecated: use `caSecretName`. If both are set, they must be equal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub authority: Option<String>,
 
-    /// Broker configs by Kafka's names, for example `log.retention.hours: 24`. Whole numbers may
-    /// be written as numbers, everything else is quoted. What other fields decide (listeners,
-    /// ids, directories) cannot be set here. `ssl.enabled.protocols` and `ssl.cipher.suites` apply
-    /// to the listeners of this spec, not between nodes.
+    /// Kafka broker configs, for example `log.retention.hours: 24`. All values except integers must
+    /// be quoted. Configs that the operator manages (listeners, IDs, directories) are rejected.
+    /// `ssl.enabled.protocols` and `ssl.cipher.suites` apply to `listeners`, not to traffic between
+    /// nodes.
     #[serde(default, skip_serializing_if = "Configs::is_empty")]
     #[schemars(schema_with = "config::broker_configs")]
     pub config: Configs,
@@ -225,91 +238,112 @@ pub struct KafkaClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default_user_quotas: Option<DefaultUserQuotas>,
 
-    /// Who decides which connections reach the brokers.
+    /// Whether the operator manages a NetworkPolicy for the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network_policy: Option<NetworkPolicyMode>,
 
-    /// Bytes per second that each broker receives at most, and sends at most, of replicas that move
-    /// because a KafkaTopic says so (`leader.replication.throttled.rate` and
-    /// `follower.replication.throttled.rate`). By default there is no limit.
+    /// Limits reassignment traffic caused by KafkaTopic changes, in bytes per second per broker and
+    /// direction (`leader.replication.throttled.rate` and `follower.replication.throttled.rate`).
+    /// Unlimited by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1024))]
     pub replication_throttle: Option<i64>,
 
-    /// Broker image, by default the one that the operator was installed with.
+    /// The broker container image. Defaults to the image configured in the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^[^\s]+$"))]
     pub image: Option<String>,
 
-    /// When the kubelet pulls the image: `Always`, `IfNotPresent` (default) or `Never`.
+    /// The pull policy of the broker image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<ImagePullPolicy>,
 
-    /// Secrets with the credentials of the image's registry.
+    /// Secrets with registry credentials for pulling the broker image.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "template::plain::<Vec<LocalObjectReference>>")]
     pub image_pull_secrets: Vec<LocalObjectReference>,
 }
 
-impl KafkaCluster {
-    /// Ids of the brokers that are to give their replicas to others, and get no new ones.
+impl KafkaClusterSpec {
+    /// `caSecretName`, or its deprecated alias.
     #[must_use]
-    pub fn drained(&self) -> BTreeSet<i32> {
-        let annotations = self.metadata.annotations.iter().flatten();
-        let asked = annotations.filter(|(_, value)| value.as_str() == "true");
-        asked.filter_map(|(name, _)| name.strip_prefix(DRAIN)?.parse().ok()).collect()
+    pub fn ca_secret(&self) -> Option<&str> {
+        self.ca_secret_name.as_deref().or(self.authority.as_deref())
+    }
+
+    /// Returns the name of a field whose deprecated alias `authority` has a different value.
+    #[must_use]
+    pub fn alias_conflict(&self) -> Option<&'static str> {
+        if self.authority.is_some() && self.authority.as_deref() != self.ca_secret() {
+            return Some("caSecretName");
+        }
+        let mut all = self.listeners.iter().filter_map(|it| it.authentication.as_ref());
+        all.any(|it| it.authority.is_some() && it.authority.as_deref() != it.client_ca_secret())
+            .then_some("authentication.clientCaSecretName")
     }
 }
 
-/// Who decides which connections reach the brokers. With Managed, the default, the operator's
-/// NetworkPolicy lets all connect to the listeners whom these do not exclude, and only the cluster
-/// and the operator to other ports. Unmanaged is for platforms with their own policies, and for
-/// service meshes that carry all connections to one port.
+impl KafkaCluster {
+    /// IDs of the brokers annotated for draining: their replicas move away and they get no new
+    /// ones.
+    #[must_use]
+    pub fn drained(&self) -> BTreeSet<i32> {
+        let annotations = self.metadata.annotations.iter().flatten();
+        let enabled = annotations.filter(|(_, value)| value.as_str() == "true");
+        enabled.filter_map(|(name, _)| name.strip_prefix(DRAIN)?.parse().ok()).collect()
+    }
+}
+
+/// Whether the operator manages a NetworkPolicy for the cluster. With `Managed` (default),
+/// listeners accept all clients unless their own `networkPolicy` restricts them, and other ports
+/// accept only the cluster and the operator. Use `Unmanaged` on platforms with their own policies,
+/// or with a service mesh that tunnels all connections through one port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum NetworkPolicyMode {
-    /// The operator, with a NetworkPolicy.
+    /// The operator creates a NetworkPolicy.
     Managed,
-    /// Whoever runs the platform.
+    /// Network policies are left to the platform.
     Unmanaged,
 }
 
-/// When the kubelet pulls an image.
+/// The pull policy of the broker image: `Always`, `IfNotPresent` (default) or `Never`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ImagePullPolicy {
-    /// Whenever a pod starts.
+    /// Pull whenever a pod starts.
     Always,
-    /// When the node does not have it.
+    /// Pull if the image is not on the node.
     IfNotPresent,
-    /// Never: it must be on the node.
+    /// Never pull. The image must be on the node.
     Never,
 }
 
-/// What the operator knows about a cluster.
+/// The observed state of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaClusterStatus {
-    /// The generation of the spec that this status is about.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`; `Reconciling` and `Stalled` while they are true.
+    /// The cluster's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
+    /// true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// Id of the cluster, chosen once when it is created.
+    /// The Kafka cluster ID, generated when the cluster is created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
 
-    /// Brokers that serve, of all brokers, such as `1/1`.
+    /// The number of ready brokers and the total, such as `2/3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers: Option<String>,
 
-    /// Image that the brokers are to run.
+    /// The desired broker image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
 
-    /// Where clients connect, one entry for each listener.
+    /// The address and exposure of each listener.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub listeners: Vec<ListenerStatus>,
 
@@ -317,36 +351,37 @@ pub struct KafkaClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default_user_quotas: Option<DefaultUserQuotasStatus>,
 
-    /// How each node pool stands.
+    /// The status of each node pool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub node_pools: Vec<NodePoolStatus>,
 
-    /// How each node stands, by id.
+    /// The status of each node, ordered by ID.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<NodeStatus>,
 
-    /// How the partitions stand; absent while the brokers cannot be asked.
+    /// Partition health. Absent while the brokers are unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partitions: Option<PartitionsStatus>,
 
-    /// How the controllers stand; without `leaderId` while none is active or can be asked.
+    /// The status of the controller quorum. `leaderId` is absent while no active controller is
+    /// reachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<QuorumStatus>,
 
-    /// When the certificate of the nodes ends, if there is one. The operator replaces it four
-    /// months before.
+    /// The expiry time of the nodes' certificate, if any. The operator renews it four months
+    /// earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
 
-    /// Whether the quorum of controllers was made. From then on a controller with an empty disk
-    /// joins the others instead of voting about metadata that it does not have.
+    /// Whether the controller quorum has been bootstrapped. From then on, a controller with an
+    /// empty volume joins the existing quorum instead of starting as a voter without metadata.
     #[serde(default)]
     pub quorum_formed: bool,
 }
 
 impl KafkaClusterStatus {
-    /// Whether any broker serves.
+    /// Whether at least one broker is ready.
     #[must_use]
     pub fn serves(&self) -> bool {
         self.brokers.as_ref().is_some_and(|brokers| !brokers.starts_with("0/"))

@@ -2,14 +2,14 @@
 
 use schemars::{Schema, SchemaGenerator};
 
-/// `True` when the resource does what its spec says; always present.
+/// `True` when the resource matches its spec. Always present.
 pub const READY: &str = "Ready";
 /// Present, and `True`, while the operator is working towards the spec.
 pub const RECONCILING: &str = "Reconciling";
-/// Present, and `True`, when the operator cannot go on until somebody changes something.
+/// Present, and `True`, when reconciliation cannot proceed without user action.
 pub const STALLED: &str = "Stalled";
-/// Present, and `True`, while a resource grants something other than it seems to. It does not
-/// affect `Ready`, and health checks ignore it.
+/// Present, and `True`, while a resource's effective grant may differ from what was intended. Does
+/// not affect `Ready` or health checks.
 pub const WARNING: &str = "Warning";
 /// The reason of `Ready` before the operator has seen a resource.
 pub const NOT_RECONCILED: &str = "NotReconciled";
@@ -28,43 +28,43 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
                 "lastTransitionTime": {
                     "type": "string",
                     "format": "date-time",
-                    "description": "When the status last changed.",
+                    "description": "The time when the status last changed.",
                 },
                 "message": {
                     "type": "string",
                     "maxLength": 32768,
-                    "description": "What is going on, in words.",
+                    "description": "A human-readable explanation of the condition.",
                 },
                 "observedGeneration": {
                     "type": "integer",
                     "format": "int64",
                     "minimum": 0,
-                    "description": "The generation of the spec that this condition is about.",
+                    "description": "The metadata.generation that this condition reflects.",
                 },
                 "reason": {
                     "type": "string",
                     "minLength": 1,
                     "maxLength": 1024,
                     "pattern": "^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
-                    "description": "Why, in one word for programs.",
+                    "description": "A machine-readable reason in CamelCase.",
                 },
                 "status": {
                     "type": "string",
                     "enum": ["True", "False", "Unknown"],
-                    "description": "True, False or Unknown.",
+                    "description": "The status of the condition: True, False or Unknown.",
                 },
                 "type": {
                     "type": "string",
                     "maxLength": 316,
-                    "description": "Ready, Reconciling, Stalled or Warning.",
+                    "description": "The condition type: Ready, Reconciling, Stalled or Warning.",
                 },
             },
         },
     })
 }
 
-/// Schema default of a status that the operator has not written yet, so that
-/// `kubectl wait --for=condition=Ready` and kstatus never take a new resource for a finished one.
+/// The default status until the operator writes one. Keeps `kubectl wait --for=condition=Ready` and
+/// kstatus from treating a new resource as reconciled.
 pub(crate) fn unknown() -> serde_json::Value {
     serde_json::json!({
         "conditions": [{

@@ -1,4 +1,4 @@
-//! Kafka configs as fields of a resource: any known name, numbers written as numbers or quoted.
+//! Kafka config maps in custom resources, and their schemas.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,23 +13,23 @@ pub mod group;
 mod rules;
 pub mod topic;
 
-/// Most configs that one resource may set.
+/// Maximum number of configs per resource.
 pub const CONFIGS_MAX: usize = 100;
-/// Most groups whose configs one resource may set.
+/// Maximum number of groups that one resource may configure.
 pub const GROUPS_MAX: usize = 16;
-/// Most configs of one group: more than there are.
+/// Maximum number of configs per group. Exceeds the number of known group configs.
 const GROUP_CONFIGS_MAX: usize = 32;
 
 /// Kafka configs by name.
 pub type Configs = BTreeMap<String, ConfigValue>;
 
-/// A config's value: a whole number, or any text in quotes.
+/// A config value: an integer or a string.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum ConfigValue {
-    /// A whole number.
+    /// An integer.
     Number(i64),
-    /// Text, as Kafka would read it from a properties file.
+    /// A string, as in a Kafka properties file.
     Text(String),
 }
 
@@ -64,16 +64,16 @@ pub(crate) fn group_configs(_: &mut SchemaGenerator) -> Schema {
         "maxProperties": GROUPS_MAX,
         "x-kubernetes-validations": [{
             "rule": "self.all(g, size(g) > 0 && size(g) < 256 && !g.endsWith('*'))",
-            "message": "configs are for one group each: name it by its whole id, without *",
+            "message": "groupConfigs keys must be exact group IDs, without *",
         }],
     })
 }
 
-fn configs(most: usize, rules: &[serde_json::Value]) -> Schema {
+fn configs(max: usize, rules: &[serde_json::Value]) -> Schema {
     schemars::json_schema!({
         "type": "object",
         "additionalProperties": json!({"x-kubernetes-int-or-string": true}),
-        "maxProperties": most,
+        "maxProperties": max,
         "x-kubernetes-validations": rules,
     })
 }

@@ -1,4 +1,4 @@
-//! The CustomResourceDefinitions as they are installed.
+//! Post-processes the derived CRDs into their installed form.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
     CustomResourceDefinition, JSONSchemaProps,
@@ -18,7 +18,7 @@ pub fn definitions() -> Vec<CustomResourceDefinition> {
     all.into_iter().map(finish).collect()
 }
 
-#[expect(clippy::expect_used, reason = "a derived schema always goes to JSON and back")]
+#[expect(clippy::expect_used, reason = "a derived schema round-trips through JSON")]
 fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
     for version in &mut crd.spec.versions {
         let schema = version.schema.as_mut().and_then(|s| s.open_api_v3_schema.take());
@@ -38,9 +38,8 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
     crd
 }
 
-/// Drops `nullable` everywhere: an optional field is left out, and `null` for it is refused
-/// instead of being taken for a value by the rules. Drops `int32` where bounds say as much. Unfolds
-/// the lines of descriptions.
+/// Removes `nullable`, so that `null` is rejected instead of reaching the CEL rules as a value.
+/// Also removes `int32` where bounds make it redundant, and joins the lines of descriptions.
 fn tidy(schema: &mut Value) {
     match schema {
         Value::Object(fields) => {

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
-/// Longest text of an effective grant, in characters.
+/// Maximum length of a string in an effective grant, in characters.
 const TEXT_MAX: usize = 512;
 
-/// Limits by their keys: an integer, or `unlimited`.
+/// Maps each key to its limit: an integer, or `unlimited`.
 pub(crate) fn limits(all: &[(&str, Option<i64>)]) -> BTreeMap<String, Value> {
     let value = |limit: Option<i64>| limit.map_or_else(|| json!("unlimited"), Value::from);
     all.iter().map(|(key, limit)| ((*key).to_owned(), value(*limit))).collect()
@@ -23,7 +23,7 @@ pub(crate) fn limits_schema(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// Truncates a text to [`TEXT_MAX`] characters, the last three of which are then dots.
+/// Truncates a string to [`TEXT_MAX`] characters, including a trailing `...`.
 pub(crate) fn truncated(text: String) -> String {
     if text.chars().count() <= TEXT_MAX {
         return text;

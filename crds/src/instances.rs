@@ -1,9 +1,8 @@
-//! Kubernetes' own kinds as JSON, compiled once for all crates.
+//! Instantiates the serde code of built-in Kubernetes types once, to speed up debug builds.
 //!
-//! Code for generic types is made again by each crate that uses them, and what reads and writes a
-//! pod is large: with the other kinds it was a third of the operator, and as much of its tests.
-//! Where a crate is hardly optimized, the compiler takes what a crate below it has made already.
-//! Releases are optimized: this is no part of them.
+//! Each crate normally monomorphizes its own copy, which made up a third of the operator and of its
+//! tests. At low optimization levels, rustc reuses the instantiations of dependencies. Release
+//! builds exclude this module.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service, ServiceAccount};
@@ -14,11 +13,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
 
-/// Reads and writes each kind in every way that the operator and its client do. Nobody calls it:
-/// that it is there makes the compiler do its work here.
+/// Serializes and deserializes each type in every way that the operator does. Never called: it
+/// exists only to force the instantiations.
 ///
 /// # Errors
-/// When the text is no object of one of the kinds.
+/// Fails if `text` does not deserialize as each of the types.
 pub fn read_and_write(text: &str) -> Result<(), Error> {
     read::<Pod>(text)?;
     let set = write(&read::<StatefulSet>(text)?)?;
@@ -33,13 +32,13 @@ pub fn read_and_write(text: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// As an answer, and as an event of a watch.
+/// Deserializes a response body and a watch event.
 fn read<K: DeserializeOwned>(text: &str) -> Result<K, Error> {
     serde_json::from_str::<WatchEvent<K>>(text)?;
     serde_json::from_str(text)
 }
 
-/// As the body of a request, and as a value that is compared.
+/// Serializes to a request body and to a JSON value.
 fn write<K: Serialize>(object: &K) -> Result<Value, Error> {
     serde_json::to_vec(object)?;
     serde_json::to_value(object)

@@ -1,9 +1,9 @@
 //! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser` and `KafkaTenant`,
-//! group `kafka.barnabas.dev`.
+//! in the API group `kafka.barnabas.dev`.
 //!
-//! Everything that can be known without asking the cluster is refused at `kubectl apply`, by the
-//! schema or by a CEL rule whose message says what to do. [`definitions`] is what gets installed;
-//! the `crdgen` binary writes it to `manifests/` and to the Helm chart.
+//! Errors that do not depend on cluster state are rejected at admission, by the schema or by a CEL
+//! rule with an actionable message. [`definitions`] returns the CRDs, and the `crdgen` binary
+//! writes them to `manifests/` and to the Helm chart.
 
 #![allow(unreachable_pub, reason = "KubeSchema derives a private copy of each public type")]
 

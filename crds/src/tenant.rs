@@ -1,4 +1,4 @@
-//! `KafkaTenant`: what other namespaces may have of a `KafkaCluster`.
+//! `KafkaTenant`: grants other namespaces access to a `KafkaCluster`.
 
 use std::collections::BTreeMap;
 
@@ -18,17 +18,17 @@ pub use limits::TenantLimits;
 pub(crate) use selector::reject_unknown_keys;
 pub use selector::{LabelOperator, LabelRequirement, NamespaceSelector};
 
-/// Stands for the name of a tenant's namespace in a prefix.
+/// Placeholder for the tenant's namespace in a prefix.
 pub const NAMESPACE: &str = "{namespace}";
-/// Prefixes that are not for all names, for Kafka's own topics, or for those of a namespace whose
-/// name begins with that of the tenant.
-const PREFIXES: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?\
+/// Rejects prefixes that would match all names, internal topics, or the names of another namespace
+/// whose name starts with the tenant's.
+const PREFIX_RULE: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?\
                         ([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))";
-const OTHER_PREFIX: &str = "prefixes have letters, digits, '.', '-' and '_', and do not begin with \
-                            '_'. After {namespace} comes '.' or '_': otherwise the namespace shop \
-                            could use names of shop-two";
+const PREFIX_MESSAGE: &str = "prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. \
+     {namespace} must be followed by '.' or '_', or namespace shop could use the names of \
+     shop-two";
 
-/// What other namespaces may have of a Kafka cluster.
+/// The access that the selected namespaces get to a Kafka cluster.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[expect(clippy::duplicated_attributes, reason = "each column has a type of its own")]
 #[kube(
@@ -41,157 +41,159 @@ const OTHER_PREFIX: &str = "prefixes have letters, digits, '.', '-' and '_', and
     namespaced,
     status = "KafkaTenantStatus",
     derive = "PartialEq",
-    doc = "Lets other namespaces have KafkaTopics and KafkaUsers of a KafkaCluster in this one, \
-           within prefixes and limits. Without it nobody else can.",
+    doc = "KafkaTenant allows other namespaces to create KafkaTopics and KafkaUsers for a \
+         KafkaCluster in this namespace, within name prefixes and limits. Without a KafkaTenant, \
+         only the cluster's namespace can.",
     printcolumn(
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether namespaces get what it grants"
+        description = "Whether the grant is in effect"
     ),
     printcolumn(
         name = "Cluster",
         type_ = "string",
         json_path = ".spec.clusterRef.name",
-        description = "The KafkaCluster that it is about"
+        description = "Name of the KafkaCluster"
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "How it stands, in words"
+        description = "Message of the Ready condition"
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaTenantSpec {
-    /// The KafkaCluster, in the namespace of this resource.
-    // CEL reserves the word `namespace`: Kubernetes calls the field so.
+    /// The KafkaCluster to grant access to. It must be in the same namespace as this resource.
+    // `namespace` is reserved in CEL, so Kubernetes escapes the field name.
     #[x_kube(
         validation = Rule::new("!has(self.__namespace__)").message(
-            "a KafkaTenant is in the namespace of its KafkaCluster: create it there, and remove \
-             clusterRef.namespace"
+            "a KafkaTenant must be in the namespace of its KafkaCluster: create it there, and \
+             remove clusterRef.namespace"
         )
     )]
     pub cluster_ref: ClusterRef,
 
-    /// The namespaces that it is for, by `matchLabels` and `matchExpressions`. `{}` selects all
+    /// Selects the tenant namespaces with `matchLabels` and `matchExpressions`. `{}` selects all
     /// namespaces and sets a `Warning` condition. If several KafkaTenants select a namespace, the
-    /// first one by name applies.
+    /// first by name applies.
     pub namespace_selector: NamespaceSelector,
 
-    /// How the names of their topics have to begin. `{namespace}` stands for the name of the
-    /// namespace, so that `{namespace}.` gives each one names of its own.
+    /// The allowed prefixes of topic names. `{namespace}` expands to the tenant's namespace, so
+    /// `{namespace}.` gives each namespace its own prefix.
     #[schemars(length(min = 1, max = 16), inner(length(min = 1, max = 200)))]
     #[x_kube(
         merge_strategy = ListMerge::Set,
-        validation = Rule::new(PREFIXES).message(OTHER_PREFIX)
+        validation = Rule::new(PREFIX_RULE).message(PREFIX_MESSAGE)
     )]
     pub topic_prefixes: Vec<String>,
 
-    /// The same for consumer groups and transactional ids, by default as for topics.
+    /// The allowed prefixes of consumer group IDs and transactional IDs. Defaults to
+    /// `topicPrefixes`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16), inner(length(min = 1, max = 200)))]
     #[x_kube(
         merge_strategy = ListMerge::Set,
-        validation = Rule::new(PREFIXES).message(OTHER_PREFIX)
+        validation = Rule::new(PREFIX_RULE).message(PREFIX_MESSAGE)
     )]
     pub group_prefixes: Vec<String>,
 
-    /// The configs that KafkaTopics may set, by default all.
+    /// The configs that the tenant's KafkaTopics may set. By default, all are allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
     pub topic_configs: Option<Vec<String>>,
 
-    /// How much each of the namespaces may have, as integers or quantities such as `10Gi`. A key
-    /// that is left out has no limit. `topics`: KafkaTopics. `partitions`: partitions of all
-    /// topics; each KafkaTopic must then set `partitions`. `storageBytes`: the sum of `partitions`
-    /// times `retention.bytes`, without replicas; each KafkaTopic must then set both.
-    /// `producerByteRate`, `consumerByteRate` (bytes per second and broker) and `requestPercentage`
-    /// (percent of one thread of each broker): the sum of that quota over all KafkaUsers; each
+    /// Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited.
+    /// `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each
+    /// KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times
+    /// `retention.bytes`, before replication; each KafkaTopic must then set both.
+    /// `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage`
+    /// (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each
     /// must then set it in `quotas`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "limits::schema")]
     pub limits: Option<TenantLimits>,
 }
 
-/// What the operator knows about a tenant.
+/// The observed state of the tenant.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaTenantStatus {
-    /// The generation of the spec that this status is about.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`, and why it is not. `Warning` while the grant differs from what it seems to be.
+    /// The tenant's conditions. `Ready` is always present; `Warning` only while the effective grant
+    /// may differ from what was intended.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// What namespaces have of their limits: the first 100 by name of those that have anything.
+    /// Usage per namespace. Lists the first 100 namespaces, by name, that have any usage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub namespaces: Vec<TenantUse>,
 
-    /// What the stored spec grants, with all defaults filled in.
+    /// The access that the stored spec grants, with defaults applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective_grant: Option<TenantGrant>,
 }
 
-/// What the stored spec grants, with all defaults filled in. Compare it with your manifest: Helm
-/// drops misspelled fields with only a warning. Texts are truncated to 512 characters.
+/// The access that the stored spec grants, with defaults applied. Compare it with your manifest:
+/// Helm drops misspelled fields with only a warning. Strings are truncated to 512 characters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TenantGrant {
-    /// `all namespaces`, or the selector as `kubectl get namespaces --selector` takes it.
+    /// The selector in the syntax of `kubectl get namespaces --selector`, or `all namespaces`.
     pub namespaces: String,
 
-    /// The prefixes of topics.
+    /// The allowed prefixes of topic names.
     pub topic_prefixes: Vec<String>,
 
-    /// The prefixes of consumer groups and transactional ids.
+    /// The allowed prefixes of consumer group IDs and transactional IDs.
     pub group_prefixes: Vec<String>,
 
     /// The configs that KafkaTopics may set: `all`, `none`, or their names.
     pub topic_configs: String,
 
-    /// Every limit: an integer, or `unlimited`.
+    /// The value of each limit: an integer, or `unlimited`.
     #[schemars(schema_with = "effective::limits_schema")]
     pub limits: BTreeMap<String, Value>,
 }
 
-/// What a namespace has of its limits.
+/// A namespace's usage of the tenant limits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TenantUse {
-    /// The namespace.
+    /// Name of the namespace.
     pub name: String,
-    /// Its KafkaTopics.
+    /// The number of KafkaTopics.
     pub topics: i64,
-    /// Their partitions, as far as the specs say.
+    /// The total number of partitions that the KafkaTopics specify.
     pub partitions: i64,
-    /// Bytes that they may keep, as far as the specs say.
+    /// The total retention that the KafkaTopics specify, in bytes.
     pub storage_bytes: i64,
-    /// Bytes per second and broker that its KafkaUsers may produce, as far as there are quotas.
+    /// The sum of the KafkaUsers' produce quotas, in bytes per second per broker.
     pub producer_byte_rate: i64,
-    /// The same for what they may consume.
+    /// The sum of the KafkaUsers' consume quotas, in bytes per second per broker.
     pub consumer_byte_rate: i64,
-    /// Time of each broker's threads that their requests may take, in percent of one thread, as far
-    /// as there are quotas.
-    // Statuses of earlier operators lack it.
+    /// The sum of the KafkaUsers' request quotas, in percent of one thread per broker.
+    // Absent from statuses written by earlier operator versions.
     #[serde(default)]
     pub request_percentage: i64,
 }
 
 impl KafkaTenantSpec {
-    /// How names of topics begin in a namespace.
+    /// The topic prefixes, expanded for `namespace`.
     pub fn topic_prefixes_of(&self, namespace: &str) -> impl Iterator<Item = String> {
-        filled_in(&self.topic_prefixes, namespace)
+        expand(&self.topic_prefixes, namespace)
     }
 
-    /// How names of consumer groups and transactional ids begin in a namespace.
+    /// The prefixes of group IDs and transactional IDs, expanded for `namespace`.
     pub fn group_prefixes_of(&self, namespace: &str) -> impl Iterator<Item = String> {
-        filled_in(self.effective_group_prefixes(), namespace)
+        expand(self.effective_group_prefixes(), namespace)
     }
 
     /// `groupPrefixes`, or its default.
@@ -200,7 +202,7 @@ impl KafkaTenantSpec {
         if self.group_prefixes.is_empty() { &self.topic_prefixes } else { &self.group_prefixes }
     }
 
-    /// What the spec grants, for the status.
+    /// Computes `status.effectiveGrant`.
     #[must_use]
     pub fn effective_grant(&self) -> TenantGrant {
         let selector = &self.namespace_selector;
@@ -221,6 +223,6 @@ impl KafkaTenantSpec {
     }
 }
 
-fn filled_in(prefixes: &[String], namespace: &str) -> impl Iterator<Item = String> {
+fn expand(prefixes: &[String], namespace: &str) -> impl Iterator<Item = String> {
     prefixes.iter().map(move |prefix| prefix.replace(NAMESPACE, namespace))
 }

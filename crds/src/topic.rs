@@ -1,4 +1,4 @@
-//! `KafkaTopic`: a topic of a `KafkaCluster` in the same namespace.
+//! `KafkaTopic`: a topic of a `KafkaCluster`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::condition;
 use crate::config::{self, Configs};
 
-/// A topic of a Kafka cluster.
+/// The desired state of a Kafka topic.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[kube(
     group = "kafka.barnabas.dev",
@@ -20,56 +20,56 @@ use crate::config::{self, Configs};
     namespaced,
     status = "KafkaTopicStatus",
     derive = "PartialEq",
-    doc = "A topic of a KafkaCluster in the same namespace. A topic that exists already is \
-           adopted; changes made to it by others are reverted.",
+    doc = "KafkaTopic describes a topic of a KafkaCluster. An existing topic is adopted, and \
+         changes made outside this resource are reverted.",
     printcolumn(
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether the topic is as the spec says"
+        description = "Whether the topic matches the spec"
     ),
     printcolumn(
         name = "Cluster",
         type_ = "string",
         json_path = ".spec.clusterRef.name",
-        description = "The KafkaCluster that it belongs to"
+        description = "Name of the KafkaCluster"
     ),
     printcolumn(
         name = "Topic",
         type_ = "string",
         json_path = ".status.topicName",
-        description = "Its name in Kafka"
+        description = "Topic name in Kafka"
     ),
     printcolumn(
         name = "Partitions",
         type_ = "integer",
         json_path = ".status.partitions",
-        description = "Its number of partitions"
+        description = "Number of partitions"
     ),
     printcolumn(
         name = "Replicas",
         type_ = "integer",
         json_path = ".status.replicas",
-        description = "Its replication factor"
+        description = "Replication factor"
     ),
     printcolumn(
         name = "Under-Replicated",
         type_ = "integer",
         json_path = ".status.underReplicated",
-        description = "Partitions with fewer replicas in sync than they have"
+        description = "Partitions with out-of-sync replicas"
     ),
     printcolumn(
         name = "Stalled",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Stalled\")].reason",
-        description = "Why the operator cannot go on, empty when it can"
+        description = "Reason why reconciliation is stalled, if it is"
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "How it stands, in words"
+        description = "Message of the Ready condition"
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
@@ -90,16 +90,15 @@ use crate::config::{self, Configs};
          int(self.config['min.insync.replicas']) <= self.replicas"
     )
     .message(
-        "min.insync.replicas is greater than replicas, nobody could produce: lower it, or raise \
-         replicas"
+        "min.insync.replicas is greater than replicas, which would block producers: lower it, or \
+         raise replicas"
     ),
     validation = Rule::new(
         "!has(self.placement) || (has(self.partitions) && has(self.replicas))"
     )
-    .message("placement needs a number of partitions and replicas to place: set partitions and \
-              replicas"),
+    .message("placement requires partitions and replicas: set both"),
     validation = Rule::new("!has(oldSelf.partitions) || has(self.partitions)")
-        .message("partitions cannot be taken back: restore the number"),
+        .message("partitions cannot be removed once set: restore the field"),
     validation = Rule::new(
         "!has(self.config) || !('min.compaction.lag.ms' in self.config) || \
          !('max.compaction.lag.ms' in self.config) || \
@@ -109,29 +108,28 @@ use crate::config::{self, Configs};
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaTopicSpec {
-    /// The KafkaCluster that the topic belongs to. Cannot change.
+    /// The KafkaCluster that the topic belongs to. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: a topic does not move. Restore it, or create another \
-             KafkaTopic"
+            "clusterRef cannot change: restore it, or create another KafkaTopic"
         )
     )]
     pub cluster_ref: ClusterRef,
 
-    /// The topic's name in Kafka, by default the resource's own name. Cannot change.
+    /// The topic name in Kafka. Defaults to `metadata.name`. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 249), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
     #[x_kube(
         validation = Rule::new("self != '.' && self != '..'")
             .message("'.' and '..' are not topic names: choose another"),
         validation = Rule::new("!self.startsWith('__')")
-            .message("names that start with '__' are Kafka's own topics: choose another"),
+            .message("names that start with '__' are reserved for internal topics: choose another"),
     )]
     pub topic_name: Option<String>,
 
-    /// Number of partitions. It can grow but not shrink: with a key, records go to other
-    /// partitions than before. When left out, a new topic gets the broker's `num.partitions`, and
-    /// the number is not managed.
+    /// The number of partitions. It can only be increased, which changes how keys map to
+    /// partitions. If omitted, a new topic gets the broker's `num.partitions`, and the operator
+    /// does not manage the count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     #[x_kube(
@@ -142,43 +140,42 @@ pub struct KafkaTopicSpec {
     )]
     pub partitions: Option<i32>,
 
-    /// Replication factor: how many brokers hold each partition, in as many racks as there are.
-    /// It can change later. When left out, a new topic gets the broker's
-    /// `default.replication.factor`, which is 3 where there are 3 brokers, and the number is not
-    /// managed.
+    /// The replication factor, which can be changed later. Replicas are spread across racks. If
+    /// omitted, a new topic gets the broker's `default.replication.factor` (3 in a cluster with 3
+    /// brokers), and the operator does not manage it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub replicas: Option<i32>,
 
-    /// Which brokers have the topic, by default any. Needs `partitions` and `replicas`. When it
-    /// changes, replicas move, as fast as the cluster's `replicationThrottle` allows.
+    /// Restricts the brokers that host the topic. Requires `partitions` and `replicas`. A change
+    /// reassigns replicas, limited by the cluster's `replicationThrottle`. By default, any broker
+    /// is eligible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Placement>,
 
-    /// Topic configs by Kafka's names, for example `retention.ms: 3600000`. Whole numbers may be
-    /// written as numbers, everything else is quoted. What is not here has the broker's default,
-    /// and is set back to it. A topic that exists already is adopted only when all configs that it
-    /// has are here.
+    /// Kafka topic configs, for example `retention.ms: 3600000`. All values except integers must be
+    /// quoted. Configs that are not listed are reset to the broker's default. An existing topic is
+    /// adopted only if all of its config overrides are listed.
     #[serde(default, skip_serializing_if = "Configs::is_empty")]
     #[schemars(schema_with = "config::topic_configs")]
     pub config: Configs,
 
-    /// What happens to the topic when this resource is deleted: `Retain` (default) leaves it and
-    /// its records, `Delete` deletes them, unless another KafkaTopic names the same topic, or this
-    /// one never looked after it (`status.topicId`).
+    /// Controls what deleting this resource does. `Retain` (default) keeps the topic and its
+    /// records. `Delete` deletes them, unless another KafkaTopic refers to the same topic or this
+    /// resource never managed it (see `status.topicId`).
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
 }
 
-/// Which brokers have a topic: those that are in one of the pools and in one of the racks. Over the
-/// racks of these brokers, replicas spread as far as possible.
+/// Restricts a topic to the brokers that match both `pools` and `racks`. Replicas are spread across
+/// the racks of those brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[x_kube(
     validation = Rule::new("has(self.pools) || has(self.racks)")
-        .message("placement names neither pools nor racks: name some, or leave placement out")
+        .message("placement must list pools or racks: add some, or remove the field")
 )]
 pub struct Placement {
-    /// Names of node pools of the KafkaCluster, by default all that have brokers.
+    /// The eligible node pools of the KafkaCluster. Defaults to all broker pools.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 16),
@@ -187,8 +184,8 @@ pub struct Placement {
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub pools: Vec<String>,
 
-    /// Racks, by default all: values of `broker.rack`, which are the zones of the Kubernetes nodes
-    /// unless the KafkaCluster says otherwise.
+    /// The eligible values of `broker.rack`, which are zones unless the KafkaCluster overrides
+    /// them. Defaults to all racks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 64),
@@ -201,47 +198,48 @@ pub struct Placement {
     pub racks: Vec<String>,
 }
 
-/// A KafkaCluster.
+/// A reference to a KafkaCluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterRef {
     /// Name of the KafkaCluster.
     #[schemars(length(min = 1, max = 40), regex(pattern = r"^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub name: String,
 
-    /// Its namespace, by default that of this resource. Any other one needs a KafkaTenant there
-    /// that allows it.
+    /// Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different
+    /// namespace must contain a KafkaTenant that grants access.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
     pub namespace: Option<String>,
 }
 
 impl ClusterRef {
-    /// The namespace of the KafkaCluster, if that is another one than `own`.
+    /// The KafkaCluster's namespace, if it differs from `own`.
     #[must_use]
     pub fn elsewhere(&self, own: Option<&str>) -> Option<&str> {
         self.namespace.as_deref().filter(|namespace| Some(*namespace) != own)
     }
 }
 
-/// What happens to a topic when its resource is deleted.
+/// The effect of deleting a KafkaTopic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
-    /// The topic and its records stay.
+    /// The topic and its records are retained.
     #[default]
     Retain,
     /// The topic and its records are deleted.
     Delete,
 }
 
-/// What the operator knows about a topic.
+/// The observed state of the topic.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaTopicStatus {
-    /// The generation of the spec that this status is about.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`; `Reconciling` and `Stalled` while they are true.
+    /// The topic's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
+    /// true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
@@ -250,20 +248,20 @@ pub struct KafkaTopicStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_name: Option<String>,
 
-    /// The topic's id in Kafka, from when this resource looks after it. It changes when the topic
-    /// is deleted and made again.
+    /// The Kafka topic ID, set once this resource manages the topic. It changes if the topic is
+    /// deleted and recreated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
 
-    /// Number of partitions that the topic has.
+    /// The current number of partitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partitions: Option<i32>,
 
-    /// Replication factor that the topic has.
+    /// The current replication factor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<i32>,
 
-    /// Partitions with fewer replicas in sync than they have.
+    /// The number of partitions with out-of-sync replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub under_replicated: Option<i32>,
 }

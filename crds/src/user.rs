@@ -1,4 +1,4 @@
-//! `KafkaUser`: a user of a `KafkaCluster`, with what it may do.
+//! `KafkaUser`: a user of a `KafkaCluster`, with its credentials, ACLs and quotas.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -22,10 +22,10 @@ pub use authentication::{Authentication, AuthenticationType, PasswordSource, Rot
 pub use grant::UserGrant;
 pub use quotas::Quotas;
 
-/// What the names of ServiceAccounts begin with in the tokens of Kubernetes.
+/// Prefix of the subject in ServiceAccount tokens.
 const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 
-/// A user of a Kafka cluster.
+/// The desired state of a Kafka user.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[kube(
     group = "kafka.barnabas.dev",
@@ -37,50 +37,50 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
     namespaced,
     status = "KafkaUserStatus",
     derive = "PartialEq",
-    doc = "A user of a KafkaCluster: how it authenticates, what it may do, \
-           and how much it may use. A Secret of the same name has what its clients need.",
+    doc = "KafkaUser describes a user of a KafkaCluster: its authentication, ACLs and quotas. The \
+         operator writes the client's connection settings to a Secret of the same name.",
     printcolumn(
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Ready\")].status",
-        description = "Whether the user is as the spec says"
+        description = "Whether the user matches the spec"
     ),
     printcolumn(
         name = "Cluster",
         type_ = "string",
         json_path = ".spec.clusterRef.name",
-        description = "The KafkaCluster that it belongs to"
+        description = "Name of the KafkaCluster"
     ),
     printcolumn(
         name = "User",
         type_ = "string",
         json_path = ".status.userName",
-        description = "Its name in Kafka"
+        description = "User name in Kafka"
     ),
     printcolumn(
         name = "Authentication",
         type_ = "string",
         json_path = ".spec.authentication.type",
-        description = "How it says who it is"
+        description = "Authentication mechanism"
     ),
     printcolumn(
         name = "Secret",
         type_ = "string",
         json_path = ".status.secretName",
-        description = "The Secret with what its clients need"
+        description = "Secret with the connection settings"
     ),
     printcolumn(
         name = "Stalled",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Stalled\")].reason",
-        description = "Why the operator cannot go on, empty when it can"
+        description = "Reason why reconciliation is stalled, if it is"
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type==\"Ready\")].message",
-        description = "How it stands, in words"
+        description = "Message of the Ready condition"
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
@@ -90,30 +90,30 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
          (has(self.spec.userName) ? self.spec.userName : self.metadata.name) == \
          (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name)"
     )
-    .message("userName cannot change: clients would lose their rights. Restore it, or create \
-              another KafkaUser"),
+    .message("userName cannot change: clients would lose access. Restore it, or create another \
+         KafkaUser"),
     validation = Rule::new(
         "!has(self.spec.authentication.serviceAccounts) || \
          has(oldSelf.spec.authentication.serviceAccounts) || \
          (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name) in \
          self.spec.authentication.serviceAccounts"
     )
-    .message("the ServiceAccount that the KafkaUser was for would lose its rights: add it to \
-              authentication.serviceAccounts. A later change can remove it"),
+    .message("the current ServiceAccount would lose access: add it to authentication.serviceAccounts. \
+         A later update can remove it"),
     validation = Rule::new(
         "has(self.spec.authentication.serviceAccounts) || \
          !has(oldSelf.spec.authentication.serviceAccounts) || \
          (has(self.spec.userName) ? self.spec.userName : self.metadata.name) in \
          oldSelf.spec.authentication.serviceAccounts"
     )
-    .message("without authentication.serviceAccounts the KafkaUser is for the ServiceAccount \
-              userName, by default the one of its own name: set userName to one of the list"),
+    .message("without authentication.serviceAccounts, the KafkaUser applies to the ServiceAccount in \
+         userName (default: metadata.name): set userName to one of the listed ServiceAccounts"),
     validation = Rule::new(
         "(self.spec.authentication.type == 'service-account') == \
          (oldSelf.spec.authentication.type == 'service-account')"
     )
-    .message("a ServiceAccount has another name in Kafka than a user with a password or a \
-              certificate: restore authentication.type, or create another KafkaUser"),
+    .message("switching to or from service-account would change the principal: restore \
+         authentication.type, or create another KafkaUser"),
     validation = Rule::new(
         "!has(self.spec.authentication.passwordFrom) || \
          self.spec.authentication.passwordFrom.name != self.metadata.name"
@@ -124,8 +124,7 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
         "self.spec.authentication.type != 'tls' || \
          size(has(self.spec.userName) ? self.spec.userName : self.metadata.name) <= 64"
     )
-    .message("a certificate has no room for a name of more than 64 characters: set a shorter \
-              userName")
+    .message("a certificate's common name must not exceed 64 characters: set a shorter userName")
 )]
 #[x_kube(
     validation = Rule::new(
@@ -133,20 +132,19 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
          self.userName.matches('^[a-zA-Z0-9._-]+$')"
     )
     .message(
-        "userName may have letters, digits, '.', '_' and '-': only with authentication \
-         tls-external it may be the subject of a certificate, such as CN=app,O=Example"
+        "userName must consist of letters, digits, '.', '_' and '-': a certificate subject such \
+         as CN=app,O=Example is allowed only with authentication tls-external"
     ),
     validation = Rule::new(
         "!has(self.clusterRef.__namespace__) || self.authentication.type != 'tls-external'"
     )
     .message(
-        "a certificate of somebody else could have the name of another tenant's user: use \
+        "an external certificate could carry the name of another tenant's user: use \
          authentication tls, or remove clusterRef.namespace if the KafkaCluster is in this \
          namespace"
     ),
     validation = Rule::new("!has(self.authentication.serviceAccounts) || !has(self.userName)")
-        .message("authentication.serviceAccounts names all that the KafkaUser is for: remove \
-                  userName"),
+        .message("authentication.serviceAccounts and userName are mutually exclusive: remove userName"),
     validation = Rule::new(
         "!has(self.acls) || self.acls.map(a, size(a.operations) * \
          ((has(a.topics) ? size(a.topics) : 0) + (has(a.groups) ? size(a.groups) : 0) + \
@@ -155,104 +153,103 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
          size(self.authentication.serviceAccounts) : 1) <= 1000"
     )
     .message(
-        "a KafkaUser has at most 1000 ACLs, one for each name, operation and ServiceAccount: use \
-         prefixes such as orders-*"
+        "a KafkaUser can have at most 1000 ACLs, one for each name, operation and \
+         ServiceAccount: use prefixes such as orders-*"
     )
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaUserSpec {
-    /// The KafkaCluster that the user belongs to. Cannot change.
+    /// The KafkaCluster that the user belongs to. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: a user does not move. Restore it, or create another \
-             KafkaUser"
+            "clusterRef cannot change: restore it, or create another KafkaUser"
         )
     )]
     pub cluster_ref: ClusterRef,
 
-    /// The user's name in Kafka, by default the resource's own name. With `tls-external` it is the
-    /// subject of the certificate, as the broker shows it. With `service-account` it is the name of
-    /// a ServiceAccount in the same namespace, unless `authentication.serviceAccounts` names
-    /// several. If the KafkaCluster is in another namespace, the name in Kafka begins with this
-    /// one, as in `shop.app`. Cannot change.
+    /// The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the
+    /// certificate subject as the broker reports it. For `service-account`, it is the name of a
+    /// ServiceAccount in this namespace, unless `authentication.serviceAccounts` is set. If the
+    /// KafkaCluster is in another namespace, the name is prefixed with the user's namespace, as in
+    /// `shop.app`. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255), regex(pattern = r"^[^\x00-\x1f\x7f-\x9f]+$"))]
     #[x_kube(
         validation = Rule::new("!(self in ['*', 'ANONYMOUS'])")
-            .message("'*' is everybody and ANONYMOUS is every client without authentication: \
-                      choose another name"),
+            .message("'*' matches all users and ANONYMOUS matches all unauthenticated clients: choose \
+                 another name"),
         validation = Rule::new("!self.matches('^CN=[a-zA-Z0-9._-]+$')")
-            .message("the brokers call a certificate that has nothing but a CN by this name alone: \
-                      leave out CN="),
+            .message("a subject with only a CN maps to the bare common name: leave out CN="),
         validation = Rule::new("!self.startsWith('system:')")
-            .message("Kubernetes names its ServiceAccounts so: set authentication.type to \
-                      service-account, and userName to the name of the ServiceAccount")
+            .message("the prefix system: is reserved for ServiceAccounts: set authentication.type to \
+                 service-account, and userName to the name of the ServiceAccount")
     )]
     pub user_name: Option<String>,
 
-    /// How the user says who it is.
+    /// Configures how the user authenticates.
     pub authentication: Authentication,
 
-    /// What the user may do. It can do nothing else: ACLs that others give this user are taken
-    /// away.
+    /// The user's complete list of ACLs. The operator removes any other ACLs of this principal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub acls: Vec<Acl>,
 
-    /// How much the user may use, on each broker. By default there is no limit of its own.
+    /// The user's client quotas, enforced per broker. By default, the user has no quotas of its
+    /// own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quotas: Option<Quotas>,
 
-    /// Configs of consumer groups, share groups and streams groups, by the id of the group. `acls`
-    /// must let the user `Read` the group. What is not here has the broker's default, and is set
-    /// back to it.
+    /// Configs of consumer, share and streams groups, keyed by group ID. `acls` must allow `Read`
+    /// on each group. Configs that are not listed are reset to the broker's default.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "config::group_configs")]
     pub group_configs: BTreeMap<String, Configs>,
 }
 
-/// What the operator knows about a user. Nothing of it is secret.
+/// The observed state of the user. Contains no credentials.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaUserStatus {
-    /// The generation of the spec that this status is about.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// `Ready`; `Reconciling`, `Stalled` and `Warning` while they are true.
+    /// The user's conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning`
+    /// only while true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// The user's name in Kafka. Of several ServiceAccounts it is the first one's.
+    /// The user name in Kafka. With several ServiceAccounts, this is the name of the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_name: Option<String>,
 
-    /// The ServiceAccounts that have rights through this resource, if it names several. The
-    /// operator takes back what it finds here and not in the spec.
+    /// The ServiceAccounts that were granted access through `authentication.serviceAccounts`. The
+    /// operator revokes access for entries that are no longer in the spec.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub service_accounts: Vec<String>,
 
-    /// The groups whose configs the operator looks after, for the same reason.
+    /// The groups whose configs the operator manages. It resets the configs of groups that are no
+    /// longer in the spec.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
 
-    /// The Secret, in the same namespace, with what clients need to connect.
+    /// Name of the Secret in this namespace that holds the client's connection settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_name: Option<String>,
 
-    /// When the certificate in the Secret ends, if there is one. The operator replaces it four
-    /// months before.
+    /// The expiry time of the certificate in the Secret, if any. The operator renews it four months
+    /// earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
 
-    /// What the stored spec grants, with all defaults filled in.
+    /// The access that the stored spec grants, with defaults applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective_grant: Option<UserGrant>,
 }
 
 impl KafkaUserSpec {
-    /// What the spec grants, for the status.
+    /// Computes `status.effectiveGrant`.
     #[must_use]
     pub fn effective_grant(&self) -> UserGrant {
         UserGrant::new(&self.acls, &self.quotas.clone().unwrap_or_default())
@@ -260,7 +257,7 @@ impl KafkaUserSpec {
 }
 
 impl KafkaUser {
-    /// The user's name in Kafka. Of several ServiceAccounts it is the first one's.
+    /// The user name in Kafka. With several ServiceAccounts, the name of the first.
     #[must_use]
     pub fn user_name(&self) -> Cow<'_, str> {
         let own = self.metadata.name.as_deref().unwrap_or_default();
@@ -271,14 +268,14 @@ impl KafkaUser {
         }
         let own = self.metadata.namespace.as_deref();
         if let Some(own) = own.filter(|_| self.spec.cluster_ref.elsewhere(own).is_some()) {
-            // No namespace has a dot in its name, so no two tenants have the same user.
+            // Namespace names cannot contain dots, so user names of different tenants never
+            // collide.
             return Cow::Owned(format!("{own}.{name}"));
         }
         Cow::Borrowed(name)
     }
 
-    /// The names in Kafka of all that the resource is for: one, unless it names several
-    /// ServiceAccounts.
+    /// All Kafka user names of this resource: one per ServiceAccount, or else a single name.
     #[must_use]
     pub fn user_names(&self) -> Vec<String> {
         match self.spec.authentication.service_accounts.as_slice() {
@@ -287,7 +284,7 @@ impl KafkaUser {
         }
     }
 
-    /// What Kafka calls a ServiceAccount of the resource's namespace.
+    /// The Kafka user name of a ServiceAccount in this resource's namespace.
     #[must_use]
     pub fn service_account(&self, name: &str) -> String {
         let namespace = self.metadata.namespace.as_deref().unwrap_or_default();

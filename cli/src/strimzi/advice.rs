@@ -1,22 +1,22 @@
-//! What people can do about fields of Strimzi that nothing is made of. Pure.
+//! Hints for Strimzi fields that are not converted. No I/O.
 
-/// Ends of paths, each with what to say about such a field. The first one counts. A `*` stands for
-/// all names in one place, and an empty text for what is said about the fields within.
+/// Path suffixes and their hints. The first match wins. `*` matches any one field name, and an
+/// empty hint defers to the nested fields.
 const ADVICE: &[(&str, &str)] = &[
     ("metadata.labels", LABELS),
     ("metadata.annotations", LABELS),
-    // Of a Kafka.
-    ("kafka.version", "left out: releases of Barnabas have versions of their own"),
+    // Kafka fields.
+    ("kafka.version", "left out: Barnabas has its own release versions"),
     ("kafka.metadataVersion", "left out: the brokers choose it"),
-    ("kafka.image", "left out: it is an image of Strimzi"),
-    ("kafka.replicas", "left out: the KafkaNodePools have it"),
-    ("kafka.storage", "left out: the KafkaNodePools have it"),
+    ("kafka.image", "left out: Strimzi images cannot run Barnabas"),
+    ("kafka.replicas", "left out: taken from the KafkaNodePools"),
+    ("kafka.storage", "left out: taken from the KafkaNodePools"),
     ("kafka.brokerRackInitImage", "left out: the operator reads the zones of nodes"),
     ("kafka.rack", "left out: set `rack` of each node pool"),
-    ("kafka.authorization", "left out: only the `acls` of KafkaUsers count"),
+    ("kafka.authorization", "left out: only the `acls` of KafkaUsers apply"),
     ("kafka.quotas", "left out: set `defaultUserQuotas`, or `quotas` of each KafkaUser"),
-    ("kafka.tieredStorage", "left out: all records stay on the disks of the brokers"),
-    ("kafka.metricsConfig", "left out: metrics are always there, at port 8080 of the pods"),
+    ("kafka.tieredStorage", "left out: all records stay on the brokers' volumes"),
+    ("kafka.metricsConfig", "left out: pods always serve metrics on port 8080"),
     ("jmxOptions", "left out: there is no JMX. Metrics are at port 8080 of the pods"),
     ("kafka.logging", "left out: `kafka-configs.sh` changes log levels while a broker runs"),
     ("livenessProbe", "left out: the operator sets the probes"),
@@ -24,18 +24,18 @@ const ADVICE: &[(&str, &str)] = &[
     ("jvmOptions", "left out: there is no JVM. Check whether `resources` can be smaller"),
     (
         "spec.entityOperator",
-        "left out: the operator has no such part. Other namespaces need a KafkaTenant, and Secrets \
-         have the names of their KafkaUsers",
+        "left out: there is no separate entity operator. Other namespaces need a KafkaTenant, \
+         and Secrets are named after their KafkaUsers",
     ),
     ("spec.cruiseControl", "left out: to move replicas, drain a broker or place topics"),
-    ("spec.kafkaExporter", "left out: the metrics of the brokers have the lag of groups"),
-    ("spec.clusterCa", AUTHORITIES),
-    ("spec.clientsCa", AUTHORITIES),
-    ("spec.maintenanceTimeWindows", "left out: no broker restarts for a certificate"),
-    ("spec.zookeeper", "left out: there is no ZooKeeper. Controllers have its place"),
+    ("spec.kafkaExporter", "left out: broker metrics include consumer group lag"),
+    ("spec.clusterCa", CA),
+    ("spec.clientsCa", CA),
+    ("spec.maintenanceTimeWindows", "left out: certificate renewal does not restart brokers"),
+    ("spec.zookeeper", "left out: controllers replace ZooKeeper"),
     ("spec.jmxTrans", "left out: there is no JMX. Metrics are at port 8080 of the pods"),
-    // Of its listeners.
-    ("listeners.authentication", "left out: clients log in as KafkaUsers"),
+    // Listener fields.
+    ("listeners.authentication", "left out: clients authenticate as KafkaUsers"),
     (
         "configuration.brokerCertChainAndKey",
         "left out: set `certificate` to a Secret with tls.crt and tls.key",
@@ -45,22 +45,22 @@ const ADVICE: &[(&str, &str)] = &[
         "configuration.*",
         "left out: the operator chooses addresses. `kubectl annotate` sets options of the Services",
     ),
-    // Of node pools.
+    // Node pool fields.
     ("storage.volumes", ""),
-    ("storage.*", "left out: the StorageClass decides about disks"),
-    ("volumes.*", "left out: the StorageClass decides about disks"),
+    ("storage.*", "left out: configure volumes in the StorageClass"),
+    ("volumes.*", "left out: configure volumes in the StorageClass"),
     ("template.pod", ""),
     ("template.pod.imagePullSecrets", "left out: set `imagePullSecrets` of the KafkaCluster"),
-    ("template.pod.*", "left out: a `template` of Barnabas has no such field"),
-    ("template.*", "left out: it is about an object that only Strimzi makes"),
-    // Of KafkaUsers.
-    ("authentication.validityDays", "left out: the operator renews certificates in time"),
-    ("authentication.renewalDays", "left out: the operator renews certificates in time"),
+    ("template.pod.*", "left out: the Barnabas pod `template` has no such field"),
+    ("template.*", "left out: applies to an object that only Strimzi creates"),
+    // KafkaUser fields.
+    ("authentication.validityDays", "left out: the operator renews certificates automatically"),
+    ("authentication.renewalDays", "left out: the operator renews certificates automatically"),
 ];
-const LABELS: &str = "left out, since some may be of tools such as Helm: add your own again";
-const AUTHORITIES: &str = "left out: the operator makes authorities. `authority` names your own";
+const LABELS: &str = "left out, since some may belong to tools such as Helm: add your own again";
+const CA: &str = "left out: the operator generates the CAs. Set `caSecretName` to use your own";
 
-/// What to say about a field, such as `spec.kafka.listeners[0].tls`.
+/// Returns the hint for a field path such as `spec.kafka.listeners[0].tls`.
 pub(super) fn advice(path: &str) -> Option<&'static str> {
     let plain: String = path.split(['[', ']']).step_by(2).collect();
     let parent = plain.rsplit_once('.').map(|(parent, _)| format!("{parent}.*"));
@@ -69,7 +69,7 @@ pub(super) fn advice(path: &str) -> Option<&'static str> {
     found.map(|(_, text)| *text).filter(|text| !text.is_empty())
 }
 
-/// Whether the last names of a path are these.
+/// Whether `path` ends with the complete segments of `end`.
 fn ends_with(path: &str, end: &str) -> bool {
     path.strip_suffix(end).is_some_and(|before| before.is_empty() || before.ends_with('.'))
 }
@@ -79,14 +79,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_are_known_wherever_they_stand() {
-        let known = |path: &str| advice(path).unwrap_or_default();
-        assert!(known("spec.jvmOptions").contains("no JVM"));
-        assert!(known("spec.kafka.jvmOptions").contains("no JVM"));
-        assert!(known("spec.kafka.listeners[2].configuration.bootstrap").contains("addresses"));
-        assert!(known("spec.storage.volumes[0].selector").contains("StorageClass"));
-        assert!(known("spec.template.pod.hostAliases").contains("template"));
-        assert!(known("spec.template.podSet").contains("only Strimzi"));
+    fn matches_fields_at_any_depth() {
+        let hint = |path: &str| advice(path).unwrap_or_default();
+        assert!(hint("spec.jvmOptions").contains("no JVM"));
+        assert!(hint("spec.kafka.jvmOptions").contains("no JVM"));
+        assert!(hint("spec.kafka.listeners[2].configuration.bootstrap").contains("addresses"));
+        assert!(hint("spec.storage.volumes[0].selector").contains("StorageClass"));
+        assert!(hint("spec.template.pod.hostAliases").contains("template"));
+        assert!(hint("spec.template.podSet").contains("only Strimzi"));
         for path in ["", "spec", "spec.kafka", "spec.template.pod", "spec.storage.volumes[0]"] {
             assert_eq!(advice(path), None, "{path}");
         }

@@ -1,4 +1,4 @@
-//! A KafkaCluster, out of a Kafka and its KafkaNodePools. Pure.
+//! Converts a Kafka and its KafkaNodePools to a KafkaCluster. No I/O.
 
 use serde_json::{Value, json};
 
@@ -9,35 +9,35 @@ use super::object::{Object, put};
 use super::pools::node_pools;
 use super::user::principal;
 
-/// The principals that may do everything. `None` if all may, since there is no access control.
+/// Returns the super users, or `None` if the cluster does not use authorization.
 pub(super) fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<String>> {
     let path = "/spec/kafka/authorization";
     if !kafka.has(path) {
         return None;
     }
-    kafka.says(&format!("{path}/type"), "simple");
+    kafka.take_if(&format!("{path}/type"), "simple");
     let path = format!("{path}/superUsers");
     let given = kafka.take(&path);
     let names = given.as_array().into_iter().flatten().filter_map(Value::as_str);
     let names: Vec<String> = names.map(str::to_owned).collect();
     for name in &names {
         if !users.iter().any(|user| user.cluster == kafka.name && principal(user) == *name) {
-            let text = "left out: no KafkaUser logs in with this name (`CN=` is for certificates). \
-                        Create one with all rights if it is needed";
+            let text = "left out: no KafkaUser has this principal (`CN=` is for certificates). If \
+                 needed, create a KafkaUser with full access";
             kafka.note(&path, &json!(name), text);
         }
     }
     Some(names)
 }
 
-/// The spec of ours, or why there is none.
+/// Builds the KafkaCluster spec, or explains why the cluster cannot be converted.
 pub(super) fn spec(
     kafka: &mut Object,
     pools: &mut [Object],
     is_authorized: bool,
 ) -> Result<Value, String> {
-    kafka.says("/metadata/annotations/strimzi.io~1kraft", "enabled");
-    let has_pools = kafka.says("/metadata/annotations/strimzi.io~1node-pools", "enabled");
+    kafka.take_if("/metadata/annotations/strimzi.io~1kraft", "enabled");
+    let has_pools = kafka.take_if("/metadata/annotations/strimzi.io~1node-pools", "enabled");
     if has_pools && pools.is_empty() {
         let text = "has the annotation strimzi.io/node-pools: its KafkaNodePools have to be in \
                     the input";
@@ -54,13 +54,13 @@ pub(super) fn spec(
     }
     let mut spec = json!({"nodePools": pools, "listeners": listeners});
     if let Some(label) = kafka.text("/spec/kafka/rack/topologyKey") {
-        kafka.says("/spec/kafka/rack/type", "topology-label");
+        kafka.take_if("/spec/kafka/rack/type", "topology-label");
         spec["rack"] = json!({"topologyKey": label});
     }
     put(&mut spec, "config", configs(kafka, "/spec/kafka/config", BROKER));
     kafka.remark(
-        "clients get new addresses, which `status.listeners` of the KafkaCluster has, and brokers \
-         new authorities, which the Secrets of KafkaUsers have",
+        "addresses and CAs change: see `status.listeners` of the KafkaCluster for the addresses, \
+         and the KafkaUser Secrets for the CA certificates",
     );
     Ok(spec)
 }

@@ -1,4 +1,4 @@
-//! Configs of Kafka that our resources take. Pure.
+//! Converts broker and topic configs. No I/O.
 
 use serde_json::{Map, Value, json};
 
@@ -148,10 +148,10 @@ const LIMITED: [(&str, &[&str]); 11] = [
 ];
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const CIPHER_SUITES: &str = "ssl.cipher.suites";
-/// Before version 4.0, Kafka had smaller segments, too.
+/// Minimum segment size in bytes. Kafka allowed smaller segments before 4.0.
 const SEGMENT_MIN: i64 = 1 << 20;
 
-/// Takes the configs of a resource that are among the known ones, and reports the others.
+/// Converts the configs at `path` that are in `known`, and reports the others.
 pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
     let mut taken = Map::new();
@@ -164,10 +164,10 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
             value => json!(text(&value)),
         };
         if !known.split_whitespace().any(|it| it == name) {
-            // Its value may be a password.
-            let text = "left out: Barnabas does not have this config, or sets it itself";
+            // The value may be a password.
+            let text = "left out: this config is unsupported or managed by the operator";
             object.note(&format!("{path}/{name}"), &Value::Null, text);
-        } else if let Some(reason) = refusal(&name, &value) {
+        } else if let Some(reason) = rejection(&name, &value) {
             object.note(&format!("{path}/{name}"), &value, &reason);
         } else {
             taken.insert(name, value);
@@ -182,7 +182,8 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
     if taken.is_empty() { Value::Null } else { Value::Object(taken) }
 }
 
-/// A quoted value as the definitions accept it. Kafka reads booleans in any letter case.
+/// Normalizes a string value to the form that the CRDs accept. Kafka's booleans are
+/// case-insensitive.
 fn canonical(given: &str) -> Value {
     let boolean = ["true", "false"].into_iter().find(|word| word.eq_ignore_ascii_case(given));
     quoted_integer(given).map_or_else(|| json!(boolean.unwrap_or(given)), Value::from)
@@ -205,25 +206,25 @@ fn has_usable_suite(configs: &Map<String, Value>) -> bool {
     text(suites).split(',').map(str::trim).any(is_usable)
 }
 
-/// A value as Kafka reads it.
+/// Formats a value as Kafka reads it.
 fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The whole number that a config says.
-pub(super) fn whole(value: &Value) -> Option<i64> {
+/// Parses a config value as an integer.
+pub(super) fn integer(value: &Value) -> Option<i64> {
     text(value).parse().ok()
 }
 
-/// Why a known config cannot have this value here.
-fn refusal(name: &str, value: &Value) -> Option<String> {
+/// Explains why `value` is not supported for a known config, or returns `None` if it is.
+fn rejection(name: &str, value: &Value) -> Option<String> {
     let is_segment = ["segment.bytes", "log.segment.bytes"].contains(&name);
-    if is_segment && whole(value).is_some_and(|bytes| bytes < SEGMENT_MIN) {
-        return Some(format!("left out: it has to be {SEGMENT_MIN} or more"));
+    if is_segment && integer(value).is_some_and(|bytes| bytes < SEGMENT_MIN) {
+        return Some(format!("left out: must be at least {SEGMENT_MIN}"));
     }
     let (_, values) = LIMITED.iter().find(|(limited, _)| *limited == name)?;
     let is_possible = values.contains(&text(value).as_str());
-    (!is_possible).then(|| format!("left out: it can only be {:?}", values.join(" or ")))
+    (!is_possible).then(|| format!("left out: must be {:?}", values.join(" or ")))
 }
 
 #[cfg(test)]
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_become_numbers_or_texts() {
+    fn configs_become_integers_or_strings() {
         let given = json!({
             "cleanup.policy": ["compact", "delete"],
             "min.cleanable.dirty.ratio": 0.1,
@@ -297,15 +298,15 @@ mod tests {
         let mut notes = Notes::default();
         topic.finish(&mut notes);
         let lines = notes.lines();
-        let refused = [
+        let rejected = [
             "preallocate=\"true\"",
             "remote.storage.enable:",
             "rsm.config.storage.aws.secret.access.key:",
             "segment.bytes=",
         ];
-        for refused in refused {
-            let count = lines.iter().filter(|line| line.contains(refused)).count();
-            assert_eq!(count, 1, "{refused}: {lines:?}");
+        for rejected in rejected {
+            let count = lines.iter().filter(|line| line.contains(rejected)).count();
+            assert_eq!(count, 1, "{rejected}: {lines:?}");
         }
         assert!(!lines.iter().any(|line| line.contains("hidden")), "{lines:?}");
     }

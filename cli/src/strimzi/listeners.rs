@@ -1,22 +1,21 @@
-//! The listeners of a KafkaCluster. Pure.
+//! Converts Strimzi listeners. No I/O.
 
 use serde_json::{Value, json};
 
 use super::object::{Object, put};
 
-/// Names of the broker's own ports.
+/// Names of the broker's internal ports.
 const RESERVED: [&str; 3] = ["controller", "http", "replication"];
-/// Where no client is.
-const NOWHERE: &str = "127.0.0.1/32";
+/// A CIDR range that matches no client.
+const DENY_ALL: &str = "127.0.0.1/32";
 
-/// One for each listener of Strimzi.
 pub(super) fn listeners(kafka: &mut Object, is_authorized: bool) -> Vec<Value> {
     let all = 0..kafka.count("/spec/kafka/listeners");
-    let mut made = Vec::new();
+    let mut converted = Vec::new();
     for index in all {
-        made.push(listener(kafka, &format!("/spec/kafka/listeners/{index}"), is_authorized));
+        converted.push(listener(kafka, &format!("/spec/kafka/listeners/{index}"), is_authorized));
     }
-    made
+    converted
 }
 
 fn listener(kafka: &mut Object, at: &str, is_authorized: bool) -> Value {
@@ -32,7 +31,7 @@ fn listener(kafka: &mut Object, at: &str, is_authorized: bool) -> Value {
     let path = format!("{at}/tls");
     let given = kafka.take(&path);
     if authentication.is_some() && given != true {
-        kafka.note(&path, &given, "becomes true, since clients log in only with TLS");
+        kafka.note(&path, &given, "becomes true, since authentication requires TLS");
     }
     if authentication.is_some() || given == true {
         listener["tls"] = json!(true);
@@ -40,14 +39,14 @@ fn listener(kafka: &mut Object, at: &str, is_authorized: bool) -> Value {
     if let Some(kind) = authentication {
         listener["authentication"] = json!({"type": kind});
     }
-    reach(kafka, at, &mut listener);
+    set_type(kafka, at, &mut listener);
     put(&mut listener, "networkPolicy", network_policy(kafka, at));
     certificate(kafka, at, &mut listener);
     listener
 }
 
-/// How clients say who they are. Without that they may do everything here, but nothing in a cluster
-/// of Strimzi that has access control.
+/// Chooses the authentication type. Anonymous clients have full access in Barnabas, but none in a
+/// Strimzi cluster with authorization, so such a cluster always gets authentication.
 fn authentication(kafka: &mut Object, at: &str, is_authorized: bool) -> Option<&'static str> {
     let path = format!("{at}/authentication/type");
     let given = kafka.text(&path);
@@ -56,15 +55,16 @@ fn authentication(kafka: &mut Object, at: &str, is_authorized: bool) -> Option<&
         Some("scram-sha-512") => {}
         None if !is_authorized => return None,
         other => {
-            let text = "becomes scram-sha-512: without it, everybody could do everything";
+            let text = "becomes scram-sha-512: otherwise every client would have full access";
             kafka.note(&path, &json!(other), text);
         }
     }
     Some("scram-sha-512")
 }
 
-/// From where clients connect. It stays within Kubernetes if something is missing for the rest.
-fn reach(kafka: &mut Object, at: &str, listener: &mut Value) {
+/// Sets the listener type. The listener stays internal if a prerequisite for external access is
+/// missing.
+fn set_type(kafka: &mut Object, at: &str, listener: &mut Value) {
     let path = format!("{at}/type");
     let given = kafka.text(&path).unwrap_or_default();
     let kind = match given.as_str() {
@@ -74,7 +74,7 @@ fn reach(kafka: &mut Object, at: &str, listener: &mut Value) {
         _ => "sni",
     };
     if listener["authentication"].is_null() {
-        let text = "becomes internal: others need `tls` and `authentication`";
+        let text = "becomes internal: external listeners require `tls` and `authentication`";
         kafka.note(&path, &json!(given), text);
         return;
     }
@@ -90,7 +90,7 @@ fn reach(kafka: &mut Object, at: &str, listener: &mut Value) {
         let class = format!("{configuration}/class");
         let class = if given == "ingress" { kafka.take(&class) } else { Value::Null };
         let router = if class.is_null() {
-            " and a router: set `ingressClass` or `gateway`, or make routes"
+            " and a router: set `ingressClass` or `gateway`, or create routes"
         } else {
             ""
         };
@@ -103,37 +103,37 @@ fn reach(kafka: &mut Object, at: &str, listener: &mut Value) {
     listener["type"] = json!(kind);
 }
 
-/// Who may connect: at most those who may in Strimzi.
+/// Builds a `networkPolicy` that allows no more peers than Strimzi did.
 fn network_policy(kafka: &mut Object, at: &str) -> Value {
     let peers = format!("{at}/networkPolicyPeers");
     let balancer = format!("{at}/configuration/loadBalancerSourceRanges");
     let (given, ranges) = (items(kafka.take(&peers)), items(kafka.take(&balancer)));
-    // An empty list of peers lets everybody in, as none does.
+    // An empty list of peers allows all clients, like an absent list.
     if given.is_empty() && ranges.is_empty() {
         return Value::Null;
     }
     if given.is_empty() {
-        let text = "becomes `networkPolicy`, which counts for clients in Kubernetes, too: add \
-                    their namespaces";
+        let text = "becomes `networkPolicy`, which also applies to clients inside Kubernetes: add their \
+             namespaces";
         kafka.note(&balancer, &Value::Null, text);
         return Value::Array(ranges);
     }
     let mut named: Vec<Value> = given.iter().filter_map(peer).collect();
-    // Who comes through a load balancer has to be in its ranges, too.
+    // Clients of a load balancer must also be in its source ranges.
     named.retain(|name| ranges.is_empty() || !is_range(name) || ranges.contains(name));
-    let is_whole = [
+    let is_complete = [
         (peers, named.len() == given.len()),
         (balancer, ranges.iter().all(|range| named.contains(range))),
     ];
-    for (path, _) in is_whole.iter().filter(|(_, is_whole)| !is_whole) {
+    for (path, _) in is_complete.iter().filter(|(_, is_complete)| !is_complete) {
         let text = format!(
-            "in part left out: add namespaces and IP ranges to `networkPolicy` if all in them may \
-             connect. {NOWHERE} lets nobody in"
+            "partly left out: add namespaces and IP ranges to `networkPolicy` if all their \
+             clients may connect. {DENY_ALL} matches no client"
         );
         kafka.note(path, &Value::Null, &text);
     }
     if named.is_empty() || !ranges.is_empty() && !named.iter().any(is_range) {
-        named.push(json!(NOWHERE));
+        named.push(json!(DENY_ALL));
     }
     Value::Array(named)
 }
@@ -150,7 +150,7 @@ fn is_range(name: &Value) -> bool {
     name.as_str().is_some_and(|name| name.contains('/'))
 }
 
-/// The name here of a peer that is a whole namespace or IP range.
+/// Converts a peer that selects an entire namespace or IP range.
 fn peer(given: &Value) -> Option<Value> {
     let name = &given["namespaceSelector"]["matchLabels"]["kubernetes.io/metadata.name"];
     let labels = json!({"kubernetes.io/metadata.name": name});
@@ -161,14 +161,14 @@ fn peer(given: &Value) -> Option<Value> {
     (*given == json!({"ipBlock": {"cidr": range}})).then(|| range.clone())
 }
 
-/// The certificate that brokers show, if its Secret has the usual keys.
+/// Sets the listener's certificate if its Secret uses the keys `tls.crt` and `tls.key`.
 fn certificate(kafka: &mut Object, at: &str, listener: &mut Value) {
     let path = format!("{at}/configuration/brokerCertChainAndKey");
-    let has_certificate = kafka.says(&format!("{path}/certificate"), "tls.crt");
-    if has_certificate && kafka.says(&format!("{path}/key"), "tls.key") {
+    let has_certificate = kafka.take_if(&format!("{path}/certificate"), "tls.crt");
+    if has_certificate && kafka.take_if(&format!("{path}/key"), "tls.key") {
         let secret = kafka.take(&format!("{path}/secretName"));
-        let text = "copy this Secret to the new namespace. Its certificate has to name the new \
-                    addresses. Unless its CA is public, add that as `ca.crt`";
+        let text = "copy this Secret to the new namespace. The certificate must cover the new \
+             addresses. Add its CA as `ca.crt` unless the CA is public";
         kafka.note(&path, &secret, text);
         put(listener, "certificate", secret);
     }
@@ -179,32 +179,33 @@ mod tests {
     use super::*;
     use crate::strimzi::object::Notes;
 
-    /// What becomes of a listener with a login, and the notes about it.
+    /// Converts an mTLS listener and returns it with its notes.
     fn imported(mut listener: Value) -> (Value, String) {
         listener["name"] = json!("clients");
         listener["tls"] = json!(true);
         listener["authentication"] = json!({"type": "tls"});
         let spec = json!({"kafka": {"listeners": [listener]}});
         let mut kafka = Object::read(json!({"kind": "Kafka", "spec": spec}));
-        let made = listeners(&mut kafka, true).remove(0);
+        let converted = listeners(&mut kafka, true).remove(0);
         let mut notes = Notes::default();
         kafka.finish(&mut notes);
-        (made, notes.lines().join("\n"))
+        (converted, notes.lines().join("\n"))
     }
 
     #[test]
-    fn a_note_says_when_the_user_has_to_choose_a_router() {
+    fn notes_missing_router() {
         let cases = [("route", json!(null)), ("ingress", json!(null)), ("ingress", json!("nginx"))];
         for (kind, class) in cases {
             let configuration = json!({"class": class, "bootstrap": {"host": "all.example.com"}});
-            let (made, notes) = imported(json!({"type": kind, "configuration": configuration}));
-            assert_eq!((&made["type"], &made["ingressClass"]), (&json!("sni"), &class));
+            let (converted, notes) =
+                imported(json!({"type": kind, "configuration": configuration}));
+            assert_eq!((&converted["type"], &converted["ingressClass"]), (&json!("sni"), &class));
             assert_eq!(notes.contains("set `ingressClass` or `gateway`"), class.is_null());
         }
     }
 
     #[test]
-    fn nobody_gets_in_who_was_shut_out() {
+    fn network_policy_never_widens_access() {
         let label = "kubernetes.io/metadata.name";
         let pods = json!({"matchLabels": {"app": "billing"}});
         let shop = json!({"namespaceSelector": {"matchLabels": {label: "shop"}}});
@@ -216,25 +217,25 @@ mod tests {
         let range = |range: &str| json!({"ipBlock": {"cidr": range}});
         let (near, far) = ("10.0.0.0/8", "203.0.113.0/24");
         let some = json!({"ipBlock": {"cidr": near, "except": ["10.1.0.0/16"]}});
-        let part = "networkPolicyPeers: in part left out";
-        let both = "loadBalancerSourceRanges: in part left out";
+        let part = "networkPolicyPeers: partly left out";
+        let both = "loadBalancerSourceRanges: partly left out";
         let cases = [
             (vec![], vec![], json!(null), ""),
             (vec![shop.clone(), range(near)], vec![], json!(["shop", near]), ""),
-            (vec![one_app], vec![], json!([NOWHERE]), part),
-            (vec![labelled], vec![], json!([NOWHERE]), part),
-            (vec![chosen, some], vec![], json!([NOWHERE]), part),
+            (vec![one_app], vec![], json!([DENY_ALL]), part),
+            (vec![labelled], vec![], json!([DENY_ALL]), part),
+            (vec![chosen, some], vec![], json!([DENY_ALL]), part),
             (vec![json!({"podSelector": pods}), range(far)], vec![], json!([far]), part),
-            (vec![], vec![far], json!([far]), "clients in Kubernetes, too: add their namespaces"),
+            (vec![], vec![far], json!([far]), "clients inside Kubernetes: add their namespaces"),
             (vec![shop.clone(), range(far)], vec![far], json!(["shop", far]), ""),
             (vec![range(near), range(far)], vec![far], json!([far]), part),
-            (vec![shop], vec![far], json!(["shop", NOWHERE]), both),
+            (vec![shop], vec![far], json!(["shop", DENY_ALL]), both),
         ];
         for (peers, ranges, expected, note) in cases {
             let configuration = json!({"loadBalancerSourceRanges": ranges});
             let listener = json!({"networkPolicyPeers": peers, "configuration": configuration});
-            let (made, notes) = imported(listener);
-            assert_eq!(made["networkPolicy"], expected, "{peers:?} {ranges:?}");
+            let (converted, notes) = imported(listener);
+            assert_eq!(converted["networkPolicy"], expected, "{peers:?} {ranges:?}");
             assert!(notes.contains(note) && notes.is_empty() == note.is_empty(), "{notes}");
         }
     }

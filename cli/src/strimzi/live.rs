@@ -1,4 +1,4 @@
-//! The resources of Strimzi in a namespace of a Kubernetes.
+//! Reads Strimzi resources from a Kubernetes namespace.
 
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
@@ -8,17 +8,17 @@ use crate::kubernetes::{Kind, Namespace};
 use crate::text::remark;
 
 const GROUP: &str = "kafka.strimzi.io";
-/// A Strimzi serves one of them, or both. The older one comes first: it has the deprecated fields,
-/// too.
+/// Strimzi serves one or both versions. The older is tried first because it includes the deprecated
+/// fields.
 const VERSIONS: [&str; 2] = ["v1beta2", "v1"];
-/// Kinds with their plurals, of which resources of ours are made.
+/// Kinds that are converted, with their plurals.
 const IMPORTED: [(&str, &str); 4] = [
     ("Kafka", "kafkas"),
     ("KafkaNodePool", "kafkanodepools"),
     ("KafkaTopic", "kafkatopics"),
     ("KafkaUser", "kafkausers"),
 ];
-/// Those that the notes only name.
+/// Kinds that are only reported in the notes.
 const LEFT_OUT: [(&str, &str); 5] = [
     ("KafkaBridge", "kafkabridges"),
     ("KafkaConnect", "kafkaconnects"),
@@ -27,11 +27,11 @@ const LEFT_OUT: [(&str, &str); 5] = [
     ("KafkaRebalance", "kafkarebalances"),
 ];
 
-/// All of them, as a file would have them.
+/// Lists all Strimzi resources as manifests.
 pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     let mut all = Vec::new();
     for kind in IMPORTED.into_iter().chain(LEFT_OUT) {
-        match of_kind(namespace, kind).await {
+        match list_kind(namespace, kind).await {
             Ok(found) => all.extend(found),
             Err(error) if LEFT_OUT.contains(&kind) => remark(&error.to_string()),
             Err(error) => return Err(error),
@@ -40,8 +40,8 @@ pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     Ok(all)
 }
 
-/// There are none of a kind that this Kubernetes does not know.
-async fn of_kind(
+/// Lists the resources of one kind. The list is empty if the CRD is not installed.
+async fn list_kind(
     namespace: &Namespace,
     (name, plural): (&'static str, &'static str),
 ) -> Result<Vec<Value>> {
@@ -55,7 +55,7 @@ async fn of_kind(
     Ok(Vec::new())
 }
 
-/// Of its metadata, only what people write.
+/// Converts an object to a manifest without server-generated metadata.
 fn document(object: &DynamicObject, version: &str, kind: &str) -> Value {
     let metadata = &object.metadata;
     json!({
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_listed_resource_keeps_what_people_have_written() {
+    fn drops_only_server_generated_metadata() {
         let written = json!({
             "apiVersion": "kafka.strimzi.io/v1",
             "kind": "KafkaTopic",

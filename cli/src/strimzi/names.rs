@@ -1,25 +1,25 @@
-//! Names that are longer in Strimzi than they may be here. Pure.
+//! Shortens names that exceed Barnabas's limits. No I/O.
 
 use barnabas_records::crc::crc32c;
 
-/// Longest name of a KafkaCluster.
+/// Maximum length of a KafkaCluster name.
 const CLUSTER_MAX: usize = 40;
 /// Length of a checksum with its hyphen.
 const CHECKSUM: usize = 9;
 
-/// The KafkaCluster that a Kafka of Strimzi becomes.
+/// Returns the KafkaCluster name for a Strimzi Kafka.
 pub(super) fn cluster_name(name: &str) -> String {
-    fitted(name, CLUSTER_MAX)
+    shorten(name, CLUSTER_MAX)
 }
 
-/// A name without dots that has at most so many characters. One that is cut gets a checksum, so
-/// that two names stay different.
-pub(super) fn fitted(name: &str, most: usize) -> String {
+/// Replaces dots and limits the name to `max_len` characters. A truncated name gets a checksum to
+/// keep it unique.
+pub(super) fn shorten(name: &str, max_len: usize) -> String {
     let plain = name.replace('.', "-");
-    if plain.len() <= most {
+    if plain.len() <= max_len {
         return plain;
     }
-    let stem = plain.get(..most.saturating_sub(CHECKSUM)).unwrap_or_default();
+    let stem = plain.get(..max_len.saturating_sub(CHECKSUM)).unwrap_or_default();
     format!("{}-{:08x}", stem.trim_end_matches('-'), crc32c(name.as_bytes()))
 }
 
@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_names_are_cut_and_stay_different() {
+    fn truncated_names_stay_distinct() {
         assert_eq!(cluster_name("my-cluster"), "my-cluster");
         assert_eq!(cluster_name("my.cluster"), "my-cluster");
         let long = ["a", "b"].map(|last| cluster_name(&format!("{}{last}", "long-".repeat(9))));

@@ -18,7 +18,7 @@ pub(super) fn normalize(value: &mut Value) {
     }
 }
 
-/// The integer in a text such as `6.048e+08`, which Helm's `quote` makes of a number.
+/// Parses a string such as `6.048e+08`, which Helm's `quote` produces from an integer.
 pub(super) fn quoted_integer(text: &str) -> Option<i64> {
     text.parse().ok().filter(|_| text.contains("e+")).and_then(integer)
 }
@@ -44,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_notation_of_helm_is_read_out_of_a_text() {
+    fn parses_only_helm_notation_in_strings() {
         assert_eq!(quoted_integer("1.048576e+07"), Some(10_485_760));
         for text in ["1.0", "007", "1.25e+00", "delete+", "inf"] {
             assert_eq!(quoted_integer(text), None, "{text}");

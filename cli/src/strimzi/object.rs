@@ -1,4 +1,4 @@
-//! A resource of Strimzi, out of which fields are taken. What is left in the end is reported. Pure.
+//! Tracks which fields of a Strimzi resource were converted, and reports the rest. No I/O.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::advice::advice;
 use super::numbers;
 
-/// What the API server and Strimzi's operators write.
-const WRITTEN: [&str; 9] = [
+/// Fields written by the API server and by Strimzi's operators.
+const GENERATED: [&str; 9] = [
     "/status",
     "/metadata/uid",
     "/metadata/resourceVersion",
@@ -21,21 +21,21 @@ const WRITTEN: [&str; 9] = [
     "/metadata/annotations/kubectl.kubernetes.io~1last-applied-configuration",
 ];
 
-/// What people have to know: the resources that a text is about, by their kind and the text.
+/// Notes for the user: maps a kind and a message to the names of the affected resources.
 #[derive(Default)]
 pub(super) struct Notes(BTreeMap<(String, String), Vec<String>>);
 
 impl Notes {
-    /// Adds a text about a resource, or about all of them if `kind` is empty.
+    /// Adds a note about a resource, or a general note if `kind` is empty.
     pub(super) fn add(&mut self, kind: &str, name: &str, text: &str) {
         let names = self.0.entry((kind.to_owned(), text.to_owned())).or_default();
-        // A resource can have the same note several times, such as one for each of its disks.
+        // A resource can get the same note repeatedly, for example once per volume.
         if names.last().is_none_or(|last| last != name) {
             names.push(name.to_owned());
         }
     }
 
-    /// One line for each text.
+    /// Renders one line per note.
     pub(super) fn lines(self) -> Vec<String> {
         let line = |((kind, text), names): ((String, String), Vec<String>)| {
             if kind.is_empty() { text } else { format!("{kind} {}: {text}", names.join(", ")) }
@@ -44,14 +44,14 @@ impl Notes {
     }
 }
 
-/// A resource. Its fields have paths as in a JSON pointer.
+/// A Strimzi resource whose fields are addressed by JSON pointer.
 pub(super) struct Object {
     pub version: String,
     pub kind: String,
     pub name: String,
-    /// Empty if it is not known.
+    /// Empty if unknown.
     pub namespace: String,
-    /// The Kafka that it belongs to, by its label; empty if there is none.
+    /// Value of the `strimzi.io/cluster` label, or empty.
     pub cluster: String,
     fields: Value,
     notes: Vec<String>,
@@ -70,18 +70,18 @@ impl Object {
         let cluster = taken("/metadata/labels/strimzi.io~1cluster");
         let notes = Vec::new();
         let mut object = Self { version, kind, name, namespace, cluster, fields, notes };
-        for path in WRITTEN {
+        for path in GENERATED {
             object.take(path);
         }
         object
     }
 
-    /// Takes a field out: it is used.
+    /// Removes and returns a field, which marks it as converted.
     pub(super) fn take(&mut self, path: &str) -> Value {
         self.fields.pointer_mut(path).map(Value::take).unwrap_or_default()
     }
 
-    /// Takes a field that is a text.
+    /// Takes a field as a string.
     pub(super) fn text(&mut self, path: &str) -> Option<String> {
         match self.take(path) {
             Value::Null => None,
@@ -90,21 +90,21 @@ impl Object {
         }
     }
 
-    /// Takes a number, and moves it into the bounds that it has here.
-    pub(super) fn number(&mut self, path: &str, least: i64, most: i64) -> Value {
+    /// Takes a number, rounds it up and clamps it to `min..=max`. Notes any change.
+    pub(super) fn number(&mut self, path: &str, min: i64, max: i64) -> Value {
         let given = self.take(path);
         if given.is_null() {
             return given;
         }
-        let whole = given.as_i64().or_else(|| Some(given.as_f64()?.ceil() as i64));
-        let Some(near) = whole.map(|number| number.clamp(least, most)) else {
-            self.note(path, &given, "left out: it is no number");
+        let integer = given.as_i64().or_else(|| Some(given.as_f64()?.ceil() as i64));
+        let Some(clamped) = integer.map(|number| number.clamp(min, max)) else {
+            self.note(path, &given, "left out: not a number");
             return Value::Null;
         };
-        if given.as_i64() != Some(near) {
-            self.note(path, &given, &format!("becomes {near}"));
+        if given.as_i64() != Some(clamped) {
+            self.note(path, &given, &format!("becomes {clamped}"));
         }
-        json!(near)
+        json!(clamped)
     }
 
     /// Whether a field has this value.
@@ -112,52 +112,52 @@ impl Object {
         self.fields.pointer(path).is_some_and(|value| value == expected)
     }
 
-    /// Takes a field if it has this value. Any other one is left to be reported.
-    pub(super) fn says(&mut self, path: &str, expected: &str) -> bool {
-        let is_so = self.is(path, expected);
-        if is_so {
+    /// Takes a field if it equals `expected`. Any other value remains and is reported.
+    pub(super) fn take_if(&mut self, path: &str, expected: &str) -> bool {
+        let matches = self.is(path, expected);
+        if matches {
             self.take(path);
         }
-        is_so
+        matches
     }
 
     pub(super) fn has(&self, path: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| !value.is_null())
     }
 
-    /// How many items a list has.
+    /// Returns the length of the list at `path`.
     pub(super) fn count(&self, path: &str) -> usize {
         self.fields.pointer(path).and_then(Value::as_array).map_or(0, Vec::len)
     }
 
-    /// Says what became of a field that was taken.
+    /// Adds a note about a field that was taken.
     pub(super) fn note(&mut self, path: &str, value: &Value, text: &str) {
-        self.notes.push(line(&shown(path), value, text));
+        self.notes.push(line(&dotted_path(path), value, text));
     }
 
-    /// Says something about the whole resource.
+    /// Adds a note about the whole resource.
     pub(super) fn remark(&mut self, text: &str) {
         self.notes.push(text.to_owned());
     }
 
-    /// Reports all that has not been taken.
+    /// Emits the notes and reports all remaining fields.
     pub(super) fn finish(self, notes: &mut Notes) {
         let mut texts = self.notes;
-        report_left(&self.fields, "", &mut texts);
+        report_remaining(&self.fields, "", &mut texts);
         for text in texts {
             notes.add(&self.kind, &self.name, &text);
         }
     }
 }
 
-/// Sets a field if there is something to set.
+/// Sets a field unless `value` is null.
 pub(super) fn put(object: &mut Value, name: &str, value: Value) {
     if !value.is_null() {
         object[name] = value;
     }
 }
 
-/// Values of lists and objects are left out: there may be passwords in them.
+/// Formats a note. Lists and objects are not printed, since they may contain passwords.
 fn line(path: &str, value: &Value, text: &str) -> String {
     match value {
         Value::Null | Value::Array(_) | Value::Object(_) => format!("{path}: {text}"),
@@ -165,35 +165,35 @@ fn line(path: &str, value: &Value, text: &str) -> String {
     }
 }
 
-/// `/spec/listeners/0/tls` as `spec.listeners[0].tls`.
-fn shown(pointer: &str) -> String {
-    let mut shown = String::new();
+/// Formats `/spec/listeners/0/tls` as `spec.listeners[0].tls`.
+fn dotted_path(pointer: &str) -> String {
+    let mut dotted_path = String::new();
     for part in pointer.split('/').skip(1) {
         if part.parse::<usize>().is_ok() {
-            let _ = write!(shown, "[{part}]");
+            let _ = write!(dotted_path, "[{part}]");
         } else {
-            let dot = if shown.is_empty() { "" } else { "." };
-            let _ = write!(shown, "{dot}{}", part.replace("~1", "/"));
+            let dot = if dotted_path.is_empty() { "" } else { "." };
+            let _ = write!(dotted_path, "{dot}{}", part.replace("~1", "/"));
         }
     }
-    shown
+    dotted_path
 }
 
-/// An empty list or object says nothing, unless there is something to say about its field.
-fn report_left(value: &Value, path: &str, texts: &mut Vec<String>) {
-    if is_spent(value) {
+/// Reports the remaining fields. An empty list or object is reported only if its path has a hint.
+fn report_remaining(value: &Value, path: &str, texts: &mut Vec<String>) {
+    if is_consumed(value) {
         return;
     }
     match (value, advice(path)) {
         (Value::Object(fields), None) => {
             for (name, field) in fields {
                 let dot = if path.is_empty() { "" } else { "." };
-                report_left(field, &format!("{path}{dot}{name}"), texts);
+                report_remaining(field, &format!("{path}{dot}{name}"), texts);
             }
         }
         (Value::Array(items), None) => {
             for (index, item) in items.iter().enumerate() {
-                report_left(item, &format!("{path}[{index}]"), texts);
+                report_remaining(item, &format!("{path}[{index}]"), texts);
             }
         }
         (value, known) => {
@@ -202,12 +202,12 @@ fn report_left(value: &Value, path: &str, texts: &mut Vec<String>) {
     }
 }
 
-/// Whether all that was in it has been taken.
-fn is_spent(value: &Value) -> bool {
+/// Whether all nested fields have been taken.
+fn is_consumed(value: &Value) -> bool {
     match value {
         Value::Null => true,
-        Value::Array(items) => !items.is_empty() && items.iter().all(is_spent),
-        Value::Object(fields) => !fields.is_empty() && fields.values().all(is_spent),
+        Value::Array(items) => !items.is_empty() && items.iter().all(is_consumed),
+        Value::Object(fields) => !fields.is_empty() && fields.values().all(is_consumed),
         _ => false,
     }
 }
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_taken_is_reported() {
+    fn reports_remaining_fields() {
         let object = || {
             let spec = json!({"a": 1, "b": [{"c": "x", "d": null}], "e": {}});
             Object::read(json!({"kind": "K", "metadata": {"name": "n", "uid": "1"}, "spec": spec}))
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_out_of_bounds_are_moved_and_reported() {
+    fn clamps_and_reports_out_of_range_numbers() {
         let spec = json!({"a": 0, "b": 2.5, "c": 7});
         let mut object =
             Object::read(json!({"kind": "K", "metadata": {"name": "n"}, "spec": spec}));

@@ -1,83 +1,84 @@
-//! The node pools of a KafkaCluster. Pure.
+//! Converts Strimzi node pools. No I/O.
 
 use serde_json::{Map, Value, json};
 
-use super::names::fitted;
+use super::names::shorten;
 use super::object::{Object, put};
 use super::selectors;
 
-/// Longest name of a pool, alone and together with that of its cluster.
+/// Maximum length of a pool name, alone and combined with the cluster name.
 const NAME_MAX: usize = 30;
 const NAMES_MAX: usize = 51;
-/// Node ids of pools begin at multiples of this, so that each pool can grow.
-const IDS: i64 = 100;
-/// The disk of a node that says nothing about its size.
-const SIZE: &str = "10Gi";
-/// What a node can ask for.
+/// Each pool's node IDs start at a multiple of this value, so that the pool can grow.
+const ID_STRIDE: i64 = 100;
+/// Volume size if the input specifies none.
+const DEFAULT_SIZE: &str = "10Gi";
+/// Resource names that a node pool supports.
 const RESOURCES: [&str; 5] =
     ["cpu", "memory", "ephemeral-storage", "hugepages-2Mi", "hugepages-1Gi"];
-/// What a pod has here as in Strimzi.
+/// Pod template fields that have the same meaning as in Strimzi.
 const POD: [&str; 4] =
     ["affinity", "tolerations", "topologySpreadConstraints", "priorityClassName"];
-/// How labels and annotations of pods begin that belong to the operator.
+/// Label and annotation prefixes reserved for the operator.
 const RESERVED: [&str; 3] =
     ["app.kubernetes.io/", "kafka.barnabas.dev/", "statefulset.kubernetes.io/"];
 
-/// The pools for a cluster with this name, or why there can be none.
+/// Builds the node pools of `cluster`, or explains why they cannot be converted.
 pub(super) fn node_pools(
     kafka: &mut Object,
     pools: &mut [Object],
     cluster: &str,
 ) -> Result<Vec<Value>, String> {
-    // Pools that do not say otherwise have the resources and the pods of the Kafka.
+    // Pools inherit the Kafka's resources and pod template by default.
     let common = json!({
         "resources": resources(kafka, "/spec/kafka/resources"),
         "template": template(kafka, "/spec/kafka/template/pod"),
     });
-    let mut made: Vec<Value> = Vec::new();
+    let mut converted: Vec<Value> = Vec::new();
     for pool in &mut *pools {
         let name = pool.name.clone();
-        made.extend(node_pool(pool, "/spec", &name, &common));
+        converted.extend(node_pool(pool, "/spec", &name, &common));
     }
-    // Older clusters have no pools, and ZooKeeper in the place of controllers.
+    // Older clusters have no pools and use ZooKeeper instead of controllers.
     if pools.is_empty() {
-        made.extend(node_pool(kafka, "/spec/kafka", "brokers", &common));
+        converted.extend(node_pool(kafka, "/spec/kafka", "brokers", &common));
     }
-    if !made.iter().any(|pool| has_role(pool, "controller")) {
-        made.extend(node_pool(kafka, "/spec/zookeeper", "controllers", &Value::Null));
+    if !converted.iter().any(|pool| has_role(pool, "controller")) {
+        converted.extend(node_pool(kafka, "/spec/zookeeper", "controllers", &Value::Null));
     }
-    if !made.iter().any(|pool| has_role(pool, "broker")) {
+    if !converted.iter().any(|pool| has_role(pool, "broker")) {
         return Err("has no brokers: its KafkaNodePools have to be in the input".to_owned());
     }
     let (mut first, mut controllers) = (0, 0);
-    for pool in &mut made {
+    for pool in &mut converted {
         let replicas = pool["replicas"].as_i64().unwrap_or(1);
         if has_role(pool, "controller") {
             controllers += replicas;
         }
         pool["firstNodeId"] = json!(first);
-        first = (first + replicas - 1) / IDS * IDS + IDS;
+        first = (first + replicas - 1) / ID_STRIDE * ID_STRIDE + ID_STRIDE;
         let name = pool["name"].as_str().unwrap_or_default().to_owned();
-        let ours = fitted(&name, NAMES_MAX.saturating_sub(cluster.len()).min(NAME_MAX));
-        if ours != name {
+        let shortened = shorten(&name, NAMES_MAX.saturating_sub(cluster.len()).min(NAME_MAX));
+        if shortened != name {
             kafka.remark(&format!(
-                "its KafkaNodePool {name} becomes {ours}: a name is shorter here"
+                "KafkaNodePool {name} becomes {shortened} to fit the limits on names"
             ));
-            pool["name"] = json!(ours);
+            pool["name"] = json!(shortened);
         }
     }
     if ![1, 3, 5].contains(&controllers) {
-        let text = "and a KafkaCluster has 1, 3 or 5: change `replicas` of its KafkaNodePools";
+        let text =
+            "but a KafkaCluster must have 1, 3 or 5: change `replicas` of its KafkaNodePools";
         return Err(format!("has {controllers} controllers, {text} in the input"));
     }
-    Ok(made)
+    Ok(converted)
 }
 
 fn has_role(pool: &Value, role: &str) -> bool {
     pool["roles"].as_array().is_some_and(|roles| roles.iter().any(|it| it == role))
 }
 
-/// The pool that a part of a resource describes, if it has nodes.
+/// Converts the pool at path `at`. Returns `None` if it has no nodes.
 fn node_pool(object: &mut Object, at: &str, name: &str, common: &Value) -> Option<Value> {
     let replicas = object.number(&format!("{at}/replicas"), 0, 1000).as_i64()?;
     if replicas == 0 {
@@ -101,39 +102,42 @@ fn node_pool(object: &mut Object, at: &str, name: &str, common: &Value) -> Optio
     Some(pool)
 }
 
-/// One disk in the place of all that a node has in Strimzi.
+/// Merges all volumes of a Strimzi node into a single volume.
 fn storage(object: &mut Object, at: &str) -> Value {
     let volumes = 0..object.count(&format!("{at}/volumes"));
-    let mut places: Vec<String> = volumes.map(|index| format!("{at}/volumes/{index}")).collect();
-    if places.is_empty() {
-        places.push(at.to_owned());
+    let mut paths: Vec<String> = volumes.map(|index| format!("{at}/volumes/{index}")).collect();
+    if paths.is_empty() {
+        paths.push(at.to_owned());
     }
-    object.says(&format!("{at}/type"), "jbod");
+    object.take_if(&format!("{at}/type"), "jbod");
     let (mut sizes, mut classes, mut is_kept) = (Vec::new(), Vec::new(), false);
-    for place in &places {
+    for path in &paths {
         for name in ["id", "kraftMetadata"] {
-            object.take(&format!("{place}/{name}"));
+            object.take(&format!("{path}/{name}"));
         }
-        let is_ephemeral = object.says(&format!("{place}/type"), "ephemeral");
+        let is_ephemeral = object.take_if(&format!("{path}/type"), "ephemeral");
         if is_ephemeral {
-            object.remark("its nodes get disks that last, and go with the KafkaCluster");
+            object.remark(
+                "ephemeral storage becomes persistent volumes, which are deleted with the \
+                 KafkaCluster",
+            );
         } else {
-            classes.push(object.take(&format!("{place}/class")));
-            is_kept |= object.take(&format!("{place}/deleteClaim")) != true;
+            classes.push(object.take(&format!("{path}/class")));
+            is_kept |= object.take(&format!("{path}/deleteClaim")) != true;
         }
-        object.says(&format!("{place}/type"), "persistent-claim");
+        object.take_if(&format!("{path}/type"), "persistent-claim");
         let size = if is_ephemeral { "sizeLimit" } else { "size" };
-        sizes.extend(object.text(&format!("{place}/{size}")));
+        sizes.extend(object.text(&format!("{path}/{size}")));
     }
     classes.dedup();
     if classes.len() > 1 {
-        object.remark("its disks have several classes, and become one disk: check its `class`");
+        object.remark("volumes of several classes are merged into one: check `storage.class`");
     }
-    let size = total(&sizes).unwrap_or_else(|| SIZE.to_owned());
-    if places.len() > 1 {
-        object.remark(&format!("all disks of a node become one of {size}"));
+    let size = total(&sizes).unwrap_or_else(|| DEFAULT_SIZE.to_owned());
+    if paths.len() > 1 {
+        object.remark(&format!("the volumes of each node are merged into one of {size}"));
     } else if sizes.is_empty() {
-        object.remark(&format!("does not say how large its disks are: they get {size}"));
+        object.remark(&format!("specifies no volume size: using {size}"));
     }
     let mut storage = json!({"size": size});
     put(&mut storage, "class", classes.into_iter().find(Value::is_string).unwrap_or_default());
@@ -179,7 +183,7 @@ fn resources(object: &mut Object, at: &str) -> Value {
     resources
 }
 
-/// Labels, annotations and scheduling of pods.
+/// Converts pod labels, annotations and scheduling settings.
 fn template(object: &mut Object, at: &str) -> Value {
     let mut template = Value::Null;
     let cluster = if object.kind == "Kafka" { object.name.clone() } else { object.cluster.clone() };
@@ -187,8 +191,8 @@ fn template(object: &mut Object, at: &str) -> Value {
         let path = format!("{at}/{name}");
         let mut value = object.take(&path);
         if value.to_string().contains("strimzi.io/") {
-            let text = "left out: only pods of Strimzi have its labels. Here pods spread over \
-                        zones and nodes by themselves";
+            let text = "left out: refers to labels that only Strimzi pods have. Barnabas spreads pods \
+                 over zones and nodes by default";
             object.note(&path, &Value::Null, text);
         } else {
             for text in selectors::translate(&mut value, &cluster) {
@@ -222,7 +226,7 @@ mod tests {
     use crate::strimzi::object::Notes;
 
     #[test]
-    fn one_disk_in_the_place_of_several_is_kept_if_one_of_them_was() {
+    fn merged_volume_is_retained_if_any_source_was() {
         let disk = |class: &str, delete: Option<bool>| {
             let kind = "persistent-claim";
             json!({"type": kind, "size": "1Gi", "class": class, "deleteClaim": delete})
@@ -236,9 +240,9 @@ mod tests {
         ];
         for (volumes, is_deleted, has_classes) in cases {
             let mut pool = Object::read(json!({"spec": {"type": "jbod", "volumes": volumes}}));
-            let made = storage(&mut pool, "/spec");
-            assert_eq!(made["deleteClaim"] == true, is_deleted, "{volumes:?}");
-            assert_eq!(made["class"], "fast");
+            let converted = storage(&mut pool, "/spec");
+            assert_eq!(converted["deleteClaim"] == true, is_deleted, "{volumes:?}");
+            assert_eq!(converted["class"], "fast");
             let mut notes = Notes::default();
             pool.finish(&mut notes);
             let notes = notes.lines().join("\n");

@@ -47,7 +47,7 @@ fn selector(selector: &mut Value, cluster: &str) -> Vec<String> {
     notes
 }
 
-/// The key and values that mean for the new pods what these meant for Strimzi's.
+/// Translates one selector requirement from Strimzi's pod labels to Barnabas's.
 fn requirement(
     key: &str,
     values: &[Value],
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_of_strimzi_become_those_of_the_new_pods() {
+    fn translates_strimzi_labels() {
         let given = json!({"matchLabels": {
             "app.kubernetes.io/instance": "events",
             "app.kubernetes.io/managed-by": "strimzi-cluster-operator",

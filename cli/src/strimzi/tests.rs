@@ -10,10 +10,10 @@ fn imported(texts: &[&str]) -> Conversion {
     convert(all.collect()).unwrap()
 }
 
-/// Manifests that the definitions accept: their tests say so, and a scenario with an API server.
+/// Reads manifests that the CRD tests and an API server scenario verify as valid.
 fn accepted(name: &str) -> Vec<Value> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crds/tests/good");
-    let file = folder.join(format!("{name}-from-strimzi.yaml"));
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crds/tests/good");
+    let file = dir.join(format!("{name}-from-strimzi.yaml"));
     documents::read(&std::fs::read_to_string(file).unwrap()).unwrap()
 }
 
@@ -22,7 +22,7 @@ fn failures(outcome: &Conversion) -> String {
 }
 
 #[test]
-fn a_cluster_with_topics_and_users_becomes_resources_that_are_accepted() {
+fn converts_cluster_topics_and_users_to_valid_resources() {
     let found = imported(&[CLUSTER, TOPICS, USERS]);
     assert_eq!(found.resources, ["cluster", "topics", "users"].map(accepted).concat());
     assert_eq!(failures(&found), "");
@@ -31,7 +31,7 @@ fn a_cluster_with_topics_and_users_becomes_resources_that_are_accepted() {
 }
 
 #[test]
-fn only_the_users_that_strimzi_means_may_do_everything() {
+fn only_super_users_get_full_access() {
     let resource = |kind: &str, name: &str, spec: Value| {
         let metadata = json!({"name": name, "labels": {"strimzi.io/cluster": "k"}});
         let version = "kafka.strimzi.io/v1";
@@ -54,12 +54,12 @@ fn only_the_users_that_strimzi_means_may_do_everything() {
     }));
     let found = convert(all).unwrap().resources;
     assert_eq!(found.len(), users.len());
-    let powerful = found.iter().filter(|user| user["spec"]["acls"].is_array());
-    let names: Vec<&Value> = powerful.map(|user| &user["metadata"]["name"]).collect();
+    let privileged = found.iter().filter(|user| user["spec"]["acls"].is_array());
+    let names: Vec<&Value> = privileged.map(|user| &user["metadata"]["name"]).collect();
     assert_eq!(names, ["a", "b", "d"]);
 }
 
-/// As `helm template` prints a cluster and a topic.
+/// A cluster and a topic as rendered by `helm template`.
 const RENDERED: &str = "\
 apiVersion: kafka.strimzi.io/v1beta2
 kind: Kafka
@@ -113,15 +113,15 @@ fn an_anti_affinity_keeps_the_new_brokers_apart() {
 }
 
 #[test]
-fn an_older_cluster_gets_controllers_for_its_zookeeper() {
+fn replaces_zookeeper_with_controllers() {
     let found = imported(&[OLDER]);
     assert_eq!(found.resources, accepted("older-cluster"));
     let notes = found.notes.lines().join("\n");
     let expected = [
         "Kafka legacy: spec.kafka.listeners[2].configuration.brokers: left out",
-        "KafkaUser partner: may do everything, as in Strimzi",
+        "KafkaUser partner: has full access, as in Strimzi",
         "KafkaUser partner: spec.authorization: left out",
-        "KafkaUser partner: cannot log in, and does not get ready (`NoListener`)",
+        "KafkaUser partner: cannot authenticate and will not become ready (`NoListener`)",
     ];
     for start in expected {
         assert!(notes.lines().any(|note| note.starts_with(start)), "{start} in {notes}");
@@ -129,13 +129,13 @@ fn an_older_cluster_gets_controllers_for_its_zookeeper() {
 }
 
 #[test]
-fn what_is_left_out_or_changed_is_listed() {
+fn reports_omitted_and_changed_fields() {
     let notes = imported(&[CLUSTER, TOPICS, USERS]).notes.lines();
     let expected = [
         "Kafka events: spec.kafka.version=\"4.1.0\": left out",
         "Kafka events: spec.kafka.listeners[0].tls=false: becomes true",
         "Kafka events: spec.kafka.listeners[0].authentication.type: becomes scram-sha-512",
-        "Kafka events: spec.kafka.listeners[1].networkPolicyPeers: in part left out",
+        "Kafka events: spec.kafka.listeners[1].networkPolicyPeers: partly left out",
         "Kafka events: spec.kafka.listeners[2].configuration.bootstrap: left out",
         "Kafka events: spec.kafka.listeners[2].configuration.loadBalancerSourceRanges: becomes",
         "Kafka events: spec.kafka.authorization.superUsers=\"CN=orders-app\": left out",
@@ -143,7 +143,7 @@ fn what_is_left_out_or_changed_is_listed() {
         "Kafka events: spec.kafka.metricsConfig: left out",
         "Kafka events: spec.entityOperator: left out",
         "Kafka events: spec.kafkaExporter: left out",
-        "KafkaNodePool brokers: all disks of a node become one of 200Gi",
+        "KafkaNodePool brokers: the volumes of each node are merged into one of 200Gi",
         "KafkaNodePool brokers: spec.jvmOptions: left out",
         "KafkaNodePool brokers: spec.template.pod.affinity: left out",
         "KafkaNodePool brokers: spec.template.pod.securityContext: left out",
@@ -190,9 +190,9 @@ fn fields_of_later_versions_are_listed() {
 }
 
 #[test]
-fn without_its_pools_a_cluster_is_refused() {
+fn rejects_cluster_without_valid_pools() {
     let mut kafka: Vec<Value> = documents::read(CLUSTER).unwrap().split_off(2);
-    // What was there before the pools counts no more.
+    // These fields are ignored once node pools are enabled.
     kafka[0]["spec"]["kafka"]["replicas"] = json!(3);
     kafka[0]["spec"]["zookeeper"] = json!({"replicas": 3});
     let found = convert(kafka).unwrap();
@@ -205,7 +205,7 @@ fn without_its_pools_a_cluster_is_refused() {
 }
 
 #[test]
-fn what_belongs_to_a_kafka_is_left_out_without_it() {
+fn skips_pools_and_users_without_their_kafka() {
     let without = CLUSTER.replace("kind: Kafka\n", "kind: KafkaConnect\n");
     let found = imported(&[without.as_str(), USERS]);
     assert!(found.resources.is_empty());
@@ -231,9 +231,9 @@ fn other_resources_are_listed_and_left_out() {
 }
 
 #[test]
-fn clusters_of_several_namespaces_are_not_mixed_up() {
+fn rejects_multiple_namespaces() {
     let other = CLUSTER.replace("namespace: messaging", "namespace: other");
     let all = [CLUSTER, &other].into_iter().flat_map(|text| documents::read(text).unwrap());
-    let refusal = convert(all.collect()).err().map(|error| error.to_string());
-    assert!(refusal.is_some_and(|text| text.ends_with("messaging, other")));
+    let message = convert(all.collect()).err().map(|error| error.to_string());
+    assert!(message.is_some_and(|text| text.ends_with("messaging, other")));
 }

@@ -1,31 +1,31 @@
-//! A KafkaTopic. Pure.
+//! Converts a Strimzi KafkaTopic. No I/O.
 
 use serde_json::{Value, json};
 
-use super::configs::{TOPIC, configs, whole};
+use super::configs::{TOPIC, configs, integer};
 use super::names::cluster_name;
 use super::object::{Object, put};
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
-/// The spec of ours, or why there is none.
+/// Builds the KafkaTopic spec, or explains why the topic is skipped.
 pub(super) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
-    if topic.says("/metadata/annotations/strimzi.io~1managed", "false") {
-        return Err("left out: Strimzi does not manage it, either");
+    if topic.take_if("/metadata/annotations/strimzi.io~1managed", "false") {
+        return Err("left out: not managed by Strimzi");
     }
     let name = topic.text("/spec/topicName").filter(|name| *name != topic.name);
     if name.as_ref().is_some_and(|name| name.starts_with("__")) {
-        return Err("left out: Kafka makes this topic itself");
+        return Err("left out: internal topic");
     }
     let mut spec = json!({"clusterRef": {"name": cluster_name(&topic.cluster)}});
     put(&mut spec, "topicName", json!(name));
     put(&mut spec, "partitions", topic.number("/spec/partitions", 1, 100_000));
     let replicas = topic.number("/spec/replicas", 1, 1000);
     let mut config = configs(topic, "/spec/config", TOPIC);
-    let in_sync = config.get(MIN_IN_SYNC).and_then(whole);
+    let in_sync = config.get(MIN_IN_SYNC).and_then(integer);
     if replicas.as_i64().is_some_and(|replicas| in_sync > Some(replicas)) {
         let value = config.as_object_mut().and_then(|config| config.remove(MIN_IN_SYNC));
-        let text = "left out: there are fewer replicas, so that nobody could produce";
+        let text = "left out: exceeds the replica count, which would block producers";
         topic.note(&format!("/spec/config/{MIN_IN_SYNC}"), &json!(value), text);
     }
     put(&mut spec, "replicas", replicas);

@@ -1,4 +1,4 @@
-//! A KafkaUser. Pure.
+//! Converts a Strimzi KafkaUser. No I/O.
 
 use std::net::IpAddr;
 
@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::names::cluster_name;
 use super::object::{Object, put};
 
-/// Kinds of resources in ACLs: in Strimzi, the field with their names here, here, and what can be
-/// done with them.
+/// ACL resource types: Strimzi's type, Barnabas's shorthand field, Barnabas's type, and the
+/// supported operations.
 const KINDS: [(&str, &str, &str, &str); 4] = [
     (
         "topic",
@@ -25,28 +25,28 @@ const KINDS: [(&str, &str, &str, &str); 4] = [
         "All Create Alter Describe DescribeConfigs AlterConfigs IdempotentWrite",
     ),
 ];
-/// Limits with their greatest values.
+/// Quota fields and their maximum values.
 const QUOTAS: [(&str, i64); 4] = [
     ("producerByteRate", i64::MAX),
     ("consumerByteRate", i64::MAX),
     ("requestPercentage", 1_000_000),
     ("controllerMutationRate", 1_000_000),
 ];
-/// Most ACLs in a resource, and most names in one of them.
+/// Maximum number of items in `acls`, and of names per item.
 const ITEMS_MAX: usize = 64;
-/// Most ACLs in Kafka: one for each name and operation.
+/// Maximum number of Kafka ACLs per user: one for each name and operation.
 const ACLS_MAX: usize = 1000;
 
-/// What is allowed or forbidden for resources of one kind.
-struct Rule {
-    /// All but the names.
+/// An item of `acls` for one resource type.
+struct AclItem {
+    /// The item without its names.
     acl: Value,
-    /// The field with the names. Empty if `acl` says what it is for.
+    /// The shorthand field for `names`. Empty if `acl` uses `resource`.
     field: &'static str,
     names: Vec<String>,
 }
 
-/// What Strimzi calls a user in Kafka: with a certificate by its subject, else by the name alone.
+/// Returns the principal in Strimzi: the certificate subject for mTLS, otherwise the user name.
 pub(super) fn principal(user: &Object) -> String {
     let has_certificate =
         ["tls", "tls-external"].iter().any(|kind| user.is("/spec/authentication/type", kind));
@@ -54,29 +54,29 @@ pub(super) fn principal(user: &Object) -> String {
     format!("{start}{}", user.name)
 }
 
-/// The spec of ours, or why there is none.
-pub(super) fn spec(user: &mut Object, may_do_all: bool) -> Result<Value, String> {
+/// Builds the KafkaUser spec, or explains why the user cannot be converted.
+pub(super) fn spec(user: &mut Object, has_full_access: bool) -> Result<Value, String> {
     let mut spec = json!({
         "clusterRef": {"name": cluster_name(&user.cluster)},
         "authentication": authentication(user),
     });
-    if may_do_all {
+    if has_full_access {
         let path = "/spec/authorization";
         if !user.take(path).is_null() {
-            user.note(path, &Value::Null, "left out: it does not limit this user in Strimzi");
+            user.note(path, &Value::Null, "left out: has no effect on this user in Strimzi");
         }
-        user.remark("may do everything, as in Strimzi: restrict `acls` if that is too much");
+        user.remark("has full access, as in Strimzi: restrict `acls` if needed");
         spec["acls"] = json!([
             {"topics": ["*"], "groups": ["*"], "transactionalIds": ["*"], "operations": ["All"]},
             {"resource": {"type": "Cluster"}, "operations": ["All"]},
         ]);
     } else {
-        user.says("/spec/authorization/type", "simple");
+        user.take_if("/spec/authorization/type", "simple");
         put(&mut spec, "acls", acls(user)?);
     }
     let mut quotas = Value::Null;
-    for (name, most) in QUOTAS {
-        put(&mut quotas, name, user.number(&format!("/spec/quotas/{name}"), 1, most));
+    for (name, max) in QUOTAS {
+        put(&mut quotas, name, user.number(&format!("/spec/quotas/{name}"), 1, max));
     }
     put(&mut spec, "quotas", quotas);
     Ok(spec)
@@ -103,23 +103,23 @@ fn authentication(user: &mut Object) -> Value {
         }
         Some("tls") => {
             user.remark(
-                "gets a new certificate, in a Secret with its name. For the old one, copy the \
-                 Secret CLUSTER-clients-ca-cert, and name the copy in `authentication.authority` \
-                 of the listener",
+                "gets a new certificate, in a Secret of the same name. To accept the old \
+                 certificate, copy the Secret CLUSTER-clients-ca-cert and set the listener's \
+                 `authentication.clientCaSecretName` to the copy",
             );
             json!({"type": "tls"})
         }
         Some("tls-external") => {
             user.remark(
-                "name a Secret with the authority of its certificate in `authentication.authority` \
-                 of the listener",
+                "set the listener's `authentication.clientCaSecretName` to a Secret with the CA \
+                 that issued this user's certificate",
             );
             json!({"type": "tls-external"})
         }
         _ => {
             user.remark(
-                "has no password or certificate of Strimzi. It becomes `tls-external`, which has \
-                 none, either: choose another `authentication.type`",
+                "has no credentials in Strimzi and becomes `tls-external`, which generates none: \
+                 choose another `authentication.type`",
             );
             json!({"type": "tls-external"})
         }
@@ -127,12 +127,12 @@ fn authentication(user: &mut Object) -> Value {
 }
 
 fn acls(user: &mut Object) -> Result<Value, String> {
-    let mut rules: Vec<Rule> = Vec::new();
+    let mut rules: Vec<AclItem> = Vec::new();
     for index in 0..user.count("/spec/authorization/acls") {
         let Some(rule) = rule(user, &format!("/spec/authorization/acls/{index}")) else { continue };
         let same = rules.iter_mut().find(|other| {
-            let has_room = other.names.len() < ITEMS_MAX && !rule.field.is_empty();
-            has_room && other.field == rule.field && other.acl == rule.acl
+            let has_capacity = other.names.len() < ITEMS_MAX && !rule.field.is_empty();
+            has_capacity && other.field == rule.field && other.acl == rule.acl
         });
         match same {
             Some(same) => {
@@ -143,12 +143,12 @@ fn acls(user: &mut Object) -> Result<Value, String> {
             None => rules.push(rule),
         }
     }
-    let operations = |rule: &Rule| rule.acl["operations"].as_array().map_or(0, Vec::len);
+    let operations = |rule: &AclItem| rule.acl["operations"].as_array().map_or(0, Vec::len);
     let count: usize = rules.iter().map(|rule| operations(rule) * rule.names.len().max(1)).sum();
     if rules.len() > ITEMS_MAX || count > ACLS_MAX {
-        return Err("has more ACLs than a KafkaUser can have: use prefixes in the input".to_owned());
+        return Err("exceeds the ACL limit of a KafkaUser: use prefixes in the input".to_owned());
     }
-    let acls = rules.into_iter().map(|Rule { mut acl, field, names }| {
+    let acls = rules.into_iter().map(|AclItem { mut acl, field, names }| {
         if !field.is_empty() {
             acl[field] = json!(names);
         }
@@ -158,40 +158,40 @@ fn acls(user: &mut Object) -> Result<Value, String> {
     Ok(if acls.is_empty() { Value::Null } else { Value::Array(acls) })
 }
 
-/// One ACL, if it has an effect.
-fn rule(user: &mut Object, at: &str) -> Option<Rule> {
+/// Converts one ACL. Returns `None` if it is invalid or has no effect.
+fn rule(user: &mut Object, at: &str) -> Option<AclItem> {
     let kind = user.text(&format!("{at}/resource/type")).unwrap_or_default();
     let name = user.text(&format!("{at}/resource/name"));
     let is_prefix = user.text(&format!("{at}/resource/patternType")).as_deref() == Some("prefix");
     let is_denied = user.text(&format!("{at}/type")).as_deref() == Some("deny");
     let host = user.text(&format!("{at}/host")).filter(|host| host != "*");
-    // Before version 1 of its API, Strimzi had a single one.
+    // Strimzi API versions before v1 also have the singular `operation`.
     let single = user.take(&format!("{at}/operation"));
     let given = match user.take(&format!("{at}/operations")) {
         Value::Array(several) => several,
         _ => vec![single],
     };
-    let Some(&(_, field, own, known)) = KINDS.iter().find(|(it, ..)| *it == kind) else {
-        user.note(&format!("{at}/resource/type"), &json!(kind), "left out: no such ACL is known");
+    let Some(&(_, field, resource_type, known)) = KINDS.iter().find(|(it, ..)| *it == kind) else {
+        user.note(&format!("{at}/resource/type"), &json!(kind), "left out: unknown resource type");
         return None;
     };
     let mut operations: Vec<Value> = Vec::new();
     for operation in given {
         if !known.split(' ').any(|it| operation == it) {
-            let text = format!("left out: no KafkaUser can do this to a {kind}");
+            let text = format!("left out: unsupported operation for a {kind}");
             user.note(&format!("{at}/operations"), &operation, &text);
         } else if !operations.contains(&operation) {
             operations.push(operation);
         }
     }
     if let Some(host) = host.as_ref().filter(|host| host.parse::<IpAddr>().is_err()) {
-        let text = "left out with its ACL: Kafka compares only IP addresses";
+        let text = "left out with its ACL: host must be an IP address";
         user.note(&format!("{at}/host"), &json!(host), text);
         return None;
     }
     let name = name.unwrap_or_default();
     if name.is_empty() && !field.is_empty() {
-        let text = "left out with its ACL: it is missing";
+        let text = "left out with its ACL: the name is missing";
         user.note(&format!("{at}/resource/name"), &Value::Null, text);
         return None;
     }
@@ -205,12 +205,12 @@ fn rule(user: &mut Object, at: &str) -> Option<Rule> {
     }
     if !field.is_empty() && (name == "*" && !is_prefix || !name.contains('*')) {
         let name = if is_prefix { name + "*" } else { name };
-        return Some(Rule { acl, field, names: vec![name] });
+        return Some(AclItem { acl, field, names: vec![name] });
     }
-    acl["resource"] = json!({"type": own});
+    acl["resource"] = json!({"type": resource_type});
     if !field.is_empty() {
         acl["resource"]["name"] = json!(name);
         acl["resource"]["pattern"] = json!(if is_prefix { "Prefixed" } else { "Literal" });
     }
-    Some(Rule { acl, field: "", names: Vec::new() })
+    Some(AclItem { acl, field: "", names: Vec::new() })
 }

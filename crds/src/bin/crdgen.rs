@@ -1,6 +1,6 @@
-//! Writes the CustomResourceDefinitions to `manifests/crds/` and to the Helm chart.
+//! Writes the CRDs to `manifests/crds/` and to the Helm chart.
 //!
-//! `crdgen` writes; `crdgen --check` says which files differ and exits 1.
+//! `crdgen --check` only lists outdated files, and exits with 1 if there are any.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,8 +11,9 @@ use kube::ResourceExt;
 
 fn main() -> Result<ExitCode, Box<dyn std::error::Error>> {
     let check = std::env::args().any(|argument| argument == "--check");
-    // Not where it was built: checkouts share cargo's output.
-    let package = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("run it with cargo run")?;
+    // Read at run time, because checkouts share cargo's target directory.
+    let package =
+        std::env::var_os("CARGO_MANIFEST_DIR").ok_or("crdgen must be started with `cargo run`")?;
     let root = Path::new(&package).join("..");
     let mut drifted = false;
     for crd in barnabas_crds::definitions() {
@@ -36,7 +37,8 @@ fn main() -> Result<ExitCode, Box<dyn std::error::Error>> {
     Ok(if drifted { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
-/// The files that hold a definition: plain, and as a template that Helm can leave out or keep.
+/// Renders a CRD as a plain manifest and as a Helm template, which is optional and survives
+/// uninstallation.
 fn files(
     root: &Path,
     crd: &CustomResourceDefinition,

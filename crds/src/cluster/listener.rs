@@ -1,76 +1,85 @@
-//! Where clients connect.
+//! Client listeners of a `KafkaCluster`.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A port where clients connect. Without `tls` and `authentication` everybody who reaches it may do
-/// everything, and all can be read on the way.
+/// A port that clients connect to. Without `tls` traffic is unencrypted, and without
+/// `authentication` any client that can connect has full access.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = Rule::new("self.name.matches('^[a-z](-?[a-z0-9])*$')").message(
-        "names of listeners have lower-case letters, digits and single '-', and start with a letter"
+        "listener names must consist of lower-case letters, digits and single '-', and start \
+         with a letter"
     ),
     validation = Rule::new(
         "!has(self.host) || self.host.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')"
     )
-    .message("host is a name or an IPv4 address in lower case: remove scheme and port"),
+    .message("host must be a lower-case DNS name or an IPv4 address: remove scheme and port"),
     validation = Rule::new(
         "!has(self.networkPolicy) || self.networkPolicy.all(p, \
          p.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?|[0-9a-f.:]+/[0-9]+)$'))"
     )
     .message(
-        "networkPolicy has names of namespaces and IP ranges: write an address as 10.0.0.1/32"
+        "networkPolicy entries must be namespace names or CIDR ranges: write an address as \
+         10.0.0.1/32"
     ),
     validation = Rule::new("!(self.name in ['controller', 'http', 'replication'])")
         .message(
-            "controller, http and replication name the broker's own ports: choose another name"
+            "the names controller, http and replication are reserved for internal ports: choose \
+             another name"
         ),
     validation = Rule::new("!(self.port in [8080, 9090, 9091])")
         .message(
-            "ports 8080, 9090 and 9091 are the broker's own (HTTP, controller, replication): \
-             choose another, such as 9092"
+            "ports 8080, 9090 and 9091 are reserved (HTTP, controller, replication): choose \
+             another, such as 9092"
         ),
     validation = Rule::new("!has(self.authentication) || (has(self.tls) && self.tls)")
         .message(
-            "authentication needs tls: true: without it, others on the way could go on in the name \
-             of a client"
+            "authentication needs tls: true, because unencrypted connections can be hijacked"
         ),
     validation = Rule::new(
         "!has(self.type) || self.type == 'internal' || has(self.authentication)"
     )
     .message(
-        "from outside of Kubernetes anybody could do everything: add tls: true and authentication"
+        "an external listener without authentication would give any client full access: add tls: \
+         true and authentication"
     ),
     validation = Rule::new(
         "has(self.host) ? has(self.type) && self.type in ['nodePort', 'sni'] : \
          !has(self.type) || self.type != 'sni'"
     )
-    .message("type sni needs a host, nodePort may have one, and no other type: correct host"),
+    .message("host is required for type sni, optional for nodePort and not allowed otherwise"),
     validation = Rule::new(
         "!has(self.gateway) && !has(self.ingressClass) || has(self.type) && self.type == 'sni'"
     )
-    .message("gateway and ingressClass are for type sni: remove them, or correct the type"),
+    .message("gateway and ingressClass require type sni: remove them, or change the type"),
     validation = Rule::new("!has(self.certificate) || (has(self.tls) && self.tls)")
         .message("certificate needs tls: true"),
     validation = Rule::new(
-        "!has(self.authentication) || !has(self.authentication.authority) || \
-         self.authentication.type == 'tls'"
+        "!has(self.authentication) || self.authentication.type == 'tls' || \
+         !(has(self.authentication.clientCaSecretName) || has(self.authentication.authority))"
     )
-    .message("authority is for type: tls")
+    .message("clientCaSecretName (or authority) requires authentication type tls"),
+    validation = Rule::new(
+        "!has(self.authentication) || !has(self.authentication.clientCaSecretName) || \
+         !has(self.authentication.authority) || \
+         self.authentication.clientCaSecretName == self.authentication.authority"
+    )
+    .message("clientCaSecretName and its deprecated alias authority differ: remove authority")
 )]
 pub struct Listener {
-    /// Name of the listener, unique in the cluster; upper-cased it is Kafka's listener name.
+    /// Name of the listener, unique in the cluster. Kafka's listener name is its upper-case form.
     #[schemars(length(min = 1, max = 15))]
     pub name: String,
 
-    /// TCP port, unique in the cluster, above 1023.
+    /// The TCP port. Must be unique in the cluster and above 1023.
     #[schemars(range(min = 1024, max = 65535))]
     pub port: i32,
 
-    /// Whether connections are encrypted, by default not. The certificate of the brokers is signed
-    /// by an authority of the cluster, which each KafkaUser's Secret has as `ca.crt`.
+    /// Enables TLS. Defaults to false. Unless `certificate` is set, the brokers' certificate is
+    /// signed by the cluster CA, which is `ca.crt` in each KafkaUser's Secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<bool>,
 
@@ -80,77 +89,86 @@ pub struct Listener {
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub certificate: Option<String>,
 
-    /// How clients say who they are, by default not at all. Needs `tls: true`. Each client is a
-    /// KafkaUser then, and can do what its ACLs allow.
+    /// Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true`. By
+    /// default, clients are not authenticated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authentication: Option<ListenerAuthentication>,
 
-    /// From where clients connect.
+    /// How the listener is exposed.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub type_: Option<ListenerType>,
 
-    /// With `nodePort` the address of the Kubernetes nodes, by default their own. With `sni` a
-    /// domain: broker 0 is `broker-0.<host>:443`.
+    /// For type `nodePort`, the address to advertise instead of the Kubernetes nodes' own. For type
+    /// `sni`, the base domain: broker 0 is `broker-0.<host>:443`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 200))]
     pub host: Option<String>,
 
-    /// With `sni` the Gateway that is the router, as `namespace/name`. By default you make routes.
+    /// For type `sni`, the Gateway to attach routes to, as `namespace/name`. Without `gateway` or
+    /// `ingressClass`, you create the routes yourself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 317), regex(pattern = r"^[-a-z0-9]+/[-a-z0-9.]+$"))]
     pub gateway: Option<String>,
 
-    /// With `sni` the IngressClass of the router.
+    /// For type `sni`, the IngressClass of a controller that supports TLS passthrough.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub ingress_class: Option<String>,
 
-    /// Namespaces and IP ranges that may connect, such as `shop` and `10.0.0.0/8`, by default all.
+    /// The namespaces and CIDR ranges that may connect, such as `shop` and `10.0.0.0/8`. By
+    /// default, all sources may connect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 64), inner(length(max = 63)))]
     pub network_policy: Vec<String>,
 }
 
-/// From where clients connect. `internal` (default): from inside of Kubernetes. `nodePort`,
-/// `loadBalancer`: from outside, each broker has its own. `sni`: through a router that goes by the
-/// names in TLS handshakes.
+/// How the listener is exposed. `internal` (default) is reachable only inside Kubernetes.
+/// `nodePort` and `loadBalancer` expose each broker through its own Service. `sni` uses an Ingress
+/// or Gateway with TLS passthrough, routed by SNI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ListenerType {
-    /// From inside of Kubernetes.
+    /// Reachable only inside Kubernetes.
     Internal,
-    /// At a port of the Kubernetes nodes, one for each broker.
+    /// One node port per broker.
     NodePort,
-    /// At a load balancer for each broker.
+    /// One load balancer per broker.
     LoadBalancer,
-    /// At one address for all brokers, by the names in TLS handshakes.
+    /// One address for all brokers, routed by SNI.
     Sni,
 }
 
-/// How clients of a listener say who they are.
+/// Client authentication on a listener.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct ListenerAuthentication {
-    /// `scram-sha-512` or `scram-sha-256`: by a password. `tls`: by a certificate.
-    /// `service-account`: by a token of Kubernetes.
+    /// The authentication mechanism: `scram-sha-512` or `scram-sha-256` (password), `tls` (mTLS
+    /// client certificate) or `service-account` (Kubernetes ServiceAccount token).
     #[serde(rename = "type")]
     pub type_: ListenerAuthenticationType,
 
-    /// With `tls`, Secret whose `ca.crt` vouches for clients, too.
+    /// Name of a Secret in this namespace whose `ca.crt` is trusted for client certificates, in
+    /// addition to the operator's CA. Requires type `tls`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
+    pub client_ca_secret_name: Option<String>,
+
+    /// Deprecated: use `clientCaSecretName`. If both are set, they must be equal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub authority: Option<String>,
 }
 
-/// By what clients of a listener are known.
+/// The authentication mechanism of a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ListenerAuthenticationType {
-    /// A password, which the client proves to know (SCRAM-SHA-512).
+    /// SASL/SCRAM-SHA-512.
     #[serde(rename = "scram-sha-512")]
     ScramSha512,
-    /// The same with SCRAM-SHA-256.
+    /// SASL/SCRAM-SHA-256.
     #[serde(rename = "scram-sha-256")]
     ScramSha256,
-    /// A certificate.
+    /// A client certificate (mTLS).
     #[serde(rename = "tls")]
     Tls,
     /// The token of a ServiceAccount (OAUTHBEARER).
@@ -165,21 +183,37 @@ impl Listener {
         self.tls == Some(true)
     }
 
-    /// From where clients connect.
+    /// The listener's type, or the default.
     #[must_use]
     pub fn reach(&self) -> ListenerType {
         self.type_.unwrap_or(ListenerType::Internal)
     }
 
-    /// How clients say who they are, if they do.
+    /// The authentication mechanism, if any.
     #[must_use]
     pub fn authentication_type(&self) -> Option<ListenerAuthenticationType> {
         self.authentication.as_ref().map(|authentication| authentication.type_)
     }
 }
 
+impl ListenerAuthentication {
+    /// `clientCaSecretName`, or its deprecated alias.
+    #[must_use]
+    pub fn client_ca_secret(&self) -> Option<&str> {
+        self.client_ca_secret_name.as_deref().or(self.authority.as_deref())
+    }
+
+    /// Returns a form that is equal for both spellings of the client CA. It uses `authority`,
+    /// because that field name is hashed into the fingerprint of existing pods.
+    #[must_use]
+    pub fn normalized(&self) -> Self {
+        let authority = self.client_ca_secret().map(str::to_owned);
+        Self { type_: self.type_, client_ca_secret_name: None, authority }
+    }
+}
+
 impl ListenerAuthenticationType {
-    /// The word in a spec.
+    /// The value as written in a spec.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

@@ -1,4 +1,4 @@
-//! A group of nodes that are alike.
+//! Node pools of a `KafkaCluster`.
 
 use std::collections::BTreeMap;
 
@@ -15,39 +15,40 @@ use super::template::PodTemplate;
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = Rule::new("has(self.rack) == has(oldSelf.rack) || !has(oldSelf.rack)")
-        .message("a rack cannot be taken away from brokers that have one: restore it"),
+        .message("rack cannot be removed once set: restore it"),
 )]
 pub struct NodePool {
     /// Name of the pool, unique in the cluster and part of its pods' names.
     #[schemars(length(min = 1, max = 30), regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
     pub name: String,
 
-    /// What the pool's nodes are: `broker`, `controller`, or both (default).
+    /// The roles of the pool's nodes: `broker`, `controller`, or both (default).
     #[serde(default = "both_roles")]
     #[schemars(length(min = 1, max = 2))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub roles: Vec<Role>,
 
-    /// Number of nodes. When it is lowered, the nodes with the highest ids go, once they hold no
-    /// replicas and vote no more.
+    /// The number of nodes. Scaling down removes the nodes with the highest IDs, once they hold no
+    /// replicas and have left the quorum.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 1000))]
     pub replicas: i32,
 
-    /// Node id of the pool's first node; the others follow. It is also the ordinal of its pod.
+    /// The node ID of the pool's first node. Further nodes are numbered consecutively. A node's ID
+    /// is also its pod ordinal.
     #[serde(default)]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub first_node_id: i32,
 
-    /// The disk of each node.
+    /// The persistent volume of each node.
     pub storage: Storage,
 
-    /// CPU and memory of each node's container.
+    /// CPU and memory requests and limits of each node's container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
 
-    /// Rack of every node of the pool: Kafka's `broker.rack`. By default each has the rack of the
-    /// Kubernetes node that it runs on, see `spec.rack`.
+    /// Sets `broker.rack` for all nodes of the pool. By default, each rack comes from a label of
+    /// the Kubernetes node; see `spec.rack`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 63),
@@ -60,33 +61,33 @@ pub struct NodePool {
     pub template: Option<PodTemplate>,
 }
 
-/// What a node does.
+/// A KRaft process role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Serves clients and keeps their records.
+    /// Serves clients and stores records.
     Broker,
-    /// Takes part in the quorum that keeps the cluster's metadata.
+    /// Is a member of the metadata quorum.
     Controller,
 }
 
-/// A disk, as a PersistentVolumeClaim for each node.
+/// The PersistentVolumeClaim of each node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
-    /// Size of the disk, for example 20Gi. It can grow, if the storage class allows it. Disks that
-    /// exist never shrink: the status says which are larger.
+    /// The volume size, for example `20Gi`. It can be increased if the StorageClass supports
+    /// expansion. Existing volumes never shrink; the status reports those that are larger.
     #[schemars(schema_with = "disk_size")]
     pub size: Quantity,
 
-    /// StorageClass, by default the cluster's default class. It can change while a node of the pool
-    /// has no disk yet, and counts for those.
+    /// The StorageClass. Defaults to the default class of the Kubernetes cluster. It can change
+    /// only while a node of the pool has no volume yet, and then applies to such nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub class: Option<String>,
 
-    /// Whether deleting the KafkaCluster also deletes its disks. By default they are kept, and a
-    /// cluster made again with the same names finds its data.
+    /// Whether deleting the KafkaCluster also deletes its PVCs. By default they are retained, and a
+    /// cluster recreated with the same names reuses the data.
     #[serde(default)]
     pub delete_claim: bool,
 }
@@ -94,37 +95,37 @@ pub struct Storage {
 /// CPU and memory of a container, as in a pod.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 pub struct Resources {
-    /// What the scheduler sets aside.
-    #[serde(default, deserialize_with = "any", skip_serializing_if = "BTreeMap::is_empty")]
+    /// The resources that the scheduler reserves for the container.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "quantities")]
     pub requests: BTreeMap<String, Quantity>,
 
-    /// What the container may not exceed.
-    #[serde(default, deserialize_with = "any", skip_serializing_if = "BTreeMap::is_empty")]
+    /// The maximum resources that the container may use.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "quantities")]
     pub limits: BTreeMap<String, Quantity>,
 }
 
-/// A number of CPUs, which may be a decimal: that has no type for the rules of the API server.
+/// Pattern of a CPU quantity. The field is untyped to allow decimals, so CEL cannot validate it.
 const CPUS: &str = r"^([0-9]+\.?[0-9]*|\.[0-9]+)([num]|[eE][-+]?[0-9]+)?$";
 
-/// Smallest disk, in MiB: room for the metadata log and a segment of 1 MiB in each of a few
-/// partitions.
+/// Minimum volume size in MiB: enough for the metadata log and a few partitions with one 1 MiB
+/// segment each.
 const DISK_MIN: i64 = 64;
 
-/// A number of bytes as a pod or a claim takes it: a whole number that is at `least` so large, or a
-/// text that keeps to a rule.
+/// Schema of a byte quantity: an integer of at least `min`, or a string that satisfies the CEL
+/// expression `text`.
 ///
-/// Before Kubernetes 1.34, API servers take such a text for megabytes long. A rule that reads it
-/// more than once costs too much for them, and they refuse the whole definition.
-fn bytes(least: i64, text: &str, message: &str) -> Value {
-    // To compare types with == would cost as much as to read the text.
+/// Before Kubernetes 1.34, the cost estimator assumes that such a string is megabytes long. A rule
+/// that reads it twice exceeds the cost limit, and the whole CRD is rejected.
+fn bytes(min: i64, text: &str, message: &str) -> Value {
+    // Comparing types with `==` would cost as much as reading the string.
     let text = format!("type(self) in [string] && {text}");
     json!({
         "x-kubernetes-int-or-string": true,
         "maxLength": 32,
         "x-kubernetes-validations": [{
-            "rule": format!("type(self) in [int] && self >= {least} || {text}"),
+            "rule": format!("type(self) in [int] && self >= {min} || {text}"),
             "message": format!("{message}: write it like 20Gi or 500M, without a B"),
         }],
     })
@@ -136,7 +137,7 @@ fn memory() -> Value {
 
 fn disk_size(_: &mut SchemaGenerator) -> Schema {
     let enough = format!("quantity(self).compareTo(quantity('{DISK_MIN}Mi')) >= 0");
-    let message = format!("a broker needs a disk of {DISK_MIN}Mi or more");
+    let message = format!("a broker needs a volume of {DISK_MIN}Mi or more");
     Schema::try_from(bytes(DISK_MIN << 20, &enough, &message)).unwrap_or_default()
 }
 
@@ -154,10 +155,10 @@ fn quantities(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// Reads whatever the schema lets through: it does not know the type of `cpu`, and a resource that
-/// cannot be read would hide all others. An empty key is left out. Kubernetes refuses the pods with
-/// anything else that is no quantity.
-fn any<'de, D: Deserializer<'de>>(given: D) -> Result<BTreeMap<String, Quantity>, D::Error> {
+/// Deserializes every value that the schema allows: `cpu` is untyped, and one undeserializable
+/// resource would fail the whole list. Nulls are dropped. Kubernetes rejects other invalid
+/// quantities when it creates the pods.
+fn lenient<'de, D: Deserializer<'de>>(given: D) -> Result<BTreeMap<String, Quantity>, D::Error> {
     let quantity = |value: Value| match value {
         Value::Null => None,
         Value::String(_) | Value::Number(_) => Quantity::deserialize(value).ok(),

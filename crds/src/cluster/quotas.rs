@@ -5,7 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Kafka's default user quotas. Each applies per user and broker, to every user without a quota of
-/// that kind, including ServiceAccounts without a KafkaUser. Unauthenticated clients are one user.
+/// that kind, including ServiceAccounts without a KafkaUser. Unauthenticated clients share one
+/// quota.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -46,7 +47,8 @@ pub struct DefaultUserQuotasStatus {
     /// Each quota with its value or `unlimited`; absent until the brokers have reported them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<String>,
-    /// Whether they come from `spec.defaultUserQuotas`. The operator leaves other defaults alone.
+    /// Whether the quotas come from `spec.defaultUserQuotas`. The operator does not change defaults
+    /// that were set by other means.
     #[serde(default)]
     pub managed: bool,
 }

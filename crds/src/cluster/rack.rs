@@ -1,17 +1,17 @@
-//! Where the racks of brokers come from.
+//! Rack awareness.
 
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-/// The label with the zone of a node (Kubernetes: well-known labels).
+/// The well-known Kubernetes label for a node's zone.
 pub const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// Where the racks of brokers come from.
+/// The source of `broker.rack`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Rack {
-    /// Label of Kubernetes nodes whose value is the rack of the brokers on the node, and over
-    /// whose values the pods spread. A `rack` of a node pool goes first.
+    /// The Kubernetes node label that provides each broker's rack. Pods are spread across its
+    /// values. A node pool's `rack` takes precedence.
     #[serde(default = "zone")]
     #[schemars(
         length(min = 1, max = 317),

@@ -1,9 +1,9 @@
-//! Rules about changes of node pools: what has no disk yet can be corrected.
+//! CEL transition rules for node pools. A pool can be changed freely until it has volumes.
 //!
-//! They are about the whole resource, since the status says which nodes have disks. As long as it
-//! does not, all are protected.
+//! The rules apply to the whole resource because they read the volume counts from the status. Until
+//! the status has them, all pools are protected.
 
-/// Whether nodes of the pool `o` may have disks, or have to vote.
+/// Whether the old pool `o` may have volumes, or is needed to bootstrap the quorum.
 macro_rules! holds_data {
     () => {
         "(!has(oldSelf.status) || !has(oldSelf.status.nodePools) || \
@@ -14,12 +14,13 @@ macro_rules! holds_data {
     };
 }
 
-/// Compares each pool `o` with what it is now, `n`: `$stays` or nothing holds data.
-macro_rules! stays {
-    ($stays:literal) => {
+/// Requires `$condition` between each old pool `o` and its new version `n`, unless `o` holds no
+/// data.
+macro_rules! immutable {
+    ($condition:literal) => {
         concat!(
             "oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, n.name != o.name || ",
-            $stays,
+            $condition,
             ") || !",
             holds_data!(),
             ")"
@@ -27,22 +28,22 @@ macro_rules! stays {
     };
 }
 
-/// A pool is not removed.
-pub(super) const POOL_STAYS: &str = concat!(
+/// A pool cannot be removed.
+pub(super) const POOL_NOT_REMOVED: &str = concat!(
     "oldSelf.spec.nodePools.all(o, self.spec.nodePools.exists(n, n.name == o.name) || !",
     holds_data!(),
     ")"
 );
 
-/// A pool keeps its roles.
-pub(super) const ROLES_STAY: &str =
-    stays!("(o.roles.all(r, r in n.roles) && n.roles.all(r, r in o.roles))");
+/// A pool's roles cannot change.
+pub(super) const ROLES_IMMUTABLE: &str =
+    immutable!("(o.roles.all(r, r in n.roles) && n.roles.all(r, r in o.roles))");
 
-/// A pool keeps its node ids.
-pub(super) const IDS_STAY: &str = stays!("o.firstNodeId == n.firstNodeId");
+/// A pool's node IDs cannot change.
+pub(super) const IDS_IMMUTABLE: &str = immutable!("o.firstNodeId == n.firstNodeId");
 
-/// A pool keeps its storage class, unless a node of it still waits for a disk.
-pub(super) const CLASS_STAYS: &str = "oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, \
+/// A pool's storage class cannot change, unless one of its nodes is still waiting for a volume.
+pub(super) const CLASS_IMMUTABLE: &str = "oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, \
     n.name != o.name || (has(o.storage.class) == has(n.storage.class) && \
     (!has(o.storage.class) || o.storage.class == n.storage.class))) || \
     (has(oldSelf.status) && has(oldSelf.status.nodePools) && \

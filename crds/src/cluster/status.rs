@@ -3,16 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Where clients connect to a listener.
+/// The address and exposure of a listener.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ListenerStatus {
     /// Name of the listener in the spec.
     pub name: String,
-    /// What clients set as `bootstrap.servers`.
+    /// The value for the clients' `bootstrap.servers`.
     pub bootstrap_servers: String,
-    /// Who may connect: `everybody`, who may then do everything, or KafkaUsers with this kind of
-    /// authentication, and who else can log in.
+    /// The clients that the listener accepts: `everybody` (unauthenticated, with full access), or
+    /// KafkaUsers with its authentication type and any other principals that can authenticate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open_to: Option<String>,
     /// Whether connections are encrypted.
@@ -21,108 +21,107 @@ pub struct ListenerStatus {
     /// The namespaces and IP ranges that the operator's NetworkPolicy admits, or `anywhere`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reachable_from: Option<String>,
-    /// When the certificate ends that somebody else made and the brokers show here: that of the
-    /// listener, or of the `authority`. Absent while all are the operator's. Whoever made it
-    /// replaces it.
+    /// The expiry time of the user-provided certificate served on this listener, from `certificate`
+    /// or `spec.caSecretName`. The operator does not renew it. Absent if the operator issued all
+    /// certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
 }
 
-/// How a node pool stands.
+/// The status of a node pool.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodePoolStatus {
     /// Name of the pool in the spec.
     #[schemars(length(max = 30))]
     pub name: String,
-    /// Nodes that there are.
+    /// The number of existing nodes.
     pub replicas: i32,
-    /// Nodes that serve.
+    /// The number of ready nodes.
     pub ready_replicas: i32,
-    /// Nodes that run the current spec.
+    /// The number of nodes that run the current spec.
     pub updated_replicas: i32,
-    /// Ids of the pool's nodes.
+    /// The IDs of the pool's nodes.
     pub node_ids: Vec<i32>,
-    /// Label selector of the pool's pods, as text.
+    /// The label selector of the pool's pods, in string form.
     pub label_selector: String,
-    /// Nodes that have a disk. While none has, the pool can be removed, and everything about it can
-    /// be corrected.
+    /// The number of nodes that have a volume. While it is 0, the pool can be removed or changed
+    /// freely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disks: Option<i32>,
-    /// Largest `storage.size` that the spec has asked for while there were disks of that size: they
-    /// cannot shrink.
+    /// The largest `storage.size` for which volumes were provisioned. Volumes cannot shrink.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_size: Option<String>,
 }
 
-/// How a node stands.
+/// The status of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
-    /// Node id.
+    /// The Kafka node ID.
     pub id: i32,
-    /// Name of its pod.
+    /// Name of the node's pod.
     pub pod: String,
-    /// Its rack; absent while it is not known, and when there is none.
+    /// The node's rack. Absent if unknown or unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rack: Option<String>,
-    /// What it does at the moment.
+    /// The node's current lifecycle state.
     pub state: NodeState,
-    /// Why it has to be restarted, if it has.
+    /// The reason for a pending restart, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<String>,
-    /// While it is drained, how many partitions still have a replica on it.
+    /// The number of partitions that still have a replica on the node. Set only during a drain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partitions_left: Option<i32>,
 }
 
-/// What a node does.
+/// The lifecycle state of a node.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 pub enum NodeState {
-    /// It serves.
+    /// Ready and serving.
     Running,
-    /// It serves; not all of its replicas are in sync.
+    /// Serving, but some replicas are out of sync.
     CatchingUp,
-    /// It runs, and the controllers keep clients away from it: it does not reach them, or has not
-    /// caught up with the metadata.
+    /// Running but fenced: the broker cannot reach the controllers, or has not caught up with the
+    /// metadata.
     Fenced,
-    /// It is coming up.
+    /// Starting up.
     Starting,
-    /// It is shutting down.
+    /// Shutting down.
     Stopping,
-    /// It does not come up by itself.
+    /// Cannot start without intervention.
     Failed,
-    /// It has no pod.
+    /// The pod does not exist.
     Missing,
 }
 
-/// How the partitions of a cluster stand.
+/// Partition health of a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PartitionsStatus {
-    /// All partitions, those of Kafka's own topics included.
+    /// The number of partitions, including those of internal topics.
     pub total: i32,
-    /// Partitions without a leader.
+    /// The number of partitions without a leader.
     pub offline: i32,
-    /// Partitions with fewer replicas in sync than they have.
+    /// The number of partitions with out-of-sync replicas.
     pub under_replicated: i32,
-    /// Partitions with fewer replicas in sync than `min.insync.replicas`: nobody can produce to
-    /// them with `acks=all`.
+    /// The number of partitions whose ISR is smaller than `min.insync.replicas`. They reject writes
+    /// with `acks=all`.
     pub under_min_isr: i32,
 }
 
-/// How the controllers of a cluster stand.
+/// The status of the controller quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct QuorumStatus {
-    /// Node id of the active controller.
+    /// The node ID of the active controller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_id: Option<i32>,
-    /// Node ids of the voters, as they were known last.
+    /// The node IDs of the last known voters.
     pub voters: Vec<i32>,
-    /// Node ids of voters whose copy of the metadata is behind.
+    /// The node IDs of voters whose metadata log is lagging.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lagging: Vec<i32>,
 }

@@ -1,4 +1,4 @@
-//! What users may add to the pods of a pool.
+//! Pod customization for a node pool.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub struct PodTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<PodMetadata>,
 
-    /// Labels that a node must have.
+    /// Labels that a Kubernetes node must have to run the pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,
 
@@ -30,8 +30,8 @@ pub struct PodTemplate {
     #[schemars(schema_with = "plain::<Affinity>")]
     pub affinity: Option<Affinity>,
 
-    /// Spread over the topology; see `kubectl explain pod.spec.topologySpreadConstraints`. By
-    /// default pods spread over zones and nodes where they can.
+    /// Controls how pods are spread; see `kubectl explain pod.spec.topologySpreadConstraints`. By
+    /// default, pods are spread across zones and nodes where possible.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "plain::<Vec<TopologySpreadConstraint>>")]
     pub topology_spread_constraints: Vec<TopologySpreadConstraint>,
@@ -41,7 +41,7 @@ pub struct PodTemplate {
     #[schemars(length(min = 1, max = 253))]
     pub priority_class_name: Option<String>,
 
-    /// Seconds that a broker gets to shut down cleanly, by default 120.
+    /// The time allowed for a controlled shutdown, in seconds. Defaults to 120.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10, max = 3600))]
     pub termination_grace_period_seconds: Option<i64>,
@@ -50,12 +50,12 @@ pub struct PodTemplate {
 /// Labels and annotations to add to pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PodMetadata {
-    /// Labels to add.
+    /// Additional labels for the pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "labels")]
     pub labels: BTreeMap<String, String>,
 
-    /// Annotations to add.
+    /// Additional annotations for the pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "annotations")]
     pub annotations: BTreeMap<String, String>,
@@ -63,14 +63,14 @@ pub struct PodMetadata {
 
 fn labels(_: &mut SchemaGenerator) -> Schema {
     let pattern = "^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$";
-    texts(&json!({"type": "string", "maxLength": 63, "pattern": pattern}))
+    string_map(&json!({"type": "string", "maxLength": 63, "pattern": pattern}))
 }
 
 fn annotations(_: &mut SchemaGenerator) -> Schema {
-    texts(&json!({"type": "string", "maxLength": 4096}))
+    string_map(&json!({"type": "string", "maxLength": 4096}))
 }
 
-fn texts(value: &Value) -> Schema {
+fn string_map(value: &Value) -> Schema {
     schemars::json_schema!({
         "type": "object",
         "maxProperties": 32,
@@ -80,14 +80,14 @@ fn texts(value: &Value) -> Schema {
                      !k.startsWith('kafka.barnabas.dev/') && \
                      !k.startsWith('statefulset.kubernetes.io/'))",
             "message": "keys under app.kubernetes.io/, statefulset.kubernetes.io/ and \
-                        kafka.barnabas.dev/ are the operator's: choose another prefix",
+                 kafka.barnabas.dev/ are reserved for the operator: choose another prefix",
         }],
     })
 }
 
-/// Schema of a Kubernetes type without its descriptions, which `kubectl explain pod` has and
-/// which would make the CustomResourceDefinition several times as large. The API server does not
-/// look at `int32` by itself, and a resource that cannot be read would hide all others.
+/// Schema of a Kubernetes type without descriptions, which would multiply the CRD's size and are
+/// available from `kubectl explain pod`. Adds bounds to `int32` fields: the API server does not
+/// enforce the format, and one undeserializable resource would fail the whole list.
 pub(super) fn plain<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     let mut schema = T::json_schema(generator).to_value();
     simplify(&mut schema);

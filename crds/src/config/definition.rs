@@ -1,14 +1,14 @@
-//! What a Kafka config's value looks like.
+//! Types and allowed values of Kafka configs.
 
-/// Greatest value of an INT config.
+/// Maximum value of an INT config.
 pub const I32_MAX: i64 = i32::MAX as i64;
-/// Least value of an INT config.
+/// Minimum value of an INT config.
 pub const I32_MIN: i64 = i32::MIN as i64;
 
 /// Values of `compression.type`.
 pub const COMPRESSION_TYPES: &[&str] =
     &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
-/// Values of `cleanup.policy`; the empty one keeps records for ever (KIP-1161).
+/// Values of `cleanup.policy`. The empty list retains records indefinitely (KIP-1161).
 pub const CLEANUP_POLICIES: &[&str] = &[
     "delete",
     "compact",
@@ -18,7 +18,7 @@ pub const CLEANUP_POLICIES: &[&str] = &[
     "delete, compact",
     "",
 ];
-/// Values of `group.consumer.assignors`: the first one is the default of groups.
+/// Values of `group.consumer.assignors`. The first assignor in a list is the default.
 pub const ASSIGNORS: &[&str] = &["uniform,range", "range,uniform", "uniform", "range"];
 /// Values of `group.consumer.migration.policy`.
 pub const MIGRATION_POLICIES: &[&str] = &["bidirectional", "upgrade", "downgrade", "disabled"];
@@ -56,30 +56,30 @@ pub const REPLICA_SELECTORS: &[&str] = &[
 /// Type and bounds of a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// A whole number between two bounds, both included.
-    Whole(i64, i64),
-    /// The same, or -1.
-    WholeOrDefault(i64, i64),
+    /// An integer within inclusive bounds.
+    Integer(i64, i64),
+    /// An integer within inclusive bounds, or -1.
+    IntegerOrDefault(i64, i64),
     /// A decimal number.
     Decimal,
     /// A decimal number between 0 and 1.
     Fraction,
     /// `true` or `false`.
     Boolean,
-    /// One of these words.
+    /// One of these strings.
     OneOf(&'static [&'static str]),
-    /// The default: a broker does not start with any other value.
+    /// Only this value, the default, is supported.
     Only(&'static str),
     /// Anything else, checked by the broker.
     Text,
 }
 
 impl Kind {
-    /// A value in the words in which Kafka gives it back, however it was written.
+    /// Normalizes a value to the form that DescribeConfigs returns.
     #[must_use]
     pub fn canonical(self, text: &str) -> String {
         let canonical = match self {
-            Self::Whole(..) | Self::WholeOrDefault(..) => {
+            Self::Integer(..) | Self::IntegerOrDefault(..) => {
                 text.parse::<i64>().ok().map(|number| number.to_string())
             }
             // Java writes 1.0 for 1 and an upper-case exponent.
@@ -93,7 +93,7 @@ impl Kind {
     }
 }
 
-/// The same for a config of a table. A name that is not there keeps its value as it is.
+/// Normalizes the value of config `name`. Values of unknown configs are returned unchanged.
 pub(super) fn canonical_in(configs: &[(&str, Kind)], name: &str, text: String) -> String {
     let known = configs.iter().find(|(known, _)| *known == name);
     match known {

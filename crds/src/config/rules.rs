@@ -1,4 +1,4 @@
-//! CEL rules over a map of Kafka configs, made from the tables of names, types and bounds.
+//! Generates the CEL rules for a map of Kafka configs from a table of names, types and bounds.
 
 use std::collections::BTreeMap;
 
@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 
 use super::definition::Kind;
 
-/// Most configs with the same bounds that go into the rule for all bounds: more need less room in a
-/// rule of their own.
-const FEW: usize = 5;
+/// Bounds shared by at most this many configs go into the combined range rule. For more configs, a
+/// separate rule is shorter.
+const COMBINED_MAX: usize = 5;
 
-/// Rules that refuse names and values that a broker would refuse.
+/// Builds rules that reject the names and values that a broker would reject.
 ///
-/// `managed` holds names and prefixes that the operator sets itself, and `rejected` further
-/// prefixes with a reason of their own.
+/// `managed` lists the prefixes that the operator sets, and `rejected` further prefixes with
+/// specific reasons.
 pub(super) fn rules(
-    what: &str,
+    scope: &str,
     configs: &[(&str, Kind)],
     managed: &[&str],
     rejected: &[(&[&str], &str)],
@@ -29,38 +29,39 @@ pub(super) fn rules(
         rules.push(rule(&format!("!({})", is_managed(prefixes)), reason));
         explained.extend_from_slice(prefixes);
     }
-    rules.push(known_rule(what, configs, &explained));
+    rules.push(known_rule(scope, configs, &explained));
     rules.extend(default_rules(configs));
     let mut groups: BTreeMap<Kind, Vec<&str>> = BTreeMap::new();
     for (name, kind) in configs {
         groups.entry(*kind).or_default().push(name);
     }
-    let (small, groups): (Vec<_>, Vec<_>) =
-        groups.into_iter().partition(|(kind, names)| names.len() <= FEW && is_range(*kind));
+    let (small, groups): (Vec<_>, Vec<_>) = groups
+        .into_iter()
+        .partition(|(kind, names)| names.len() <= COMBINED_MAX && is_range(*kind));
     rules.extend(range_rule(&small));
     rules.extend(groups.iter().filter_map(|(kind, names)| value_rule(*kind, names)));
     rules
 }
 
 fn is_range(kind: Kind) -> bool {
-    matches!(kind, Kind::Whole(min, max) if min > i64::MIN && max < i64::MAX)
+    matches!(kind, Kind::Integer(min, max) if min > i64::MIN && max < i64::MAX)
 }
 
-/// Numbers with bounds that few configs have: a rule for each of these bounds would take more room.
+/// Builds one combined rule for all rarely used bounds, to keep the CRD small.
 fn range_rule(groups: &[(Kind, Vec<&str>)]) -> Option<Value> {
     let mut ranges = Vec::new();
     for (kind, names) in groups {
-        let Kind::Whole(min, max) = kind else { continue };
+        let Kind::Integer(min, max) = kind else { continue };
         let (min, max) = (min.to_string(), max.to_string());
         ranges.extend(names.iter().map(|name| list([*name, &min, &max].into_iter())));
     }
     let ranges = format!("[{}]", ranges.join(","));
     let test = "p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))";
-    let text = "p[0] + ' must be a whole number from ' + p[1] + ' to ' + p[2]";
+    let text = "p[0] + ' must be an integer from ' + p[1] + ' to ' + p[2]";
     (!groups.is_empty()).then(|| {
         json!({
             "rule": format!("(!{ranges}.exists(p, {test}))"),
-            "message": "a config must be a whole number within its bounds",
+            "message": "a config must be an integer within its bounds",
             "messageExpression": format!("([{ranges}.filter(p, {test})[0]].map(p, {text})[0])"),
         })
     })
@@ -71,7 +72,7 @@ fn managed_rule(managed: &[&str]) -> Value {
     rule(&format!("!({is_managed})"), "is set by the operator from other fields: remove it here")
 }
 
-fn known_rule(what: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Value {
+fn known_rule(scope: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Value {
     let names = list(configs.iter().map(|(name, _)| *name));
     let known = if managed.is_empty() {
         format!("k in {names}")
@@ -80,12 +81,13 @@ fn known_rule(what: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Value {
     };
     rule(
         &known,
-        &format!("is not a {what} config that this version knows: correct or remove the name"),
+        &format!("is not a {scope} config supported by this version: correct or remove the name"),
     )
 }
 
-/// Refuses other values than the default, of numbers and of texts. Goes over the configs that must
-/// keep theirs, not over those of the resource: it has to name both the config and the default.
+/// Builds the rules for configs that must keep their default: one for integers and one for strings.
+/// They iterate over the table rather than the resource, so that the message can include the
+/// default.
 fn default_rules(configs: &[(&str, Kind)]) -> impl Iterator<Item = Value> {
     let only = configs.iter().filter_map(|(name, kind)| match kind {
         Kind::Only(default) => Some((*name, *default)),
@@ -93,7 +95,7 @@ fn default_rules(configs: &[(&str, Kind)]) -> impl Iterator<Item = Value> {
     });
     let (numbers, texts): (Vec<_>, Vec<_>) =
         only.partition(|(_, default)| default.parse::<i64>().is_ok());
-    // As the API server reckons, `==` would cost more than `in` for texts of any length.
+    // For unbounded strings, the estimated cost of `==` is higher than that of `in`.
     let tests = [
         (numbers, "p[0] in self && int(self[p[0]]) != int(p[1])"),
         (texts, "p[0] in self && !(self[p[0]] in [p[1]])"),
@@ -127,22 +129,22 @@ fn value_rule(kind: Kind, names: &[&str]) -> Option<Value> {
     Some(rule(&format!("!(k in {names}) || ({test})"), &advice))
 }
 
-/// The test of `self[k]`, and what to say when it fails.
+/// Returns the CEL check for `self[k]` and its error message.
 fn value_test(kind: Kind) -> Option<(String, String)> {
     let (test, advice) = match kind {
-        Kind::Whole(i64::MIN, i64::MAX) => {
-            ("int(self[k]) == int(self[k])".to_owned(), "must be a whole number".to_owned())
+        Kind::Integer(i64::MIN, i64::MAX) => {
+            ("int(self[k]) == int(self[k])".to_owned(), "must be an integer".to_owned())
         }
-        Kind::Whole(min, i64::MAX) => {
-            (format!("int(self[k]) >= {min}"), format!("must be a whole number, {min} or more"))
+        Kind::Integer(min, i64::MAX) => {
+            (format!("int(self[k]) >= {min}"), format!("must be an integer, {min} or more"))
         }
-        Kind::Whole(min, max) => (
+        Kind::Integer(min, max) => (
             format!("int(self[k]) >= {min} && int(self[k]) <= {max}"),
-            format!("must be a whole number from {min} to {max}"),
+            format!("must be an integer from {min} to {max}"),
         ),
-        Kind::WholeOrDefault(min, max) => (
+        Kind::IntegerOrDefault(min, max) => (
             format!("int(self[k]) == -1 || int(self[k]) >= {min} && int(self[k]) <= {max}"),
-            format!("must be a whole number from {min} to {max}, or -1"),
+            format!("must be an integer from {min} to {max}, or -1"),
         ),
         Kind::Decimal => (
             "double(self[k]) == double(self[k])".to_owned(),
@@ -154,10 +156,10 @@ fn value_test(kind: Kind) -> Option<(String, String)> {
         ),
         Kind::Boolean => (
             "self[k] in ['true', 'false']".to_owned(),
-            "must be the word 'true' or 'false', quoted".to_owned(),
+            "must be the string 'true' or 'false', quoted".to_owned(),
         ),
         Kind::OneOf(words) => {
-            // A list may have spaces; the message need not say so.
+            // The message omits variants that differ only in whitespace.
             let shown =
                 words.iter().copied().filter(|word| !word.is_empty() && !word.contains(' '));
             (
@@ -170,9 +172,9 @@ fn value_test(kind: Kind) -> Option<(String, String)> {
     Some((test, advice))
 }
 
-/// A rule that must hold for every key `k`; its message starts with the first key that breaks it.
+/// Builds a rule that must hold for every key `k`. Its message starts with the first offending key.
 ///
-/// `message` serves where the test itself fails, which is how CEL refuses `int('abc')`.
+/// `message` is the fallback for evaluation errors, such as `int('abc')`.
 fn rule(test: &str, advice: &str) -> Value {
     let quoted = advice.replace('\'', "\\'").replace(": ", ":' + ' ");
     json!({

@@ -4,43 +4,43 @@ use super::ConfigValue;
 use super::definition::{
     CLEANUP_POLICIES, COMPRESSION_TYPES, I32_MAX, Kind, TIMESTAMP_TYPES, canonical_in,
 };
-use Kind::{Boolean, Fraction, OneOf, Only, Text, Whole, WholeOrDefault};
+use Kind::{Boolean, Fraction, Integer, IntegerOrDefault, OneOf, Only, Text};
 
-/// Every topic config that this version knows, in alphabetical order.
+/// All supported topic configs, sorted by name.
 pub const CONFIGS: &[(&str, Kind)] = &[
     ("cleanup.policy", OneOf(CLEANUP_POLICIES)),
-    ("compression.gzip.level", WholeOrDefault(1, 9)),
-    ("compression.lz4.level", Whole(1, 17)),
+    ("compression.gzip.level", IntegerOrDefault(1, 9)),
+    ("compression.lz4.level", Integer(1, 17)),
     ("compression.type", OneOf(COMPRESSION_TYPES)),
-    ("compression.zstd.level", Whole(-131_072, 22)),
-    ("delete.retention.ms", Whole(0, i64::MAX)),
-    ("file.delete.delay.ms", Whole(0, i64::MAX)),
-    ("flush.messages", Whole(1, i64::MAX)),
-    ("flush.ms", Whole(0, i64::MAX)),
+    ("compression.zstd.level", Integer(-131_072, 22)),
+    ("delete.retention.ms", Integer(0, i64::MAX)),
+    ("file.delete.delay.ms", Integer(0, i64::MAX)),
+    ("flush.messages", Integer(1, i64::MAX)),
+    ("flush.ms", Integer(0, i64::MAX)),
     ("follower.replication.throttled.replicas", Text),
-    ("index.interval.bytes", Whole(0, I32_MAX)),
+    ("index.interval.bytes", Integer(0, I32_MAX)),
     ("leader.replication.throttled.replicas", Text),
     ("local.retention.bytes", Only("-2")),
     ("local.retention.ms", Only("-2")),
-    ("max.compaction.lag.ms", Whole(1, i64::MAX)),
-    ("max.message.bytes", Whole(0, I32_MAX)),
-    ("message.timestamp.after.max.ms", Whole(0, i64::MAX)),
-    ("message.timestamp.before.max.ms", Whole(0, i64::MAX)),
+    ("max.compaction.lag.ms", Integer(1, i64::MAX)),
+    ("max.message.bytes", Integer(0, I32_MAX)),
+    ("message.timestamp.after.max.ms", Integer(0, i64::MAX)),
+    ("message.timestamp.before.max.ms", Integer(0, i64::MAX)),
     ("message.timestamp.type", OneOf(TIMESTAMP_TYPES)),
     ("min.cleanable.dirty.ratio", Fraction),
-    ("min.compaction.lag.ms", Whole(0, i64::MAX)),
-    ("min.insync.replicas", Whole(1, I32_MAX)),
+    ("min.compaction.lag.ms", Integer(0, i64::MAX)),
+    ("min.insync.replicas", Integer(1, I32_MAX)),
     ("preallocate", Only("false")),
-    ("retention.bytes", Whole(i64::MIN, i64::MAX)),
-    ("retention.ms", Whole(-1, i64::MAX)),
-    ("segment.bytes", Whole(1_048_576, I32_MAX)),
-    ("segment.index.bytes", Whole(4, I32_MAX)),
-    ("segment.jitter.ms", Whole(0, i64::MAX)),
-    ("segment.ms", Whole(1, i64::MAX)),
+    ("retention.bytes", Integer(i64::MIN, i64::MAX)),
+    ("retention.ms", Integer(-1, i64::MAX)),
+    ("segment.bytes", Integer(1_048_576, I32_MAX)),
+    ("segment.index.bytes", Integer(4, I32_MAX)),
+    ("segment.jitter.ms", Integer(0, i64::MAX)),
+    ("segment.ms", Integer(1, i64::MAX)),
     ("unclean.leader.election.enable", Boolean),
 ];
 
-/// A value as Kafka gives it back.
+/// Normalizes a value to the form that DescribeConfigs returns.
 #[must_use]
 pub fn canonical(name: &str, value: &ConfigValue) -> String {
     canonical_in(CONFIGS, name, value.to_string())

@@ -4,14 +4,14 @@ use schemars::{Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-/// The Kubernetes quantities that make sense for a limit: no sign, and no suffix below one.
+/// Pattern of the Kubernetes quantities allowed as limits: unsigned, without fractional suffixes.
 const QUANTITY: &str = "^[0-9]{1,19}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i|[eE][+]?[0-9]{1,2})?$";
 
-/// How much a namespace may have. What is left out has no limit.
+/// Limits per namespace. `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct TenantLimits {
-    /// KafkaTopics.
+    /// Number of KafkaTopics.
     #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
     pub topics: Option<i64>,
 
@@ -72,15 +72,15 @@ pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
         "x-kubernetes-validations": [
             {
                 "rule": "size(self) > 0",
-                "message": "limits names no limit: set one, or leave limits out",
+                "message": "limits must not be empty: set a limit, or remove the field",
             },
             {"rule": known, "message": unknown},
         ],
     })
 }
 
-/// Reads an integer or a quantity. Anything else counts as 0: an error would hide all KafkaTenants
-/// from the operator, and no limit would fail open.
+/// Deserializes an integer or a quantity. Any other value becomes 0: an error would fail the
+/// operator's whole KafkaTenant list, and `None` would fail open.
 fn limit<'de, D: Deserializer<'de>>(given: D) -> Result<Option<i64>, D::Error> {
     Ok(match Value::deserialize(given)? {
         Value::Null => None,
@@ -89,7 +89,7 @@ fn limit<'de, D: Deserializer<'de>>(given: D) -> Result<Option<i64>, D::Error> {
     })
 }
 
-/// The value of a text that matches [`QUANTITY`], rounded down and capped at `i64::MAX`.
+/// Parses a string that matches [`QUANTITY`], rounding down and saturating at `i64::MAX`.
 fn quantity(text: &str) -> Option<i64> {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, suffix) = text.split_at(end);
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_is_an_integer_or_a_quantity_and_never_unlimited_by_mistake() {
+    fn parses_limits_and_fails_closed() {
         for (given, expected) in [
             (json!(100_000_000_000_i64), 100_000_000_000),
             (json!(i64::MAX), i64::MAX),

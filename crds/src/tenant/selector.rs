@@ -8,15 +8,14 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// The label with its own name that Kubernetes gives each namespace.
+/// The label that Kubernetes sets to each namespace's name.
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
 /// Selects the namespaces that meet all requirements. An empty selector selects all namespaces.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceSelector {
-    /// Labels that a namespace must have. Kubernetes gives each namespace
-    /// `kubernetes.io/metadata.name` with its name.
+    /// Labels that a namespace must have. Use `kubernetes.io/metadata.name` to select by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "labels")]
     pub match_labels: BTreeMap<String, String>,
@@ -56,7 +55,7 @@ pub struct LabelRequirement {
     pub values: Vec<String>,
 }
 
-/// How a label is compared.
+/// A label selector operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum LabelOperator {
     /// The label has one of the values.

@@ -1,17 +1,17 @@
-//! What a user may do.
+//! ACLs of a `KafkaUser`.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Names with a `*` at most at the end.
-const STAR_LAST: &str = "self.all(n, n.matches('^[^*]*[*]?$'))";
-const STAR_ELSEWHERE: &str = "a '*' is for all names that begin so: move it to the end, or set \
-                              resource for a name that has one";
+/// Allows `*` only at the end of a name.
+const WILDCARD_RULE: &str = "self.all(n, n.matches('^[^*]*[*]?$'))";
+const WILDCARD_MESSAGE: &str = "'*' marks a prefix: move it to the end, or set resource for a name that contains a literal \
+     '*'";
 
-/// Operations that a user may do to resources, or may not. For topics, groups and transactional ids
-/// there is a short form: `{topics: [orders-*], operations: [Read]}`. A name that ends with `*`
-/// stands for all that begin so, `*` alone for all.
+/// Allows or denies operations on resources. Topics, groups and transactional IDs have a shorthand:
+/// `{topics: [orders-*], operations: [Read]}`. A trailing `*` marks a prefix, and `*` alone matches
+/// all names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -19,31 +19,31 @@ const STAR_ELSEWHERE: &str = "a '*' is for all names that begin so: move it to t
         "has(self.topics) || has(self.groups) || has(self.transactionalIds) || has(self.resource)"
     )
     .message(
-        "the ACL names nothing that it is for: set topics, groups, transactionalIds or resource"
+        "an ACL must specify a resource: set topics, groups, transactionalIds or resource"
     ),
     validation = Rule::new(
         "!has(self.topics) || self.operations.all(o, o in ['All', 'Read', 'Write', 'Create', \
          'Delete', 'Alter', 'Describe', 'DescribeConfigs', 'AlterConfigs'])"
     )
     .message(
-        "topics have the operations All, Read, Write, Create, Delete, Alter, Describe, \
-         DescribeConfigs and AlterConfigs: move others to an ACL of their own"
+        "topics support the operations All, Read, Write, Create, Delete, Alter, Describe, \
+         DescribeConfigs and AlterConfigs: move others to a separate ACL"
     ),
     validation = Rule::new(
         "!has(self.groups) || self.operations.all(o, o in ['All', 'Read', 'Delete', 'Describe', \
          'DescribeConfigs', 'AlterConfigs'])"
     )
     .message(
-        "groups have the operations All, Read, Delete, Describe, DescribeConfigs and \
-         AlterConfigs: move others to an ACL of their own"
+        "groups support the operations All, Read, Delete, Describe, DescribeConfigs and \
+         AlterConfigs: move others to a separate ACL"
     ),
     validation = Rule::new(
         "!has(self.transactionalIds) || \
          self.operations.all(o, o in ['All', 'Write', 'Describe'])"
     )
     .message(
-        "transactionalIds have the operations All, Write and Describe: move others to an ACL of \
-         their own"
+        "transactionalIds support the operations All, Write and Describe: move others to a \
+         separate ACL"
     ),
     validation = Rule::new(
         "!has(self.resource) || self.resource.type != 'Cluster' || self.operations.all(o, \
@@ -51,8 +51,8 @@ const STAR_ELSEWHERE: &str = "a '*' is for all names that begin so: move it to t
          'IdempotentWrite'])"
     )
     .message(
-        "the cluster has the operations All, Create, Alter, Describe, DescribeConfigs, \
-         AlterConfigs and IdempotentWrite: move others to an ACL of their own"
+        "the cluster supports the operations All, Create, Alter, Describe, DescribeConfigs, \
+         AlterConfigs and IdempotentWrite: move others to a separate ACL"
     ),
     validation = Rule::new(
         "!has(self.type) || self.type in ['allow', 'Allow'] || \
@@ -61,41 +61,42 @@ const STAR_ELSEWHERE: &str = "a '*' is for all names that begin so: move it to t
     .message("type is Strimzi's field: replace it with permission: Deny or permission: Allow")
 )]
 pub struct Acl {
-    /// Names of topics.
+    /// The topics that the ACL applies to. A trailing `*` marks a prefix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 250)))]
     #[x_kube(
         merge_strategy = ListMerge::Set,
         validation = Rule::new("self.all(n, n.matches('^[a-zA-Z0-9._-]*[*]?$'))").message(
-            "names of topics have letters, digits, '.', '_' and '-', and a '*' only at the end, as \
-             in orders-*, for all that begin so: correct the name"
+            "topic names must consist of letters, digits, '.', '_' and '-', with a '*' only at \
+             the end, as in orders-*, to mark a prefix"
         )
     )]
     pub topics: Vec<String>,
 
-    /// Names of consumer groups.
+    /// The consumer groups that the ACL applies to. A trailing `*` marks a prefix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 255)))]
     #[x_kube(
         merge_strategy = ListMerge::Set,
-        validation = Rule::new(STAR_LAST).message(STAR_ELSEWHERE)
+        validation = Rule::new(WILDCARD_RULE).message(WILDCARD_MESSAGE)
     )]
     pub groups: Vec<String>,
 
-    /// Transactional ids of producers.
+    /// The transactional IDs that the ACL applies to. A trailing `*` marks a prefix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 255)))]
     #[x_kube(
         merge_strategy = ListMerge::Set,
-        validation = Rule::new(STAR_LAST).message(STAR_ELSEWHERE)
+        validation = Rule::new(WILDCARD_RULE).message(WILDCARD_MESSAGE)
     )]
     pub transactional_ids: Vec<String>,
 
-    /// The whole form: one resource of any kind, with its exact name.
+    /// A single resource of any type, as an alternative to the shorthand fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<AclResource>,
 
-    /// What is done. `Read`, `Write`, `Delete` and `Alter` include `Describe`.
+    /// The operations to allow or deny. Allowing `Read`, `Write`, `Delete` or `Alter` implies
+    /// `Describe`.
     #[schemars(length(min = 1, max = 12))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub operations: Vec<AclOperation>,
@@ -110,7 +111,7 @@ pub struct Acl {
     #[schemars(length(max = 16))]
     pub type_: Option<String>,
 
-    /// The IP address that the client has to have, by default any.
+    /// Restricts the ACL to one client IP address. By default, it applies to all hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 45))]
     #[x_kube(
@@ -119,16 +120,15 @@ pub struct Acl {
              self.matches('^[0-9a-fA-F]*:[0-9a-fA-F:.]+$')"
         )
         .message(
-            "host is one IP address: Kafka compares neither names of hosts nor ranges. Correct it, \
-             or leave it out"
+            "host must be a single IP address, not a host name or a range: correct or remove it"
         )
     )]
     pub host: Option<String>,
 }
 
 impl Acl {
-    /// `permission`, or its default. A `type` other than `allow` denies, should the API server have
-    /// let it through.
+    /// `permission`, or its default. Fails closed: any `type` other than `allow` that passed
+    /// admission denies.
     #[must_use]
     pub fn effective_permission(&self) -> Permission {
         match self.type_.as_deref() {
@@ -138,15 +138,15 @@ impl Acl {
     }
 }
 
-/// A resource by its exact name, or by the beginning of names.
+/// A Kafka resource, matched by exact name or by prefix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[x_kube(
     validation = Rule::new("has(self.name) != (self.type == 'Cluster')")
-        .message("a resource needs its name, and the cluster has none: set name, or remove it"),
+        .message("name is required for every resource type except Cluster, which takes no name"),
     validation = Rule::new(
         "self.type != 'Cluster' || !has(self.pattern) || self.pattern == 'Literal'"
     )
-        .message("there is only one cluster: remove pattern"),
+        .message("type Cluster cannot be prefixed: remove pattern"),
     validation = Rule::new(
         "!has(self.patternType) || self.patternType == \
          (has(self.pattern) && self.pattern == 'Prefixed' ? 'prefix' : 'literal')"
@@ -156,16 +156,16 @@ impl Acl {
     )
 )]
 pub struct AclResource {
-    /// The kind of resource.
+    /// The Kafka resource type.
     #[serde(rename = "type")]
     pub type_: ResourceKind,
 
-    /// Its name, or how names begin. A literal `*` stands for all.
+    /// The resource name or prefix. A literal `*` matches all resources of the type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub name: Option<String>,
 
-    /// `Literal` (default) for exactly this name, `Prefixed` for all that begin with it.
+    /// How `name` is matched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pattern: Option<PatternType>,
 
@@ -193,52 +193,53 @@ pub enum ResourceKind {
     User,
 }
 
-/// How names are compared.
+/// How `name` is matched: `Literal` (default) for the exact name, or `Prefixed` for all names that
+/// start with it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum PatternType {
-    /// They are the same.
+    /// Matches the exact name.
     #[default]
     Literal,
-    /// One begins with the other.
+    /// Matches names with this prefix.
     Prefixed,
 }
 
-/// Whether something is allowed.
+/// Whether the ACL allows or denies the operations: `Allow` (default) or `Deny`, which takes
+/// precedence.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Permission {
-    /// It is.
+    /// Allows the operations.
     #[default]
     Allow,
-    /// It is not, whatever other ACLs say.
+    /// Denies the operations, regardless of other ACLs.
     Deny,
 }
 
-/// What is done (Kafka's `AclOperation`). `ClusterAction` is missing: whoever has it can act as any
-/// user.
+/// A Kafka ACL operation. `ClusterAction` is not offered because it allows impersonating any user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AclOperation {
-    /// Everything.
+    /// All operations.
     All,
-    /// Read records, or take part in a group.
+    /// Read records, or join a group.
     Read,
     /// Write records.
     Write,
-    /// Create it.
+    /// Create the resource.
     Create,
-    /// Delete it.
+    /// Delete the resource.
     Delete,
-    /// Change it.
+    /// Alter the resource.
     Alter,
-    /// Look at it.
+    /// Describe the resource.
     Describe,
-    /// Look at its configs.
+    /// Read the resource's configs.
     DescribeConfigs,
-    /// Change its configs.
+    /// Change the resource's configs.
     AlterConfigs,
     /// Produce idempotently, for clients before Apache Kafka 3.0.
     IdempotentWrite,
     /// Create delegation tokens for a user.
     CreateTokens,
-    /// Look at the delegation tokens of a user.
+    /// Describe the delegation tokens of a user.
     DescribeTokens,
 }

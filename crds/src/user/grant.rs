@@ -1,4 +1,4 @@
-//! What the spec of a user grants, with all defaults filled in.
+//! `status.effectiveGrant` of a `KafkaUser`.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::acl::{Acl, AclResource, PatternType, ResourceKind};
 use super::quotas::Quotas;
 use crate::effective;
 
-/// What the stored spec grants, with all defaults filled in. It is in force while `Ready` is
+/// The access that the stored spec grants, with defaults applied. It is in effect while `Ready` is
 /// `True`. Compare it with your manifest: Helm drops misspelled fields with only a warning.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UserGrant {

@@ -1,4 +1,4 @@
-# refused: spec.config.auto.create.topics.enable
+# rejected: spec.config.auto.create.topics.enable
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

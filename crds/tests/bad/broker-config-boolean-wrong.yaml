@@ -1,4 +1,4 @@
-# refused: auto.create.topics.enable must be the word
+# rejected: auto.create.topics.enable must be the string
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.config.log.cleaner.min.cleanable.ratio
+# rejected: spec.config.log.cleaner.min.cleanable.ratio
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: a config must be a decimal number, quoted
+# rejected: a config must be a decimal number, quoted
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

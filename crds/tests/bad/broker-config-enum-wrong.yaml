@@ -1,4 +1,4 @@
-# refused: compression.type must be one of
+# rejected: compression.type must be one of
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

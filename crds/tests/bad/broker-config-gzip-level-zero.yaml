@@ -1,4 +1,4 @@
-# refused: compression.gzip.level must be a whole number from 1 to 9, or -1
+# rejected: compression.gzip.level must be an integer from 1 to 9, or -1
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: advertised.listeners is set by the operator
+# rejected: advertised.listeners is set by the operator
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: listeners is set by the operator
+# rejected: listeners is set by the operator
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: log.dirs is set by the operator
+# rejected: log.dirs is set by the operator
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

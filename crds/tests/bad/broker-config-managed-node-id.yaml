@@ -1,4 +1,4 @@
-# refused: node.id is set by the operator
+# rejected: node.id is set by the operator
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: must be a whole number
+# rejected: must be an integer
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: log.local.retention.ms must keep its default: only '-2'
+# rejected: log.local.retention.ms must keep its default: only '-2'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: group.share.assignors must keep its default: only 'simple'
+# rejected: group.share.assignors must keep its default: only 'simple'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: set userName of a KafkaUser
+# rejected: set userName of a KafkaUser
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

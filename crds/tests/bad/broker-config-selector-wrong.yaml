@@ -1,4 +1,4 @@
-# refused: replica.selector.class must be one of
+# rejected: replica.selector.class must be one of
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

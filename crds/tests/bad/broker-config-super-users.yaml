@@ -1,4 +1,4 @@
-# refused: super.users is decided by the operator: grant access with the acls
+# rejected: super.users is managed by the operator: grant access with the acls
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: ssl.enabled.protocols must be one of
+# rejected: ssl.enabled.protocols must be one of
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

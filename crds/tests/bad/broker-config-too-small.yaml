@@ -1,4 +1,4 @@
-# refused: num.partitions must be a whole number from 1
+# rejected: num.partitions must be an integer from 1
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

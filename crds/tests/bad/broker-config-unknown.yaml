@@ -1,4 +1,4 @@
-# refused: num.partition is not a broker config
+# rejected: num.partition is not a broker config
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: a cluster needs brokers
+# rejected: a cluster needs brokers
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

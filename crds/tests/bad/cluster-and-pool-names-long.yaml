@@ -1,4 +1,4 @@
-# refused: together they may have 51 characters
+# rejected: must not exceed 51 characters together
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee}

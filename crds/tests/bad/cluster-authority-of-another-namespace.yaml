@@ -1,4 +1,4 @@
-# refused: spec.authority
+# rejected: spec.authority
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

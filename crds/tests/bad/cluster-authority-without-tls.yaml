@@ -1,4 +1,4 @@
-# refused: authority is for listeners with tls: true
+# rejected: caSecretName (or authority) requires a listener with tls: true
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: the acls of KafkaUsers apply
+# rejected: the acls of KafkaUsers apply
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: defaultUserQuotas has no known limit
+# rejected: defaultUserQuotas has no known limit
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

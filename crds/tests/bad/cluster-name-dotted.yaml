@@ -1,4 +1,4 @@
-# refused: the name becomes part of Service names
+# rejected: the name becomes part of Service names
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: my.events}

@@ -1,4 +1,4 @@
-# refused: spec.listeners
+# rejected: spec.listeners
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

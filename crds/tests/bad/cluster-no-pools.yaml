@@ -1,4 +1,4 @@
-# refused: spec.nodePools
+# rejected: spec.nodePools
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

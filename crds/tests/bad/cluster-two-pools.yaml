@@ -1,4 +1,4 @@
-# refused: two node pools have the same node ids
+# rejected: node pools have overlapping node IDs
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

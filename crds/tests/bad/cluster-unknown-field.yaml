@@ -1,4 +1,4 @@
-# refused: replica
+# rejected: replica
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

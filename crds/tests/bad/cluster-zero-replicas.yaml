@@ -1,4 +1,4 @@
-# refused: spec.nodePools[0].replicas
+# rejected: spec.nodePools[0].replicas
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

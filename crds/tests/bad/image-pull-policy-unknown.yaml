@@ -1,4 +1,4 @@
-# refused: spec.imagePullPolicy
+# rejected: spec.imagePullPolicy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

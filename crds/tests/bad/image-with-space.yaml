@@ -1,4 +1,4 @@
-# refused: spec.image
+# rejected: spec.image
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

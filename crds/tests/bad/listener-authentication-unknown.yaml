@@ -1,4 +1,4 @@
-# refused: listeners[0].authentication.type
+# rejected: listeners[0].authentication.type
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

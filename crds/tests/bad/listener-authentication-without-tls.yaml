@@ -1,4 +1,4 @@
-# refused: authentication needs tls: true
+# rejected: authentication needs tls: true
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

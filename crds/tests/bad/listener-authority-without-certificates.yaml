@@ -1,4 +1,4 @@
-# refused: authority is for type: tls
+# rejected: clientCaSecretName (or authority) requires authentication type tls
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

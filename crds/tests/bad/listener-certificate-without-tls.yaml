@@ -1,4 +1,4 @@
-# refused: certificate needs tls: true
+# rejected: certificate needs tls: true
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

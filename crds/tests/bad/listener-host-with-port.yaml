@@ -1,4 +1,4 @@
-# refused: remove scheme and port
+# rejected: remove scheme and port
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

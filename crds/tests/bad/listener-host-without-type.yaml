@@ -1,4 +1,4 @@
-# refused: type sni needs a host, nodePort may have one, and no other type
+# rejected: host is required for type sni, optional for nodePort and not allowed otherwise
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

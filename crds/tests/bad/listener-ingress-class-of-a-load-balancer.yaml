@@ -1,4 +1,4 @@
-# refused: gateway and ingressClass are for type sni
+# rejected: gateway and ingressClass require type sni
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: choose another name
+# rejected: choose another name
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: names of listeners have lower-case letters
+# rejected: listener names must consist of lower-case letters
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

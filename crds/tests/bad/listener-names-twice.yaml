@@ -1,4 +1,4 @@
-# refused: spec.listeners[1]
+# rejected: spec.listeners[1]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

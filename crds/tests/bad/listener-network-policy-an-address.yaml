@@ -1,4 +1,4 @@
-# refused: write an address as 10.0.0.1/32
+# rejected: write an address as 10.0.0.1/32
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

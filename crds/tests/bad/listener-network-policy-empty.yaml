@@ -1,4 +1,4 @@
-# refused: spec.listeners[0].networkPolicy
+# rejected: spec.listeners[0].networkPolicy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: list namespaces and IP ranges in networkPolicy
+# rejected: list namespaces and IP ranges in networkPolicy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

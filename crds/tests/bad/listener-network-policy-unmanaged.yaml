@@ -1,4 +1,4 @@
-# refused: with networkPolicy: Unmanaged nothing would keep others
+# rejected: not enforced with networkPolicy: Unmanaged
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: from outside of Kubernetes anybody could do everything
+# rejected: an external listener without authentication
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

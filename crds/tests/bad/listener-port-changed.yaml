@@ -1,4 +1,4 @@
-# refused: a listener keeps its name and port
+# rejected: a listener's name and port cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.listeners[0].port
+# rejected: spec.listeners[0].port
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: ports 8080, 9090 and 9091 are
+# rejected: ports 8080, 9090 and 9091 are
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

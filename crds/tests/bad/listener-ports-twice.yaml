@@ -1,4 +1,4 @@
-# refused: two listeners have the same port
+# rejected: two listeners have the same port
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

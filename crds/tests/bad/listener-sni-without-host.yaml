@@ -1,4 +1,4 @@
-# refused: type sni needs a host
+# rejected: host is required for type sni
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

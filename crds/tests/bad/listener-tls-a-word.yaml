@@ -1,4 +1,4 @@
-# refused: listeners[0].tls
+# rejected: listeners[0].tls
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: a listener keeps its tls and authentication
+# rejected: a listener's tls and authentication cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: firstNodeId cannot change
+# rejected: firstNodeId cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

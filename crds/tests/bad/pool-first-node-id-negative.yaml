@@ -1,4 +1,4 @@
-# refused: spec.nodePools[0].firstNodeId
+# rejected: spec.nodePools[0].firstNodeId
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.nodePools[1]
+# rejected: spec.nodePools[1]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.nodePools[0].rack
+# rejected: spec.nodePools[0].rack
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

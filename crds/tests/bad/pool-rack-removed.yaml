@@ -1,4 +1,4 @@
-# refused: a rack cannot be taken away
+# rejected: rack cannot be removed once set
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

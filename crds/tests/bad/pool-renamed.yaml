@@ -1,4 +1,4 @@
-# refused: a node pool cannot be removed or renamed
+# rejected: a node pool cannot be removed or renamed
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: roles cannot change
+# rejected: roles cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.nodePools[0].roles[0]
+# rejected: spec.nodePools[0].roles[0]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

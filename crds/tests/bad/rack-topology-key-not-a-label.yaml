@@ -1,4 +1,4 @@
-# refused: spec.rack.topologyKey
+# rejected: spec.rack.topologyKey
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: spec.rack
+# rejected: spec.rack
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

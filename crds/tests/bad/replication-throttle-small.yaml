@@ -1,4 +1,4 @@
-# refused: spec.replicationThrottle
+# rejected: spec.replicationThrottle
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

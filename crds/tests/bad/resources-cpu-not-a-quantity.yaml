@@ -1,4 +1,4 @@
-# refused: resources.requests.cpu
+# rejected: resources.requests.cpu
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

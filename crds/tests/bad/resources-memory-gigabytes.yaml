@@ -1,4 +1,4 @@
-# refused: write it like 20Gi
+# rejected: write it like 20Gi
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

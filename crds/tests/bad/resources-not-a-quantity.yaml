@@ -1,4 +1,4 @@
-# refused: is not a number of bytes
+# rejected: is not a number of bytes
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

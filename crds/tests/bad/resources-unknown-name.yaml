@@ -1,4 +1,4 @@
-# refused: resources.requests.mem
+# rejected: resources.requests.mem
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

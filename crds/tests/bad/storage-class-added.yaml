@@ -1,4 +1,4 @@
-# refused: the storage class of existing disks cannot change
+# rejected: the storage class of existing volumes cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: a broker needs a disk of 64Mi or more
+# rejected: a broker needs a volume of 64Mi or more
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: nodeAfinity
+# rejected: nodeAfinity
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: terminationGracePeriodSeconds
+# rejected: terminationGracePeriodSeconds
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -1,4 +1,4 @@
-# refused: the operator's: choose another prefix
+# rejected: reserved for the operator: choose another prefix
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

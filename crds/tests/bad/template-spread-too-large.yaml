@@ -1,4 +1,4 @@
-# refused: maxSkew
+# rejected: maxSkew
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

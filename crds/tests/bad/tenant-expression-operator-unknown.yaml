@@ -1,4 +1,4 @@
-# refused: spec.namespaceSelector.matchExpressions[0].operator
+# rejected: spec.namespaceSelector.matchExpressions[0].operator
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: In and NotIn need values
+# rejected: In and NotIn need values
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: spec.namespaceSelector
+# rejected: spec.namespaceSelector
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: spec.limits.storageBytes
+# rejected: spec.limits.storageBytes
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: limits has an unknown key
+# rejected: limits has an unknown key
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

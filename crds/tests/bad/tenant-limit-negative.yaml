@@ -1,4 +1,4 @@
-# refused: spec.limits.topics
+# rejected: spec.limits.topics
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

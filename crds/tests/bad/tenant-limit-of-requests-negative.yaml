@@ -1,4 +1,4 @@
-# refused: spec.limits.requestPercentage
+# rejected: spec.limits.requestPercentage
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

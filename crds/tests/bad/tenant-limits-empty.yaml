@@ -1,4 +1,4 @@
-# refused: limits names no limit
+# rejected: limits must not be empty
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: create it there, and remove clusterRef.namespace
+# rejected: create it there, and remove clusterRef.namespace
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: prefixes have letters, digits
+# rejected: prefixes must consist of letters, digits
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: do not begin with '_'
+# rejected: must not start with '_'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: After {namespace} comes '.' or '_'
+# rejected: {namespace} must be followed by '.' or '_'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

@@ -1,4 +1,4 @@
-# refused: must validate at least one schema
+# rejected: must validate at least one schema
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

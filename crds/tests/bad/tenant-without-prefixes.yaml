@@ -1,4 +1,4 @@
-# refused: spec.topicPrefixes
+# rejected: spec.topicPrefixes
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: shop}

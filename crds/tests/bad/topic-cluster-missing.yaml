@@ -1,4 +1,4 @@
-# refused: spec.clusterRef
+# rejected: spec.clusterRef
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: spec.clusterRef.name
+# rejected: spec.clusterRef.name
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

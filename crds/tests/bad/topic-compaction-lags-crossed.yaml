@@ -1,4 +1,4 @@
-# refused: min.compaction.lag.ms is greater
+# rejected: min.compaction.lag.ms is greater
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: spec.config.preallocate
+# rejected: spec.config.preallocate
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: cleanup.policy must be one of
+# rejected: cleanup.policy must be one of
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

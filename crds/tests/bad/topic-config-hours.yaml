@@ -1,4 +1,4 @@
-# refused: retention.hours is not a topic config
+# rejected: retention.hours is not a topic config
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: spec.config.cleanup.policy
+# rejected: spec.config.cleanup.policy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

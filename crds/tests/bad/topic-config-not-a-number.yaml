@@ -1,4 +1,4 @@
-# refused: retention.ms must be a whole number
+# rejected: retention.ms must be an integer
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: preallocate must keep its default: only 'false'
+# rejected: preallocate must keep its default: only 'false'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

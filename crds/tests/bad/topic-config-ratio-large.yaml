@@ -1,4 +1,4 @@
-# refused: min.cleanable.dirty.ratio must be a decimal number
+# rejected: min.cleanable.dirty.ratio must be a decimal number
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: segment.bytes must be a whole number from 1048576
+# rejected: segment.bytes must be an integer from 1048576
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

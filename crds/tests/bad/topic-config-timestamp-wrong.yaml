@@ -1,4 +1,4 @@
-# refused: message.timestamp.type must be one of
+# rejected: message.timestamp.type must be one of
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: retention.ms must be a whole number, -1 or more
+# rejected: retention.ms must be an integer, -1 or more
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

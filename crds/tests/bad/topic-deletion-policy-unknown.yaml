@@ -1,4 +1,4 @@
-# refused: spec.deletionPolicy
+# rejected: spec.deletionPolicy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

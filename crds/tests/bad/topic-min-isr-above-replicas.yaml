@@ -1,4 +1,4 @@
-# refused: min.insync.replicas is greater than replicas
+# rejected: min.insync.replicas is greater than replicas
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

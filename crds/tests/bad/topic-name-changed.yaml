@@ -1,4 +1,4 @@
-# refused: topicName cannot change
+# rejected: topicName cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

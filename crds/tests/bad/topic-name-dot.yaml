@@ -1,4 +1,4 @@
-# refused: are not topic names
+# rejected: are not topic names
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

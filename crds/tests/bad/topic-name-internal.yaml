@@ -1,4 +1,4 @@
-# refused: names that start with '__'
+# rejected: names that start with '__'
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: spec.topicName
+# rejected: spec.topicName
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: partitions cannot decrease
+# rejected: partitions cannot decrease
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

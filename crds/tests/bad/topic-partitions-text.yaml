@@ -1,4 +1,4 @@
-# refused: spec.partitions
+# rejected: spec.partitions
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: placement names neither pools nor racks
+# rejected: placement must list pools or racks
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: spec.placement.pools
+# rejected: spec.placement.pools
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: placement.zones
+# rejected: placement.zones
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: placement needs a number of partitions and
+# rejected: placement requires partitions and replicas
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

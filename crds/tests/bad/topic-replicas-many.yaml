@@ -1,4 +1,4 @@
-# refused: spec.replicas
+# rejected: spec.replicas
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -1,4 +1,4 @@
-# refused: partition
+# rejected: partition
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

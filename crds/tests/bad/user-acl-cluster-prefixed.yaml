@@ -1,4 +1,4 @@
-# refused: there is only one cluster
+# rejected: type Cluster cannot be prefixed
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: the cluster has none
+# rejected: Cluster, which takes no name
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: names nothing that it is for
+# rejected: an ACL must specify a resource
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: host is one IP address
+# rejected: host must be a single IP address
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

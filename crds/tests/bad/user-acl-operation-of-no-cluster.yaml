@@ -1,4 +1,4 @@
-# refused: the cluster has the operations
+# rejected: the cluster supports the operations
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: groups have the operations
+# rejected: groups support the operations
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: topics have the operations
+# rejected: topics support the operations
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: transactionalIds have the operations
+# rejected: transactionalIds support the operations
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

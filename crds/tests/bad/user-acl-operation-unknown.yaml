@@ -1,4 +1,4 @@
-# refused: operations[0]
+# rejected: operations[0]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

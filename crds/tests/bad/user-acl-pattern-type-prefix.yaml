@@ -1,4 +1,4 @@
-# refused: replace it with pattern: Prefixed
+# rejected: replace it with pattern: Prefixed
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: a resource needs its name
+# rejected: name is required for every resource type
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

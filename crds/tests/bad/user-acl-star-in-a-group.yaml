@@ -1,4 +1,4 @@
-# refused: move it to the end, or set resource
+# rejected: move it to the end, or set resource
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: a '*' only at the end, as in orders-*
+# rejected: a '*' only at the end, as in orders-*
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: topics[1]
+# rejected: topics[1]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: replace it with permission: Deny
+# rejected: replace it with permission: Deny
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

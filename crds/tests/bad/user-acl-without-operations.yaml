@@ -1,4 +1,4 @@
-# refused: operations
+# rejected: operations
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: authentication.type
+# rejected: authentication.type
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: clusterRef cannot change
+# rejected: clusterRef cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: clusterRef
+# rejected: clusterRef
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: must be one of: read_committed | read_uncommitted
+# rejected: must be one of: read_committed | read_uncommitted
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

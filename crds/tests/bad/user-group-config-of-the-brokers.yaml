@@ -1,4 +1,4 @@
-# refused: group.consumer.session.timeout.ms is not a group config
+# rejected: group.consumer.session.timeout.ms is not a group config
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: share.delivery.count.limit must be a whole number from 2
+# rejected: share.delivery.count.limit must be an integer from 2
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

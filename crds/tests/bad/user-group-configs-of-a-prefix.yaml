@@ -1,4 +1,4 @@
-# refused: name it by its whole id
+# rejected: must be exact group IDs
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: leave out CN=
+# rejected: leave out CN=
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

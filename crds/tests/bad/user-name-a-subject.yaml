@@ -1,4 +1,4 @@
-# refused: only with authentication tls-external
+# rejected: only with authentication tls-external
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

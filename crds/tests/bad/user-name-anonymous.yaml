@@ -1,4 +1,4 @@
-# refused: ANONYMOUS is every client
+# rejected: ANONYMOUS matches all unauthenticated clients
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

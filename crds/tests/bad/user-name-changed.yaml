@@ -1,4 +1,4 @@
-# refused: userName cannot change
+# rejected: userName cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: '*' is everybody
+# rejected: '*' matches all users
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

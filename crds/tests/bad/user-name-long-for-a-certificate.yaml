@@ -1,4 +1,4 @@
-# refused: no room for a name of more than 64 characters
+# rejected: common name must not exceed 64 characters
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}

@@ -1,4 +1,4 @@
-# refused: use authentication tls, or remove clusterRef.namespace
+# rejected: use authentication tls, or remove clusterRef.namespace
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: passwordFrom is for users with a password
+# rejected: passwordFrom requires SCRAM authentication
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

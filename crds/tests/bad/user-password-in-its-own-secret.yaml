@@ -1,4 +1,4 @@
-# refused: keep the password in a Secret with another name
+# rejected: keep the password in a Secret with another name
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

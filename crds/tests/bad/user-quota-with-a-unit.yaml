@@ -1,4 +1,4 @@
-# refused: quotas.producerByteRate
+# rejected: quotas.producerByteRate
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

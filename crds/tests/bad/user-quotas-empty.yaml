@@ -1,4 +1,4 @@
-# refused: quotas names no limit
+# rejected: quotas must not be empty
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: set everyDays or request
+# rejected: set everyDays or request
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

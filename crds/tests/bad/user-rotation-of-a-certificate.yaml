@@ -1,4 +1,4 @@
-# refused: rotation is for users with a password
+# rejected: rotation requires SCRAM authentication
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: remove everyDays and request from rotation
+# rejected: remove everyDays and request from rotation
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

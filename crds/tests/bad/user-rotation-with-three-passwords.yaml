@@ -1,4 +1,4 @@
-# refused: lower overlapHours, or raise everyDays
+# rejected: lower overlapHours, or raise everyDays
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: set authentication.type to service-account
+# rejected: set authentication.type to service-account
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

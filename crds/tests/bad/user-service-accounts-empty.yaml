@@ -1,4 +1,4 @@
-# refused: serviceAccounts
+# rejected: serviceAccounts
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: write only names of ServiceAccounts, such as orders-app
+# rejected: must be plain ServiceAccount names, such as orders-app
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

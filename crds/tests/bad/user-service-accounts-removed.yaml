@@ -1,4 +1,4 @@
-# refused: set userName to one of the list
+# rejected: set userName to one of the list
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

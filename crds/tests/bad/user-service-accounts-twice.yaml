@@ -1,4 +1,4 @@
-# refused: serviceAccounts[1]
+# rejected: serviceAccounts[1]
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: create a KafkaUser with type: service-account
+# rejected: create a KafkaUser with type: service-account
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

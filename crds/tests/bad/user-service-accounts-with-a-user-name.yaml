@@ -1,4 +1,4 @@
-# refused: remove userName
+# rejected: remove userName
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: at most 1000 ACLs
+# rejected: at most 1000 ACLs
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,4 +1,4 @@
-# refused: would lose its rights
+# rejected: would lose access
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

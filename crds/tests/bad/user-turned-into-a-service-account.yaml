@@ -1,4 +1,4 @@
-# refused: restore authentication.type, or create another KafkaUser
+# rejected: restore authentication.type, or create another KafkaUser
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

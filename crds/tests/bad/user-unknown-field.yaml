@@ -1,4 +1,4 @@
-# refused: unknown field
+# rejected: unknown field
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: orders-app}

@@ -1,7 +1,5 @@
-//! Argo CD's view of our resources.
-//!
-//! The program that judges them runs Argo CD's own code for the health of resources, which has much
-//! of Kubernetes in it and takes minutes to compile.
+//! Tests the Argo CD health checks with Argo CD's own evaluator, which depends on much of
+//! Kubernetes and takes minutes to compile.
 
 use serde_json::{Value, json};
 
@@ -9,7 +7,7 @@ use crate::go;
 
 #[test]
 #[ignore = "needs Go when the scripts or these conditions have changed"]
-fn argo_cd_sees_what_the_conditions_say() {
+fn argo_cd_health_follows_conditions() {
     let file = std::fs::read_to_string("../manifests/argo-cd.yaml").unwrap();
     let file: Value = serde_yaml::from_str(&file).unwrap();
     let ready = |status: &str| json!({"type": "Ready", "status": status, "message": "so it is"});
@@ -31,19 +29,19 @@ fn argo_cd_sees_what_the_conditions_say() {
         (status(&[ready("False"), stalled]), "Degraded: so it is"),
         (status(&[ready("Unknown"), reconciling]), "Progressing: so it is"),
     ];
-    let (mut asked, mut expected) = (String::new(), Vec::new());
+    let (mut input, mut expected) = (String::new(), Vec::new());
     for kind in ["KafkaCluster", "KafkaTenant", "KafkaTopic", "KafkaUser"] {
         let key = format!("resource.customizations.health.kafka.barnabas.dev_{kind}");
         let script = file["data"][&key].as_str().unwrap();
         for (status, health) in &cases {
             let resource = json!({"kind": kind, "metadata": {"generation": 2}, "status": status});
-            asked += &json!({"script": script, "resource": resource}).to_string();
-            asked += "\n";
+            input += &json!({"script": script, "resource": resource}).to_string();
+            input += "\n";
             expected.push(*health);
         }
     }
-    let texts = format!("{asked}{}", expected.join("\n"));
+    let texts = format!("{input}{}", expected.join("\n"));
     go::unless_accepted("argo-cd", &texts, || {
-        assert_eq!(go::answers("argo-cd", &asked), expected);
+        assert_eq!(go::run("argo-cd", &input), expected);
     });
 }

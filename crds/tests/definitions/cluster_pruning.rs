@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support;
 
-/// Why a KafkaCluster with `fields` added at `place` is rejected after pruning.
+/// Returns the admission errors, after pruning, of a KafkaCluster with `fields` added at `place`.
 fn rejections(place: &str, fields: &Value) -> String {
     let mut cluster = json!({
         "apiVersion": "kafka.barnabas.dev/v1alpha1",
@@ -18,26 +18,26 @@ fn rejections(place: &str, fields: &Value) -> String {
     let object = cluster.pointer_mut(place).unwrap().as_object_mut().unwrap();
     object.extend(fields.as_object().unwrap().clone());
     let crds = barnabas_crds::definitions();
-    support::refusals(&crds, &support::pruned(&crds, &cluster), None).join("\n")
+    support::admission_errors(&crds, &support::pruned(&crds, &cluster), None).join("\n")
 }
 
 #[test]
 fn a_listener_that_pruning_would_open_is_rejected() {
     let expression = json!({"key": "team", "operator": "In", "values": ["shop"]});
     let peers = json!([{"namespaceSelector": {"matchExpressions": [expression]}}]);
-    let (login, ranges) = (json!({"type": "scram-sha-512"}), json!(["10.0.0.0/8"]));
+    let (scram, ranges) = (json!({"type": "scram-sha-512"}), json!(["10.0.0.0/8"]));
     let cases = [
         (json!({"networkPolicyPeers": peers}), "in networkPolicy of the listener"),
         (json!({"networkPolicy": peers}), "must be of type"),
         (json!({"networkPolicies": ["shop"]}), "in networkPolicy of the listener"),
         (json!({"loadBalancerSourceRanges": ranges}), "in networkPolicy of the listener"),
         (json!({"configuration": {"loadBalancerSourceRanges": ranges}}), "use networkPolicy"),
-        (json!({"tls": true, "auth": login}), "and authentication on the listener"),
-        (json!({"tls": true, "authentification": login}), "and authentication on the listener"),
+        (json!({"tls": true, "auth": scram}), "and authentication on the listener"),
+        (json!({"tls": true, "authentification": scram}), "and authentication on the listener"),
         (json!({"tls": true, "sasl": {"enabled": true}}), "and authentication on the listener"),
         (json!({"tls": true, "authentication": {"kind": "tls"}}), "type: required value"),
         (json!({"tls": true, "authentication": {"type": "oauth"}}), "unsupported value"),
-        (json!({"tsl": true, "authentication": login}), "authentication needs tls: true"),
+        (json!({"tsl": true, "authentication": scram}), "authentication needs tls: true"),
         (json!({"authorization": {"type": "simple"}}), "the acls of KafkaUsers"),
         (json!({"ssl": true}), "set tls: true"),
         (json!({"ssl": {"enabled": true}}), "must be of type"),

@@ -1,4 +1,4 @@
-//! The tables of configs that the rules are made of agree with the broker's own definitions.
+//! Checks the config tables behind the CEL rules against the broker's validation.
 
 use std::collections::BTreeSet;
 
@@ -10,29 +10,29 @@ use barnabas_metadata::config::{
 use serde_json::json;
 
 #[test]
-fn topic_configs_are_those_of_the_broker() {
+fn topic_configs_match_broker() {
     assert_eq!(disagreements(Scope::Topic, topic::CONFIGS), Vec::<String>::new());
-    let ours: BTreeSet<&str> = topic::CONFIGS.iter().map(|(name, _)| *name).collect();
-    let missing: Vec<&str> = names(Scope::Topic).filter(|name| !ours.contains(name)).collect();
+    let supported: BTreeSet<&str> = topic::CONFIGS.iter().map(|(name, _)| *name).collect();
+    let missing: Vec<&str> = names(Scope::Topic).filter(|name| !supported.contains(name)).collect();
     assert!(missing.iter().all(|name| name.starts_with("remote.")), "{missing:?}");
 }
 
 #[test]
-fn group_configs_are_those_of_the_broker() {
+fn group_configs_match_broker() {
     assert_eq!(disagreements(Scope::Group, group::CONFIGS), Vec::<String>::new());
-    let ours: Vec<&str> = group::CONFIGS.iter().map(|(name, _)| *name).collect();
+    let supported: Vec<&str> = group::CONFIGS.iter().map(|(name, _)| *name).collect();
     let mut known: Vec<&str> = names(Scope::Group).collect();
     known.sort_unstable();
-    assert_eq!(ours, known);
+    assert_eq!(supported, known);
 }
 
 #[test]
-fn broker_configs_are_those_of_the_broker() {
+fn broker_configs_match_broker() {
     assert_eq!(disagreements(Scope::Broker, broker::CONFIGS), Vec::<String>::new());
 }
 
 #[test]
-fn names_that_the_operator_sets_exist() {
+fn managed_prefixes_match_known_configs() {
     let all: Vec<&str> = names(Scope::Broker).collect();
     for managed in broker::MANAGED.iter().filter(|name| !name.starts_with("zookeeper")) {
         assert!(all.iter().any(|name| name.starts_with(managed)), "{managed}");
@@ -40,7 +40,7 @@ fn names_that_the_operator_sets_exist() {
 }
 
 #[test]
-fn values_are_compared_in_the_words_of_the_broker() {
+fn canonical_values_match_broker() {
     let cases = [
         ("min.cleanable.dirty.ratio", json!(1)),
         ("min.cleanable.dirty.ratio", json!("0.50")),
@@ -55,8 +55,8 @@ fn values_are_compared_in_the_words_of_the_broker() {
     for (name, written) in cases {
         let value: ConfigValue = serde_json::from_value(written).unwrap();
         let known = definition(Scope::Topic, name).unwrap();
-        let given_back = check(known, name, &value.to_string()).unwrap().to_string();
-        assert_eq!(topic::canonical(name, &value), given_back, "{name}: {value}");
+        let described = check(known, name, &value.to_string()).unwrap().to_string();
+        assert_eq!(topic::canonical(name, &value), described, "{name}: {value}");
     }
 }
 
@@ -64,7 +64,7 @@ fn names(scope: Scope) -> impl Iterator<Item = &'static str> {
     definitions(scope).filter(|definition| !definition.internal).map(|definition| definition.name)
 }
 
-/// Where a table and the definitions differ, in words.
+/// Describes each mismatch between `table` and the broker's definitions.
 fn disagreements(scope: Scope, table: &[(&str, Kind)]) -> Vec<String> {
     let differing = |(name, kind): &(&str, Kind)| match definition(scope, name) {
         None => Some(format!("{name} is not known to the broker")),
@@ -76,56 +76,61 @@ fn disagreements(scope: Scope, table: &[(&str, Kind)]) -> Vec<String> {
     table.iter().filter_map(differing).collect()
 }
 
-/// Whether a kind takes and refuses what the broker does, at its edges.
+/// Whether `kind` and the broker agree on boundary values.
 fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
-    let takes = |value: i128| check(definition, definition.name, &value.to_string()).is_ok();
-    let takes_text = |text: &str| check(definition, definition.name, text).is_ok();
+    let accepts = |value: i128| check(definition, definition.name, &value.to_string()).is_ok();
+    let accepts_text = |text: &str| check(definition, definition.name, text).is_ok();
     let only_default = matches!(definition.support, Support::DefaultOnly(_));
     let is_type = |types: &[ConfigType]| types.contains(&definition.config_type);
-    let is_whole = is_type(&[ConfigType::Short, ConfigType::Int, ConfigType::Long]);
+    let is_integer = is_type(&[ConfigType::Short, ConfigType::Int, ConfigType::Long]);
     match kind {
-        // No rule reads a list of addresses, so a resource has to keep the default.
+        // No CEL rule can parse an address list, so only the default is allowed.
         Kind::Only(default) => {
-            let is_for_the_broker = definition.validator == Validator::AddressLimits;
+            let is_address_list = definition.validator == Validator::AddressLimits;
             // Other values would have no effect.
             let is_inert = matches!(definition.support, Support::Inert(_));
-            (only_default || is_inert || is_for_the_broker) && takes_text(default)
+            (only_default || is_inert || is_address_list) && accepts_text(default)
         }
-        // A broker would not start with what the rules let through.
+        // The rules would admit values that prevent the broker from starting.
         _ if only_default => false,
-        Kind::Whole(min, max) => {
+        Kind::Integer(min, max) => {
             let (min, max) = (i128::from(min), i128::from(max));
             let between = [min, max, 0, 1].into_iter().filter(|value| (min..=max).contains(value));
-            is_whole && between.into_iter().all(takes) && !takes(min - 1) && !takes(max + 1)
+            is_integer && between.into_iter().all(accepts) && !accepts(min - 1) && !accepts(max + 1)
         }
-        Kind::WholeOrDefault(min, max) => {
+        Kind::IntegerOrDefault(min, max) => {
             let (min, max) = (i128::from(min), i128::from(max));
-            is_whole && [-1, min, max].into_iter().all(takes) && !takes(min - 1) && !takes(max + 1)
+            is_integer
+                && [-1, min, max].into_iter().all(accepts)
+                && !accepts(min - 1)
+                && !accepts(max + 1)
         }
         Kind::Decimal => is_type(&[ConfigType::Double]),
         Kind::Fraction => {
             is_type(&[ConfigType::Double])
-                && ["0", "1"].into_iter().all(takes_text)
-                && !["-0.1", "1.1"].into_iter().any(takes_text)
+                && ["0", "1"].into_iter().all(accepts_text)
+                && !["-0.1", "1.1"].into_iter().any(accepts_text)
         }
         Kind::Boolean => is_type(&[ConfigType::Boolean]),
-        Kind::OneOf(words) => words.iter().copied().all(takes_text),
-        // Topics and groups whose config the broker refuses say so in a status; a broker does not
-        // start.
-        Kind::Text => scope != Scope::Broker || definition.validator == Validator::Any && !is_whole,
+        Kind::OneOf(words) => words.iter().copied().all(accepts_text),
+        // An invalid topic or group config is reported in the status, but an invalid broker config
+        // prevents startup.
+        Kind::Text => {
+            scope != Scope::Broker || definition.validator == Validator::Any && !is_integer
+        }
     }
 }
 
 #[test]
-fn every_other_broker_config_is_left_out_for_a_reason() {
-    let ours: BTreeSet<&str> = broker::CONFIGS.iter().map(|(name, _)| *name).collect();
+fn every_broker_config_is_supported_managed_or_rejected() {
+    let supported: BTreeSet<&str> = broker::CONFIGS.iter().map(|(name, _)| *name).collect();
     let managed = |name: &str| broker::MANAGED.iter().any(|prefix| name.starts_with(prefix));
     let rejected = broker::REJECTED.iter().flat_map(|(prefixes, _)| prefixes.iter().copied());
     let rejected: Vec<&str> = rejected.collect();
-    let elsewhere = |name: &str| rejected.iter().any(|prefix| name.starts_with(prefix));
-    assert_eq!(ours.iter().copied().find(|&name| elsewhere(name)), None);
+    let is_rejected = |name: &str| rejected.iter().any(|prefix| name.starts_with(prefix));
+    assert_eq!(supported.iter().copied().find(|&name| is_rejected(name)), None);
     let missing: Vec<&str> = names(Scope::Broker)
-        .filter(|name| !ours.contains(name) && !managed(name) && !elsewhere(name))
+        .filter(|name| !supported.contains(name) && !managed(name) && !is_rejected(name))
         .collect();
     assert_eq!(missing, Vec::<&str>::new());
     assert!(broker::CONFIGS.iter().map(|(name, _)| *name).is_sorted());

@@ -1,4 +1,4 @@
-//! Flux's view of our resources, by its own code, and the example for Flux.
+//! Tests resource health and the Flux example with Flux's own code.
 
 use std::path::Path;
 
@@ -7,39 +7,39 @@ use serde_json::{Value, json};
 
 use crate::go;
 
-/// One test asks both: two at the same time would compile the program twice.
+/// A single test, because two concurrent tests would compile the Go program twice.
 #[test]
 #[ignore = "needs Go"]
-fn flux_reads_the_example_and_sees_what_the_conditions_say() {
+fn flux_accepts_example_and_health_follows_conditions() {
     let own = example().into_iter().filter(|it| it["kind"] != "Namespace");
-    let mut asked: Vec<(Value, &str)> = own.map(|object| (object, "valid")).collect();
-    assert_eq!(asked.len(), 3, "{asked:?}");
-    let (mut misspelt, _) = asked[2].clone();
+    let mut cases: Vec<(Value, &str)> = own.map(|object| (object, "valid")).collect();
+    assert_eq!(cases.len(), 3, "{cases:?}");
+    let (mut misspelt, _) = cases[2].clone();
     misspelt["spec"]["targetNamespaces"] = json!("kafka");
-    asked.push((misspelt, r#"strict decoding error: unknown field "spec.targetNamespaces""#));
-    asked.extend(with_conditions());
-    let resources: String = asked.iter().map(|(resource, _)| format!("{resource}\n")).collect();
-    let expected: Vec<&str> = asked.iter().map(|(_, expected)| *expected).collect();
-    assert_eq!(go::answers("flux", &resources), expected);
+    cases.push((misspelt, r#"strict decoding error: unknown field "spec.targetNamespaces""#));
+    cases.extend(with_conditions());
+    let resources: String = cases.iter().map(|(resource, _)| format!("{resource}\n")).collect();
+    let expected: Vec<&str> = cases.iter().map(|(_, expected)| *expected).collect();
+    assert_eq!(go::run("flux", &resources), expected);
 }
 
-/// Resources of ours, each with what Flux has to say of it.
+/// Returns resources with the status that Flux should compute for each.
 fn with_conditions() -> Vec<(Value, &'static str)> {
     let is = |type_: &str, status: &str| json!({"type": type_, "status": status});
     let (reconciling, stalled) = (is("Reconciling", "True"), is("Stalled", "True"));
-    // The generation that the operator has seen, and what it said.
-    let says = |seen: i64, all: &[&Value]| json!({"observedGeneration": seen, "conditions": all});
+    let observed =
+        |seen: i64, all: &[&Value]| json!({"observedGeneration": seen, "conditions": all});
     let (ready, not_ready) = (is("Ready", "True"), is("Ready", "False"));
     let unknown = is("Ready", "Unknown");
     let cases = [
-        // What the definitions have a new resource say.
+        // The default status of a new resource.
         (json!({"conditions": [&unknown]}), "InProgress"),
-        (says(1, &[&ready]), "InProgress"),
-        (says(2, &[&ready]), "Current"),
-        (says(2, &[&ready, &reconciling]), "InProgress"),
-        (says(2, &[&ready, &stalled]), "Failed"),
-        (says(2, &[&not_ready, &stalled]), "Failed"),
-        (says(2, &[&unknown, &reconciling]), "InProgress"),
+        (observed(1, &[&ready]), "InProgress"),
+        (observed(2, &[&ready]), "Current"),
+        (observed(2, &[&ready, &reconciling]), "InProgress"),
+        (observed(2, &[&ready, &stalled]), "Failed"),
+        (observed(2, &[&not_ready, &stalled]), "Failed"),
+        (observed(2, &[&unknown, &reconciling]), "InProgress"),
     ];
     let resource = |status: &Value| {
         let metadata = json!({"name": "events", "generation": 2});
@@ -52,14 +52,14 @@ fn with_conditions() -> Vec<(Value, &'static str)> {
 }
 
 #[test]
-fn the_example_for_flux_names_folders_that_there_are() {
+fn flux_example_paths_exist() {
     let objects = example();
     let of_kind = |kind: &str| objects.iter().find(|it| it["kind"] == kind).unwrap();
     let chart = &of_kind("HelmRelease")["spec"]["chart"]["spec"]["chart"];
     let samples = &of_kind("Kustomization")["spec"]["path"];
-    for folder in [chart, samples] {
-        let folder = folder.as_str().unwrap();
-        assert!(Path::new("..").join(folder).is_dir(), "{folder}");
+    for dir in [chart, samples] {
+        let dir = dir.as_str().unwrap();
+        assert!(Path::new("..").join(dir).is_dir(), "{dir}");
     }
 }
 

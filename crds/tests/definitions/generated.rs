@@ -1,4 +1,4 @@
-//! What is installed is what the types say, and small enough for `kubectl apply`.
+//! Checks that the generated CRDs are up to date, documented and small enough for `kubectl apply`.
 
 use std::process::Command;
 
@@ -22,7 +22,7 @@ fn definitions_fit_into_the_annotation_of_kubectl_apply() {
 }
 
 #[test]
-fn every_field_of_ours_is_explained() {
+fn top_level_fields_have_descriptions() {
     for crd in barnabas_crds::definitions() {
         let schema = crd.spec.versions[0].schema.as_ref().unwrap();
         let schema = serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();
@@ -38,7 +38,7 @@ fn every_field_of_ours_is_explained() {
 
 #[test]
 fn types_of_listeners_are_explained() {
-    // An optional enum is explained by the words on the enum, not by those on the field.
+    // An optional enum field gets its description from the enum, not from the field.
     let crds = barnabas_crds::definitions();
     let crd = crds.iter().find(|crd| crd.spec.names.kind == "KafkaCluster").unwrap();
     let schema = crd.spec.versions[0].schema.as_ref().unwrap();
@@ -53,9 +53,9 @@ fn types_of_listeners_are_explained() {
 }
 
 #[test]
-fn items_of_lists_have_defaults_only_where_they_have_keys() {
-    // Whoever compares by server-side apply, such as Argo CD, compares other lists as a whole: with
-    // a default in them they would differ from git for ever.
+fn only_keyed_lists_have_item_defaults() {
+    // Server-side diffs, as in Argo CD, compare unkeyed lists atomically. A default inside such a
+    // list would show as permanent drift.
     for crd in barnabas_crds::definitions() {
         let schema = crd.spec.versions[0].schema.as_ref().unwrap();
         let schema = serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();

@@ -1,7 +1,7 @@
-//! The oldest Kubernetes that the operator runs on takes the CustomResourceDefinitions.
+//! Checks that the oldest supported Kubernetes version accepts the CRDs.
 //!
-//! An API server reckons what the rules of a definition may cost, and refuses the whole definition
-//! if that is too much. Other versions reckon differently.
+//! The API server rejects a CRD whose estimated CEL cost is too high, and the estimate varies by
+//! version.
 
 use std::fs;
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::go;
 
 #[test]
 #[ignore = "needs Go when the definitions have changed"]
-fn the_oldest_kubernetes_takes_the_definitions() {
+fn oldest_kubernetes_accepts_crds() {
     let kinds = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
     let files = kinds.map(|kind| format!("../manifests/crds/{kind}.yaml"));
     let texts: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();

@@ -1,8 +1,9 @@
-//! What a user or a tool sees of the custom resources, without a cluster. One program has all of
-//! it: to link one takes as long as its tests.
+//! CRD tests that need no cluster. They share one binary because linking takes as long as running
+//! them.
 
-#![expect(clippy::unwrap_used, reason = "a test stops where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
+mod admission;
 mod argo_cd;
 mod cluster_pruning;
 mod configs;
@@ -12,5 +13,4 @@ mod go;
 mod kubernetes;
 mod manual;
 mod misspelled;
-mod refused;
 mod support;

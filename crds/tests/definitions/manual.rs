@@ -1,26 +1,25 @@
-//! The manifests of the README and of `docs/` are accepted. Where a page shows a part of one, the
-//! part is put into a sample.
+//! Validates the manifests in the README and in `docs/`. Fragments are merged into a sample first.
 
 use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::refused::documents;
+use crate::admission::documents;
 use crate::support;
 
-/// Fields of a spec that pages show alone, with the sample that has them.
+/// Spec fields that appear as fragments, and the sample to merge each into.
 const FIELDS: [(&str, &str); 6] = [
     ("acls", "user"),
     ("authentication", "user"),
-    ("authority", "cluster"),
+    ("caSecretName", "cluster"),
     ("groupConfigs", "user"),
     ("listeners", "cluster"),
     ("nodePools", "cluster"),
 ];
-/// What is not for the operator, by its kind or a field: manifests of cert-manager and kind; values
-/// of the chart; and parts of a pod and of a single listener.
-const OTHERS: [&str; 6] =
+/// Kinds and fields that mark YAML blocks to skip: cert-manager and kind manifests, chart values,
+/// and fragments of a pod or of a single listener.
+const SKIPPED: [&str; 6] =
     ["Certificate", "Cluster", "monitoring", "serviceAccountName", "gateway", "ingressClass"];
 
 #[test]
@@ -30,10 +29,10 @@ fn manifests_of_the_manual_are_accepted() {
     for page in pages() {
         for (line, block) in manifests(&fs::read_to_string(&page).unwrap()) {
             let place = format!("{}:{line}", page.display());
-            for object in documents(&block).into_iter().filter_map(|it| whole(it, &place)) {
+            for object in documents(&block).into_iter().filter_map(|it| complete(it, &place)) {
                 assert_eq!(object["apiVersion"], "kafka.barnabas.dev/v1alpha1", "{place}");
-                let refusals = support::refusals(&crds, &object, None);
-                assert_eq!(refusals, Vec::<String>::new(), "{place}");
+                let admission_errors = support::admission_errors(&crds, &object, None);
+                assert_eq!(admission_errors, Vec::<String>::new(), "{place}");
                 checked += 1;
             }
         }
@@ -42,14 +41,14 @@ fn manifests_of_the_manual_are_accepted() {
 }
 
 fn pages() -> Vec<PathBuf> {
-    let folders = ["../docs", "../docs/internals"].into_iter();
-    let entries = folders.flat_map(|folder| fs::read_dir(folder).unwrap());
+    let dirs = ["../docs", "../docs/internals"].into_iter();
+    let entries = dirs.flat_map(|dir| fs::read_dir(dir).unwrap());
     let files = entries.map(|entry| entry.unwrap().path());
     let pages = files.filter(|path| path.extension().is_some_and(|it| it == "md"));
     pages.chain([PathBuf::from("../README.md")]).collect()
 }
 
-/// The blocks of YAML on a page, each with the number of its first line.
+/// Returns the YAML blocks of a page with their starting line numbers.
 fn manifests(page: &str) -> Vec<(usize, String)> {
     let mut found = Vec::new();
     let mut open: Option<(usize, String)> = None;
@@ -64,13 +63,13 @@ fn manifests(page: &str) -> Vec<(usize, String)> {
     found
 }
 
-/// A manifest for the operator that has this part, unless it is for somebody else.
-fn whole(part: Value, place: &str) -> Option<Value> {
+/// Completes a fragment to a full manifest. Returns `None` for blocks to skip.
+fn complete(part: Value, place: &str) -> Option<Value> {
     // Only listeners are shown as a list.
     let part = if part.is_array() { json!({"listeners": part}) } else { part };
     let fields = part.as_object().unwrap();
     let kind = part["kind"].as_str();
-    if fields.keys().map(String::as_str).chain(kind).any(|name| OTHERS.contains(&name)) {
+    if fields.keys().map(String::as_str).chain(kind).any(|name| SKIPPED.contains(&name)) {
         return None;
     }
     if kind.is_some() {
@@ -84,7 +83,7 @@ fn whole(part: Value, place: &str) -> Option<Value> {
     }
     let (name, value) = spec.as_object().unwrap().iter().next().unwrap();
     let field = FIELDS.iter().find(|(field, _)| field == name);
-    let (_, owner) = field.unwrap_or_else(|| panic!("{place}: whose is {name}?"));
+    let (_, owner) = field.unwrap_or_else(|| panic!("{place}: no sample for field {name}"));
     let mut object = sample(owner);
     object["spec"][name] = value.clone();
     Some(object)

@@ -4,7 +4,7 @@
 use barnabas_crds::{KafkaTenant, KafkaUser};
 use serde_json::{Value, json};
 
-use crate::refused::documents;
+use crate::admission::documents;
 use crate::support;
 
 const TENANT: &str = "
@@ -37,9 +37,9 @@ fn install(manifest: &str) -> Result<Value, String> {
     object["apiVersion"] = json!("kafka.barnabas.dev/v1alpha1");
     object["metadata"] = json!({"name": "shop"});
     let stored = support::pruned(&crds, &object);
-    let refusals = support::refusals(&crds, &stored, None);
-    if !refusals.is_empty() {
-        return Err(refusals.join("\n"));
+    let admission_errors = support::admission_errors(&crds, &stored, None);
+    if !admission_errors.is_empty() {
+        return Err(admission_errors.join("\n"));
     }
     Ok(if stored["kind"] == "KafkaTenant" {
         json!(serde_json::from_value::<KafkaTenant>(stored).unwrap().spec.effective_grant())

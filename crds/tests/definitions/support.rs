@@ -1,19 +1,19 @@
-//! What an API server does with a custom resource before it stores it: structural schema, pruning
-//! as `kubectl` asks for it (unknown fields are errors), and the CEL rules.
+//! Emulates API server admission: structural schema validation, strict field validation as
+//! requested by `kubectl`, and CEL rules.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube_cel::{ErrorKind, Validator};
 use regex::Regex;
 use serde_json::Value;
 
-/// Why `object`, an update of `old` when there is one, would be refused; empty when it would not.
-pub(crate) fn refusals(
+/// Validates `object`, as an update of `old` if given. The result is empty if it is accepted.
+pub(crate) fn admission_errors(
     crds: &[CustomResourceDefinition],
     object: &Value,
     old: Option<&Value>,
 ) -> Vec<String> {
     let schema = schema_of(crds, object).to_string();
-    // The rules are evaluated here without the function type().
+    // This CEL implementation lacks `type()`.
     let schema = schema
         .replace("type(self) in [int]", "string(self) != self")
         .replace("type(self) in [string]", "string(self) == self");
@@ -31,8 +31,7 @@ pub(crate) fn refusals(
     found
 }
 
-/// `object` without the fields that its schema does not know, as the API server validates and
-/// stores it for Helm (`fieldValidation=Warn`).
+/// Prunes unknown fields, as the API server does for Helm (`fieldValidation=Warn`).
 pub(crate) fn pruned(crds: &[CustomResourceDefinition], object: &Value) -> Value {
     let mut pruned = object.clone();
     prune(&schema_of(crds, object)["properties"]["spec"], &mut pruned["spec"]);
@@ -104,8 +103,8 @@ fn check(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
         Value::String(text) => check_text(schema, text, path, found),
         Value::Number(number) => {
             let number = number.as_f64().unwrap();
-            let within = schema["minimum"].as_f64().is_none_or(|least| number >= least)
-                && schema["maximum"].as_f64().is_none_or(|most| number <= most);
+            let within = schema["minimum"].as_f64().is_none_or(|min| number >= min)
+                && schema["maximum"].as_f64().is_none_or(|max| number <= max);
             if !within {
                 found.push(format!("{path}: out of range"));
             }
@@ -141,7 +140,7 @@ fn key_errors(schema: &Value, value: &Value, path: &str) -> Vec<String> {
         }
     }
     let count = value.as_object().unwrap().len() as u64;
-    if schema["maxProperties"].as_u64().is_some_and(|most| count > most) {
+    if schema["maxProperties"].as_u64().is_some_and(|max| count > max) {
         found.push(format!("{path}: too many"));
     }
     found
@@ -150,8 +149,8 @@ fn key_errors(schema: &Value, value: &Value, path: &str) -> Vec<String> {
 fn check_array(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
     let items = value.as_array().unwrap();
     let count = items.len() as u64;
-    if schema["minItems"].as_u64().is_some_and(|least| count < least)
-        || schema["maxItems"].as_u64().is_some_and(|most| count > most)
+    if schema["minItems"].as_u64().is_some_and(|min| count < min)
+        || schema["maxItems"].as_u64().is_some_and(|max| count > max)
     {
         found.push(format!("{path}: wrong number of items"));
     }
@@ -171,8 +170,8 @@ fn check_array(schema: &Value, value: &Value, path: &str, found: &mut Vec<String
 
 fn check_text(schema: &Value, text: &str, path: &str, found: &mut Vec<String>) {
     let length = text.chars().count() as u64;
-    if schema["minLength"].as_u64().is_some_and(|least| length < least)
-        || schema["maxLength"].as_u64().is_some_and(|most| length > most)
+    if schema["minLength"].as_u64().is_some_and(|min| length < min)
+        || schema["maxLength"].as_u64().is_some_and(|max| length > max)
     {
         found.push(format!("{path}: wrong length"));
     }

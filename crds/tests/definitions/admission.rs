@@ -1,8 +1,8 @@
-//! Bad manifests are refused with a message that says what to do, and good ones are not.
+//! Checks that valid manifests are accepted and invalid ones rejected with an actionable message.
 //!
-//! Each file of `tests/bad` starts with `# refused:` and a part of the message that is expected.
-//! A file with two documents is an update: the first is accepted, the second refused. The same
-//! files are applied to a real API server by the end-to-end scenarios.
+//! Each file in `tests/bad` starts with `# rejected:` and part of the expected message. A file with
+//! two documents is an update: the first is accepted, the second rejected. An end-to-end scenario
+//! applies the same files to a real API server.
 
 use std::fs;
 use std::path::PathBuf;
@@ -19,25 +19,28 @@ const RELEASES: [&str; 2] =
     ["c0544891e4f86477130f96183547974ec6920500", "52bb32eba238251ec10320d81f4d1fa125578438"];
 
 #[test]
-fn bad_manifests_are_refused() {
+fn rejects_bad_manifests() {
     let crds = barnabas_crds::definitions();
     let mut wrong = Vec::new();
     let files = yaml_files("tests/bad");
     assert!(files.len() >= 60, "{} files", files.len());
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
-        let expected = text.lines().next().unwrap().strip_prefix("# refused: ").unwrap();
+        let expected = text.lines().next().unwrap().strip_prefix("# rejected: ").unwrap();
         let documents = documents(&text);
-        let refusals = match documents.as_slice() {
-            [object] => support::refusals(&crds, object, None),
+        let admission_errors = match documents.as_slice() {
+            [object] => support::admission_errors(&crds, object, None),
             [before, after] => {
-                assert_eq!(support::refusals(&crds, before, None), Vec::<String>::new());
-                support::refusals(&crds, after, Some(before))
+                assert_eq!(support::admission_errors(&crds, before, None), Vec::<String>::new());
+                support::admission_errors(&crds, after, Some(before))
             }
             _ => panic!("{}: one or two documents", file.display()),
         };
-        if !refusals.iter().any(|refusal| refusal.contains(expected)) {
-            wrong.push(format!("{}: expected {expected:?}, got {refusals:#?}", file.display()));
+        if !admission_errors.iter().any(|error| error.contains(expected)) {
+            wrong.push(format!(
+                "{}: expected {expected:?}, got {admission_errors:#?}",
+                file.display()
+            ));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -51,66 +54,68 @@ fn samples_are_accepted() {
     assert!(files.len() >= 4);
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
-        let refusals = refusals(&crds, &documents(&text));
-        assert_eq!(refusals, Vec::<String>::new(), "{}", file.display());
+        let admission_errors = admission_errors(&crds, &documents(&text));
+        assert_eq!(admission_errors, Vec::<String>::new(), "{}", file.display());
     }
 }
 
 #[test]
 #[ignore = "needs git and the history of the repository"]
-fn what_earlier_releases_accepted_is_still_accepted() {
+fn accepts_manifests_of_earlier_releases() {
     RELEASES.into_iter().for_each(accepts_manifests_of);
 }
 
 fn accepts_manifests_of(release: &str) {
     let crds = barnabas_crds::definitions();
-    let folders = ["crds/tests/good/", "crds/tests/bad/", "manifests/samples/"];
-    let files = git(&[&["ls-tree", "--name-only", release][..], &folders].concat());
+    let dirs = ["crds/tests/good/", "crds/tests/bad/", "manifests/samples/"];
+    let files = git(&[&["ls-tree", "--name-only", release][..], &dirs].concat());
     let mut accepted = 0;
     for file in files.lines() {
         let mut documents = documents(&git(&["show", &format!("{release}:{file}")]));
         if file.contains("/bad/") {
-            // It was refused; what it was an update of was not.
+            // Only the last document is invalid.
             documents.pop();
         }
-        assert_eq!(refusals(&crds, &documents), Vec::<String>::new(), "{file}");
+        assert_eq!(admission_errors(&crds, &documents), Vec::<String>::new(), "{file}");
         accepted += documents.len();
-        documents.into_iter().for_each(is_typed);
+        documents.into_iter().for_each(assert_deserializes);
     }
     assert!(accepted >= 30, "{accepted} manifests");
 }
 
-/// What git prints in the root of the repository.
+/// Runs git in the repository root and returns its output.
 fn git(arguments: &[&str]) -> String {
     let output = Command::new("git").args(arguments).current_dir("..").output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Why documents of a file would be refused, each of which may be an update of the one before it.
-fn refusals(crds: &[CustomResourceDefinition], documents: &[Value]) -> Vec<String> {
-    let mut refusals = Vec::new();
+/// Validates the documents of a file. Each may be an update of the previous one.
+fn admission_errors(crds: &[CustomResourceDefinition], documents: &[Value]) -> Vec<String> {
+    let mut admission_errors = Vec::new();
     let mut before: Option<&Value> = None;
     for object in documents.iter().filter(|object| object["kind"] != "Namespace") {
         let old = before
             .filter(|old| old["kind"] == object["kind"] && old["metadata"] == object["metadata"]);
-        refusals.extend(support::refusals(crds, object, old));
+        admission_errors.extend(support::admission_errors(crds, object, old));
         before = Some(object);
     }
-    refusals
+    admission_errors
 }
 
 #[test]
-fn good_manifests_become_typed() {
-    // One that cannot be read would hide all others from the operator.
-    for folder in ["../manifests/samples", "tests/good"] {
-        for file in yaml_files(folder) {
-            documents(&fs::read_to_string(&file).unwrap()).into_iter().for_each(is_typed);
+fn good_manifests_deserialize() {
+    // One undeserializable resource would fail the operator's whole list.
+    for dir in ["../manifests/samples", "tests/good"] {
+        for file in yaml_files(dir) {
+            documents(&fs::read_to_string(&file).unwrap())
+                .into_iter()
+                .for_each(assert_deserializes);
         }
     }
 }
 
-fn is_typed(object: Value) {
+fn assert_deserializes(object: Value) {
     match object["kind"].as_str().unwrap() {
         "KafkaCluster" => {
             let cluster: barnabas_crds::KafkaCluster = serde_json::from_value(object).unwrap();
@@ -134,30 +139,30 @@ fn is_typed(object: Value) {
 
 /// Server-side apply keeps `null` for a key that a manifest leaves empty.
 #[test]
-fn an_empty_key_is_refused_or_as_if_it_was_left_out() {
+fn null_is_rejected_or_treated_as_absent() {
     let crds = barnabas_crds::definitions();
-    let (mut taken, mut refused) = (Vec::new(), 0);
+    let (mut accepted, mut rejected) = (Vec::new(), 0);
     for file in ["cluster-full", "topic-moves"] {
         let text = fs::read_to_string(format!("tests/good/{file}.yaml")).unwrap();
         let object = documents(&text).pop().unwrap();
         for path in paths(&object["spec"], "/spec") {
             let mut emptied = object.clone();
             *emptied.pointer_mut(&path).unwrap() = Value::Null;
-            if support::refusals(&crds, &emptied, None).is_empty() {
-                is_typed(emptied);
-                taken.push(path);
+            if support::admission_errors(&crds, &emptied, None).is_empty() {
+                assert_deserializes(emptied);
+                accepted.push(path);
             } else {
-                refused += 1;
+                rejected += 1;
             }
         }
     }
-    taken.sort();
+    accepted.sort();
     let cpu = |kind: &str| format!("/spec/nodePools/0/resources/{kind}/cpu");
-    assert_eq!(taken, [cpu("limits"), cpu("requests")]);
-    assert!(refused > 50, "{refused}");
+    assert_eq!(accepted, [cpu("limits"), cpu("requests")]);
+    assert!(rejected > 50, "{rejected}");
 }
 
-/// Where all values are, those within others too.
+/// Returns the JSON pointers of all nested values.
 fn paths(value: &Value, at: &str) -> Vec<String> {
     let within: Vec<(String, &Value)> = match value {
         Value::Object(fields) => {
@@ -179,9 +184,9 @@ pub(crate) fn documents(text: &str) -> Vec<Value> {
     serde_yaml::Deserializer::from_str(text).map(|d| Value::deserialize(d).unwrap()).collect()
 }
 
-fn yaml_files(folder: &str) -> Vec<PathBuf> {
+fn yaml_files(dir: &str) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> =
-        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     files
 }

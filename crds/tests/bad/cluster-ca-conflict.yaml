@@ -1,0 +1,13 @@
+# rejected: caSecretName and its deprecated alias authority differ
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners:
+  - name: secure
+    port: 9093
+    tls: true
+    authentication: {type: tls}
+  authority: other
+  caSecretName: events-ca

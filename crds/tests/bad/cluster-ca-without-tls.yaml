@@ -1,0 +1,8 @@
+# rejected: caSecretName (or authority) requires a listener with tls: true
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9092}]
+  caSecretName: events-ca

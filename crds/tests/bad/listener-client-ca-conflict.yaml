@@ -1,0 +1,11 @@
+# rejected: clientCaSecretName and its deprecated alias authority differ
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners:
+  - name: secure
+    port: 9093
+    tls: true
+    authentication: {type: tls, authority: other, clientCaSecretName: partners}
