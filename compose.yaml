@@ -6,7 +6,7 @@ services:
     image: localhost/barnabas/broker:0.2.0
     hostname: kafka
     ports:
-    # Clients do not log in, so only those on this host may connect.
+    # There is no authentication, so accept connections only from this host.
     - 127.0.0.1:9092:9092
     volumes:
     - data:/var/lib/kafka/data

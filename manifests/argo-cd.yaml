@@ -1,4 +1,4 @@
-# Lets Argo CD show how the resources of Barnabas stand, and sync waves wait for them:
+# Argo CD health checks for Barnabas resources, which also make sync waves wait for them:
 #   kubectl patch configmap argocd-cm -n argocd --patch-file manifests/argo-cd.yaml
 data:
   resource.customizations.health.kafka.barnabas.dev_KafkaCluster: &health |

@@ -1,4 +1,4 @@
-# A pod with Kafka's tools that has the Secret of the KafkaUser orders-app, and nothing else:
+# A pod with the Kafka CLI tools and only the credentials of the KafkaUser orders-app:
 #   kubectl exec -it client -- bash
 apiVersion: v1
 kind: Pod

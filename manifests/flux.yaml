@@ -1,6 +1,6 @@
-# Has Flux install the operator, and apply clusters, topics and users from git. First put in the
-# address of your copy of this repository and the names of your images. Flux waits until everything
-# is as git says: it understands the conditions of the resources without further settings.
+# Installs the operator with Flux and applies clusters, topics and users from Git. Set the URL of
+# your copy of this repository and your image names first. Flux waits for the resources to become
+# ready; their conditions need no custom health checks.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata: {name: barnabas, namespace: flux-system}
@@ -37,12 +37,12 @@ kind: Kustomization
 metadata: {name: kafka, namespace: flux-system}
 spec:
   interval: 10m
-  # The first attempts fail: the operator brings the definitions of what is applied here.
+  # Attempts fail until the operator's chart has installed the CRDs.
   retryInterval: 30s
   path: ./manifests/samples
   targetNamespace: kafka
   sourceRef: {kind: GitRepository, name: barnabas}
-  # What is gone from git is deleted. Disks and topics stay, unless their resources say otherwise.
+  # Delete resources that are removed from Git. Volumes and topics are retained by default.
   prune: true
   wait: true
   timeout: 10m

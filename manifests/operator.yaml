@@ -28,7 +28,7 @@ spec:
   ingress:
   - ports:
     - port: 8080
-    # Istio's ambient mode carries all connections to this one.
+    # Istio's ambient mode tunnels all connections through this port.
     - port: 15008
 ---
 # Source: barnabas-operator/templates/service-account.yaml
@@ -64,14 +64,14 @@ rules:
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkaclusters/status, kafkatenants/status, kafkatopics/status, kafkausers/status]
   verbs: [patch]
-# The labels of namespaces with topics and users of clusters elsewhere.
+# Namespace labels, which KafkaTenants select on.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]
-# To give an object its owner back, some clusters want the right to delete it.
+# Some clusters require the delete permission to restore an owner reference.
 - apiGroups: [""]
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]
@@ -150,8 +150,8 @@ metadata:
     app.kubernetes.io/instance: barnabas-operator
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-# Not part of `admin`: a KafkaTenant decides over other namespaces, and for a KafkaCluster the
-# operator makes TLSRoutes, which `admin` may not make.
+# Not aggregated into `admin`: a KafkaTenant affects other namespaces, and a KafkaCluster causes the
+# operator to create TLSRoutes, which `admin` may not create.
 rules:
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkaclusters, kafkatenants]
@@ -192,11 +192,11 @@ rules:
   resources: [leases]
   resourceNames: [barnabas-operator]
   verbs: [get, update]
-# Who creates something cannot be limited to a name.
+# RBAC cannot restrict create by resource name.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]
-# Whether its own namespace is being deleted: then it releases its KafkaTopics and KafkaUsers.
+# To detect deletion of the operator's namespace and remove KafkaTopic and KafkaUser finalizers.
 - apiGroups: [""]
   resources: [namespaces]
   resourceNames: [barnabas-system]

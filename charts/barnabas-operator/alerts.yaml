@@ -1,5 +1,5 @@
-# Rules for Prometheus. docs/alerts.md says what to do about each alert. None of them fires because
-# the operator restarts the nodes of a cluster one after the other.
+# Prometheus alerting rules. See docs/alerts.md for the runbooks. A rolling restart by the operator
+# triggers none of them.
 groups:
 - name: kafka-data
   rules:
@@ -15,11 +15,10 @@ groups:
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: '{{ $value }} partitions of {{ $labels.kafka_barnabas_dev_cluster }} refuse records with acks=all'
+      summary: '{{ $value }} partitions of {{ $labels.kafka_barnabas_dev_cluster }} reject writes with acks=all'
       runbook_url: docs/alerts.md#kafkaunderminisr
   - alert: KafkaUnderReplicated
-    # During a rolling update some replica is always behind, and fewer and fewer nodes have to be
-    # restarted.
+    # Suppressed while a rolling update makes progress, because some replica is always behind then.
     expr: |
       sum by (namespace, kafka_barnabas_dev_cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
       unless on (namespace, kafka_barnabas_dev_cluster)
@@ -27,7 +26,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $value }} partitions of {{ $labels.kafka_barnabas_dev_cluster }} lack replicas in sync'
+      summary: '{{ $value }} partitions of {{ $labels.kafka_barnabas_dev_cluster }} are under-replicated'
       runbook_url: docs/alerts.md#kafkaunderreplicated
   - alert: KafkaUncleanElection
     expr: sum by (namespace, kafka_barnabas_dev_cluster) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
@@ -40,17 +39,17 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: 'A disk of {{ $labels.pod }} failed'
+      summary: 'A log directory of {{ $labels.pod }} is offline'
       runbook_url: docs/alerts.md#kafkalogdiroffline
   - alert: KafkaDiskFull
     expr: max by (namespace, kafka_barnabas_dev_cluster, pod) (kafka_log_logmanager_fulllogdirectorycount) > 0
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: '{{ $labels.pod }} refuses records because its disk is full'
+      summary: '{{ $labels.pod }} rejects writes because its volume is full'
       runbook_url: docs/alerts.md#kafkadiskfull
   - alert: KafkaDiskFillsUp
-    # The claim of a node is named after its pod, which may be away for a while.
+    # A node's PVC is named after its pod, which may be temporarily absent.
     expr: |
       predict_linear(kubelet_volume_stats_available_bytes{persistentvolumeclaim=~"data-.+"}[6h], 3 * 86400) < 0
       and kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes < 0.4
@@ -59,7 +58,7 @@ groups:
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: 'The disk {{ $labels.persistentvolumeclaim }} is full in three days if it goes on like this'
+      summary: 'PVC {{ $labels.persistentvolumeclaim }} is predicted to fill up within three days'
       runbook_url: docs/alerts.md#kafkadiskfillsup
 - name: kafka-nodes
   rules:
@@ -75,13 +74,13 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.pod }} does not answer'
+      summary: '{{ $labels.pod }} is unreachable'
       runbook_url: docs/alerts.md#kafkanodedown
   - alert: KafkaNodeRestarts
     expr: resets(process_cpu_seconds_total{kafka_barnabas_dev_cluster!=""}[1h]) > 2
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.pod }} has ended {{ $value }} times within an hour'
+      summary: '{{ $labels.pod }} restarted {{ $value }} times in the last hour'
       runbook_url: docs/alerts.md#kafkanoderestarts
   - alert: KafkaMetadataBehind
     expr: |
@@ -92,7 +91,7 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.pod }} lacks {{ $value }} records of the metadata'
+      summary: '{{ $labels.pod }} is {{ $value }} records behind in the metadata log'
       runbook_url: docs/alerts.md#kafkametadatabehind
 - name: kafka-clients
   rules:
@@ -113,14 +112,14 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'One of 100 produce requests to {{ $labels.kafka_barnabas_dev_cluster }} takes longer than a second'
+      summary: 'The p99 produce latency of {{ $labels.kafka_barnabas_dev_cluster }} exceeds one second'
       runbook_url: docs/alerts.md#kafkaproduceslow
   - alert: KafkaHandlersBusy
     expr: min by (namespace, kafka_barnabas_dev_cluster, pod) (kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent) < 0.2
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'The threads of {{ $labels.pod }} that serve clients are hardly ever idle'
+      summary: 'The request handlers of {{ $labels.pod }} are less than 20% idle'
       runbook_url: docs/alerts.md#kafkahandlersbusy
   - alert: KafkaConsumerLagGrows
     expr: |
@@ -129,7 +128,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'The group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}, and falls back'
+      summary: 'Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}, and the lag is growing'
       runbook_url: docs/alerts.md#kafkaconsumerlaggrows
   - alert: KafkaConsumerStuck
     expr: |
@@ -140,20 +139,20 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'The group {{ $labels.consumergroup }} has members, and commits nothing in {{ $labels.topic }}'
+      summary: 'Group {{ $labels.consumergroup }} has members but is not committing offsets for {{ $labels.topic }}'
       runbook_url: docs/alerts.md#kafkaconsumerstuck
   - alert: KafkaTransactionsTimeOut
     expr: sum by (namespace, kafka_barnabas_dev_cluster) (increase(kafka_server_transaction_coordinator_metrics_transaction_timeout_count[30m])) > 10
     labels: {severity: warning}
     annotations:
-      summary: '{{ $value | humanize }} transactions of {{ $labels.kafka_barnabas_dev_cluster }} were open for too long and were aborted'
+      summary: '{{ $value | humanize }} transactions of {{ $labels.kafka_barnabas_dev_cluster }} timed out and were aborted'
       runbook_url: docs/alerts.md#kafkatransactionstimeout
   - alert: KafkaClientsThrottled
     expr: sum by (namespace, kafka_barnabas_dev_cluster, user) (rate(kafka_server_request_throttle_time_ms_total[15m])) > 500
     for: 15m
     labels: {severity: info}
     annotations:
-      summary: 'Quotas of {{ $labels.kafka_barnabas_dev_cluster }} keep the clients of {{ $labels.user }} waiting'
+      summary: 'Quotas of {{ $labels.kafka_barnabas_dev_cluster }} are throttling the clients of {{ $labels.user }}'
       runbook_url: docs/alerts.md#kafkaclientsthrottled
 - name: kafka-operator
   rules:
@@ -162,10 +161,10 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.kind }} {{ $labels.name }} needs somebody to change something'
+      summary: '{{ $labels.kind }} {{ $labels.name }} is stalled and needs manual intervention'
       runbook_url: docs/alerts.md#kafkaresourcestalled
   - alert: KafkaResourceNotReady
-    # Some KafkaUsers wait for the end of a rolling update, maybe of a cluster in another namespace.
+    # A KafkaUser may be waiting for a rolling update, possibly of a cluster in another namespace.
     expr: |
       barnabas_resource_condition{type="Ready"} == 0
       unless ignoring (type) barnabas_resource_condition{type="Stalled"} == 1
@@ -179,26 +178,26 @@ groups:
       summary: '{{ $labels.kind }} {{ $labels.name }} is not ready'
       runbook_url: docs/alerts.md#kafkaresourcenotready
   - alert: KafkaCertificateExpires
-    # Those of listeners are made by others, who often replace them 30 days before their end.
+    # Listener certificates come from external issuers, which often renew 30 days before expiry.
     expr: |
       barnabas_certificate_days_left{listener=""} < 90
       or barnabas_certificate_days_left{listener!=""} < 14
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: 'The certificate of {{ $labels.kind }} {{ $labels.name }}{{ with $labels.listener }}, listener {{ . }},{{ end }} ends in {{ $value | humanize }} days and was not replaced'
+      summary: 'The certificate of {{ $labels.kind }} {{ $labels.name }}{{ with $labels.listener }}, listener {{ . }},{{ end }} expires in {{ $value | humanize }} days and has not been renewed'
       runbook_url: docs/alerts.md#kafkacertificateexpires
   - alert: KafkaOperatorFails
     expr: sum by (kind) (increase(barnabas_operator_failures_total[15m])) > 5
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'The operator has failed {{ $value | humanize }} times at {{ $labels.kind }} within 15 minutes'
+      summary: '{{ $value | humanize }} reconciliations of {{ $labels.kind }} failed in the last 15 minutes'
       runbook_url: docs/alerts.md#kafkaoperatorfails
   - alert: KafkaOperatorDown
     expr: absent(barnabas_operator_leader == 1)
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: 'No operator acts: clusters run, but nobody looks after them'
+      summary: 'No operator is active: clusters keep running but are not reconciled'
       runbook_url: docs/alerts.md#kafkaoperatordown

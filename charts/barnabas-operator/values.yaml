@@ -1,32 +1,33 @@
-# What a chart that has this one in it can set for all its charts.
+# Values that a parent chart can set for all of its subcharts.
 global:
   # A registry, with or without a path. This chart uses it only with image.useGlobalRegistry.
   imageRegistry: ""
 
-# Image of the operator; the tag is by default the chart's appVersion. An image of localhost is found
-# only where somebody has put it on the nodes.
+# The operator image. The tag defaults to the chart's appVersion. A localhost image must be
+# preloaded on the nodes.
 image:
   repository: localhost/barnabas/operator
   tag: ""
   pullPolicy: IfNotPresent
-  # Whether the images of operator and brokers come from global.imageRegistry, where they have the
-  # same paths as in the registry of the release. An image that a value names stays where it is.
+  # Pull the operator and broker images from global.imageRegistry, under the same paths as in the
+  # release registry. Explicitly configured images are not affected.
   useGlobalRegistry: false
 imagePullSecrets: []
 
-# Image of brokers whose KafkaCluster names none, by default localhost/barnabas/broker:<appVersion>.
+# Broker image for KafkaClusters without spec.image. Defaults to
+# localhost/barnabas/broker:<appVersion>.
 brokerImage: ""
 
-# Whether Kubernetes chooses the users of the operator and the brokers, as OpenShift does, which
-# refuses 65532. Elsewhere brokers could not write to their disks then.
+# Let the platform assign the UIDs of operator and broker pods. Enable this on OpenShift, which
+# rejects UID 65532. On other platforms, brokers would be unable to write to their volumes.
 assignedUsers: false
 
-# One operator acts, the others wait to take over.
+# Number of operator pods. One is the leader and the others are on standby.
 replicas: 1
 
-# Namespaces to look after; all, if empty. With namespaces, the operator gets no ClusterRole. One
-# that is taken out keeps finalizers on its KafkaTopics and KafkaUsers: docs/operator.md says how to
-# take them off.
+# Namespaces to watch; empty means all. If set, the operator gets no ClusterRole. Removing a
+# namespace leaves finalizers on its KafkaTopics and KafkaUsers; see docs/operator.md to remove
+# them.
 #
 # The ClusterRole amounts to cluster-admin: it may create workloads and Secrets in every namespace,
 # which gives the permissions of the ServiceAccounts there.
@@ -37,21 +38,22 @@ watchNamespaces: []
 # network objects. A KafkaCluster in such a namespace is not reconciled.
 tenantNamespaces: []
 
-# Whether the roles `view`, `edit` and `admin` of Kubernetes get rights, so that teams can manage
-# KafkaTopics and KafkaUsers in their namespaces. With watchNamespaces they get none.
+# Aggregate RBAC permissions into the built-in `view`, `edit` and `admin` roles, so that teams can
+# manage KafkaTopics and KafkaUsers in their namespaces. Ignored if watchNamespaces is set.
 aggregateClusterRoles: true
 
-# Whether an operator has to hold a lease to act. Needed with more than one replica. Without it, an
-# upgrade ends the old operator before it starts the new one.
+# Enable leader election with a Lease. Required for more than one replica. If disabled, an upgrade
+# stops the old operator pod before starting the new one.
 leaderElection: true
 
-# Whether to install the CustomResourceDefinitions. They are kept when the chart is removed, and
-# belong to one release: false for any other.
+# Install the CRDs. They are kept on uninstall and can belong to only one release, so disable this
+# for any additional release.
 crds:
   enabled: true
 
-# Answers of brokers may take 80Mi while they are read, however many clusters there are. What is kept
-# of them for a pass grows with the partitions: clusters with 100,000 of them need more.
+# Broker responses use up to 80Mi while being read, regardless of the number of clusters. The state
+# kept per reconciliation grows with the partition count: raise the limit for clusters with 100,000
+# partitions.
 resources:
   requests: {cpu: 20m, memory: 32Mi}
   limits: {memory: 128Mi}
@@ -60,7 +62,7 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
-# Images may be for x86-64 alone: a node of another kind is the last choice.
+# Prefer amd64 nodes, because the images may be built only for that architecture.
 affinity:
   nodeAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
@@ -70,29 +72,29 @@ affinity:
         - {key: kubernetes.io/arch, operator: In, values: [amd64]}
 priorityClassName: ""
 
-# Whether a NetworkPolicy closes all ports of the operator but the one for metrics and probes.
+# Create a NetworkPolicy that allows ingress to the operator only for metrics and probes.
 networkPolicy: true
 
 # A Service for Prometheus, on port 8080.
 metrics:
   service: true
 
-# Monitors, alerts and dashboards. The first two need the custom resources of the Prometheus
-# operator. docs/monitoring.md explains the metrics, docs/alerts.md the alerts.
+# Monitors, alerts and dashboards. Monitors and alerts require the Prometheus Operator CRDs. See
+# docs/monitoring.md for the metrics and docs/alerts.md for the alerts.
 monitoring:
   enabled: false
   # Scrapes the operator and the nodes of all clusters.
   monitors: true
-  # Alerts.
+  # Creates a PrometheusRule with the alerts.
   rules: true
-  # Dashboards for the sidecar of Grafana, in a ConfigMap.
+  # Creates a ConfigMap with dashboards for the Grafana sidecar.
   dashboards: true
-  # Where the sidecar looks for them, if not in the namespace of the release.
+  # Namespace of the dashboard ConfigMap. Defaults to the release namespace.
   dashboardNamespace: ""
-  # Labels by which Prometheus chooses monitors and rules, such as {release: prometheus}.
+  # Labels that Prometheus uses to select monitors and rules, such as {release: prometheus}.
   labels: {}
   interval: 30s
-  # Whether metrics also get the labels that the dashboards of Strimzi select by.
+  # Add the metric labels that Strimzi's dashboards select on.
   strimziLabels: false
-  # What precedes docs/alerts.md#... in links of alerts: the address of this repository's files.
+  # Base URL of this repository's files, prepended to docs/alerts.md#... in runbook links.
   runbooks: ""

@@ -1,5 +1,5 @@
-# Three brokers, which are the controllers too, in as many zones as there are. Whoever connects needs
-# a KafkaUser, and everything is encrypted on the way. For a single broker leave replicas out.
+# Three combined broker and controller nodes, spread across zones. Clients need a KafkaUser, and all
+# traffic is encrypted. Omit replicas for a single broker.
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata:

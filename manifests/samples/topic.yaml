@@ -1,5 +1,5 @@
-# A topic of the cluster above. Deleting this resource leaves the topic and its records, unless
-# deletionPolicy says Delete.
+# A topic of the sample cluster. Deleting this resource retains the topic and its records, unless
+# deletionPolicy is Delete.
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata:

@@ -1,5 +1,5 @@
-# An application that writes and reads topics whose names begin with orders. The Secret orders-app
-# has all that it needs to connect.
+# An application that produces to and consumes from topics with the prefix orders. The operator
+# writes its connection settings to the Secret orders-app.
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata:

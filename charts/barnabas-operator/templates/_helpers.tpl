@@ -19,14 +19,14 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkaclusters/status, kafkatenants/status, kafkatopics/status, kafkausers/status]
   verbs: [patch]
-# The labels of namespaces with topics and users of clusters elsewhere.
+# Namespace labels, which KafkaTenants select on.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]
-# To give an object its owner back, some clusters want the right to delete it.
+# Some clusters require the delete permission to restore an owner reference.
 - apiGroups: [""]
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]
@@ -94,7 +94,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- concat (.Values.watchNamespaces | default list) (.Values.tenantNamespaces | default list) | uniq | join "," }}
 {{- end }}
 
-{{- /* An image that no value names: as published, or in the registry for all charts. */ -}}
+{{- /* A default image, moved to global.imageRegistry if that is enabled. */ -}}
 {{- define "operator.published" -}}
 {{- $host := "^(localhost|[^/]*[.:][^/]*)/" }}
 {{- $registry := (.values.global).imageRegistry }}
@@ -144,14 +144,14 @@ capabilities:
 {{- end }}
 {{- end }}
 
-{{- /* Annotations of what exists only after the removal of the release, by its weight. */ -}}
-{{- define "operator.afterwards" -}}
+{{- /* Annotations of a post-delete hook. The argument is the hook weight. */ -}}
+{{- define "operator.postDeleteHook" -}}
 helm.sh/hook: post-delete
 helm.sh/hook-weight: {{ . | quote }}
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 {{- end }}
 
-{{- /* The pod that releases topics. */ -}}
+{{- /* The pod that removes the finalizers of KafkaTopics and KafkaUsers. */ -}}
 {{- define "operator.releasePod" -}}
 metadata:
   labels:

@@ -9,9 +9,9 @@ spec:
   replicas: {{ .Values.replicas }}
   {{- if not .Values.leaderElection }}
   {{- if gt (int .Values.replicas) 1 }}
-  {{- fail "replicas above 1 need leaderElection: true, or several operators act at once" }}
+  {{- fail "replicas above 1 need leaderElection: true, or several operators would reconcile concurrently" }}
   {{- end }}
-  # Without a lease nothing else keeps the old operator and the new one apart.
+  # Without leader election, the old and new operator pods must not overlap.
   strategy:
     type: Recreate
     rollingUpdate: null

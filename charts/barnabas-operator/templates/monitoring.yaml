@@ -33,7 +33,7 @@ spec:
     - {sourceLabels: [__meta_kubernetes_pod_label_kafka_barnabas_dev_cluster], targetLabel: strimzi_io_name, replacement: $1-kafka}
     - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: kubernetes_pod_name}
     - {sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: node_name}
-    # Some panels choose the container by the name that it has there.
+    # Some panels select on Strimzi's container name.
     - {targetLabel: container, replacement: kafka}
     {{- end }}
 ---
@@ -55,7 +55,7 @@ spec:
   - port: http
     path: /metrics
     interval: {{ .interval }}
-    # The namespace of a resource counts, not that of the operator.
+    # Keep the namespace label of the resource instead of the operator's.
     honorLabels: true
 ---
 {{- end }}
@@ -82,7 +82,7 @@ metadata:
   namespace: {{ .dashboardNamespace | default $.Release.Namespace }}
   labels:
     {{- include "operator.labels" $ | nindent 4 }}
-    # Grafana's sidecar looks for it.
+    # The Grafana sidecar selects on this label.
     grafana_dashboard: "1"
 data:
   {{- ($.Files.Glob "dashboards/*.json").AsConfig | nindent 2 }}

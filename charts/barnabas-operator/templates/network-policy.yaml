@@ -14,6 +14,6 @@ spec:
   ingress:
   - ports:
     - port: 8080
-    # Istio's ambient mode carries all connections to this one.
+    # Istio's ambient mode tunnels all connections through this port.
     - port: 15008
 {{- end }}

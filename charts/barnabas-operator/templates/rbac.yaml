@@ -69,11 +69,11 @@ rules:
   resources: [leases]
   resourceNames: [{{ $name }}]
   verbs: [get, update]
-# Who creates something cannot be limited to a name.
+# RBAC cannot restrict create by resource name.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]
-# Whether its own namespace is being deleted: then it releases its KafkaTopics and KafkaUsers.
+# To detect deletion of the operator's namespace and remove KafkaTopic and KafkaUser finalizers.
 - apiGroups: [""]
   resources: [namespaces]
   resourceNames: [{{ .Release.Namespace }}]

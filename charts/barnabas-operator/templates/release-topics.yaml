@@ -1,9 +1,10 @@
 {{- /*
-After the operator, not before: it would put the finalizers back. A Job that fails does not keep the
-release from being removed, and has a minute.
+Runs after the operator is deleted, because a running operator would restore the finalizers. The Job
+has a one-minute deadline, and its failure does not block uninstallation.
 
-`helm template`, Kustomize and others know no hooks and make all of this at once. So the Job does
-nothing as long as an operator holds the lease, and another Job has another name: none can change.
+`helm template`, Kustomize and similar tools ignore hooks and create these objects immediately, so
+the Job does nothing while an operator holds the Lease. Jobs are immutable, so a changed Job gets a
+new name.
 */ -}}
 {{- $name := printf "%s-release" .Release.Name }}
 {{- $pod := include "operator.releasePod" . }}
@@ -15,7 +16,7 @@ metadata:
   labels:
     {{- include "operator.labels" . | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "-1" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 automountServiceAccountToken: false
 ---
 {{- range include "operator.namespaces" . | splitList "," }}
@@ -29,7 +30,7 @@ metadata:
   labels:
     {{- include "operator.labels" $ | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "-1" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 rules:
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkatopics, kafkausers]
@@ -45,7 +46,7 @@ metadata:
   labels:
     {{- include "operator.labels" $ | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "-1" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ empty . | ternary "ClusterRole" "Role" }}
@@ -65,7 +66,7 @@ metadata:
   labels:
     {{- include "operator.labels" . | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "-1" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -80,7 +81,7 @@ metadata:
   labels:
     {{- include "operator.labels" . | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "-1" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -99,7 +100,7 @@ metadata:
   labels:
     {{- include "operator.labels" . | nindent 4 }}
   annotations:
-    {{- include "operator.afterwards" "0" | nindent 4 }}
+    {{- include "operator.postDeleteHook" "0" | nindent 4 }}
 spec:
   activeDeadlineSeconds: 60
   ttlSecondsAfterFinished: 60

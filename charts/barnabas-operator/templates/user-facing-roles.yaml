@@ -1,6 +1,5 @@
 {{- /*
-What people may do in their namespaces. Kubernetes adds to `edit` what `view` has, and to `admin`
-what `edit` has.
+User-facing RBAC roles. Kubernetes aggregates `view` into `edit`, and `edit` into `admin`.
 */ -}}
 {{- if not .Values.watchNamespaces }}
 apiVersion: rbac.authorization.k8s.io/v1
@@ -37,8 +36,8 @@ metadata:
   name: {{ .Release.Name }}-clusters
   labels:
     {{- include "operator.labels" . | nindent 4 }}
-# Not part of `admin`: a KafkaTenant decides over other namespaces, and for a KafkaCluster the
-# operator makes TLSRoutes, which `admin` may not make.
+# Not aggregated into `admin`: a KafkaTenant affects other namespaces, and a KafkaCluster causes the
+# operator to create TLSRoutes, which `admin` may not create.
 rules:
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkaclusters, kafkatenants]
