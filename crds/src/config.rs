@@ -46,7 +46,7 @@ impl fmt::Display for ConfigValue {
 pub(crate) fn broker_configs(_: &mut SchemaGenerator) -> Schema {
     configs(
         CONFIGS_MAX,
-        &rules::rules("broker", broker::CONFIGS, broker::MANAGED, broker::REJECTED),
+        &rules::rules("broker", &broker::CONFIGS, broker::MANAGED, broker::REJECTED),
     )
 }
 

@@ -168,8 +168,11 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "security",
         ],
     ),
-    ("barnabas-cli", &["client", "properties", "records", "runtime", "security", "tls", "wire"]),
-    ("barnabas-crds", &[]),
+    (
+        "barnabas-cli",
+        &["client", "crds", "properties", "records", "runtime", "security", "tls", "wire"],
+    ),
+    ("barnabas-crds", &["metadata"]),
     ("barnabas-operator", &["wire", "client", "runtime", "crds", "http", "security"]),
     ("barnabas-e2e", &["wire", "records", "crds", "client", "runtime", "security", "tls"]),
 ];

@@ -1,8 +1,9 @@
 //! Converts a Kafka and its KafkaNodePools to a KafkaCluster. No I/O.
 
+use barnabas_crds::config::broker;
 use serde_json::{Value, json};
 
-use super::configs::{BROKER, configs};
+use super::configs::configs;
 use super::listeners::listeners;
 use super::names::cluster_name;
 use super::object::{Object, put};
@@ -57,7 +58,7 @@ pub(super) fn spec(
         kafka.take_if("/spec/kafka/rack/type", "topology-label");
         spec["rack"] = json!({"topologyKey": label});
     }
-    put(&mut spec, "config", configs(kafka, "/spec/kafka/config", BROKER));
+    put(&mut spec, "config", configs(kafka, "/spec/kafka/config", &broker::CONFIGS));
     kafka.remark(
         "addresses and CAs change: see `status.listeners` of the KafkaCluster for the addresses, \
          and the KafkaUser Secrets for the CA certificates",

@@ -1,150 +1,17 @@
 //! Converts broker and topic configs. No I/O.
 
+use barnabas_crds::config::definition::Kind;
 use serde_json::{Map, Value, json};
 
 use super::numbers::quoted_integer;
 use super::object::Object;
 
-/// Names of the configs that a KafkaCluster can have (`crds/src/config/broker.rs`).
-pub(super) const BROKER: &str = "
-    add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms
-    alter.log.dirs.replication.quota.window.num
-    alter.log.dirs.replication.quota.window.size.seconds auto.create.topics.enable
-    auto.leader.rebalance.enable background.threads barnabas.telemetry.otlp.endpoint
-    broker.heartbeat.interval.ms broker.session.timeout.ms compression.gzip.level
-    compression.lz4.level compression.type compression.zstd.level
-    connection.failed.authentication.delay.ms connections.max.idle.ms connections.max.reauth.ms
-    controlled.shutdown.enable controller.quorum.append.linger.ms
-    controller.quorum.election.backoff.max.ms controller.quorum.election.timeout.ms
-    controller.quorum.fetch.max.bytes controller.quorum.fetch.snapshot.max.bytes
-    controller.quorum.fetch.timeout.ms controller.quorum.request.timeout.ms
-    controller.quorum.retry.backoff.ms controller.quota.window.num
-    controller.quota.window.size.seconds controller.socket.timeout.ms default.replication.factor
-    delete.records.purgatory.purge.interval.requests delete.topic.enable fetch.max.bytes
-    fetch.purgatory.purge.interval.requests group.consumer.assignment.interval.ms
-    group.consumer.assignors group.consumer.heartbeat.interval.ms
-    group.consumer.max.assignment.interval.ms group.consumer.max.heartbeat.interval.ms
-    group.consumer.max.session.timeout.ms group.consumer.max.size group.consumer.migration.policy
-    group.consumer.min.assignment.interval.ms group.consumer.min.heartbeat.interval.ms
-    group.consumer.min.session.timeout.ms group.consumer.session.timeout.ms
-    group.coordinator.append.linger.ms group.coordinator.background.threads
-    group.coordinator.cached.buffer.max.bytes group.coordinator.rebalance.protocols
-    group.coordinator.threads group.initial.rebalance.delay.ms group.max.session.timeout.ms
-    group.max.size group.min.session.timeout.ms group.share.assignment.interval.ms
-    group.share.assignors group.share.delivery.count.limit group.share.heartbeat.interval.ms
-    group.share.max.assignment.interval.ms group.share.max.delivery.count.limit
-    group.share.max.heartbeat.interval.ms group.share.max.partition.max.record.locks
-    group.share.max.record.lock.duration.ms group.share.max.session.timeout.ms
-    group.share.max.share.sessions group.share.max.size group.share.min.assignment.interval.ms
-    group.share.min.delivery.count.limit group.share.min.heartbeat.interval.ms
-    group.share.min.partition.max.record.locks group.share.min.record.lock.duration.ms
-    group.share.min.session.timeout.ms group.share.partition.max.record.locks
-    group.share.record.lock.duration.ms group.share.session.timeout.ms
-    group.streams.assignment.interval.ms group.streams.heartbeat.interval.ms
-    group.streams.initial.rebalance.delay.ms group.streams.max.assignment.interval.ms
-    group.streams.max.heartbeat.interval.ms group.streams.max.session.timeout.ms
-    group.streams.max.size group.streams.max.standby.replicas
-    group.streams.min.assignment.interval.ms group.streams.min.heartbeat.interval.ms
-    group.streams.min.session.timeout.ms group.streams.num.standby.replicas
-    group.streams.session.timeout.ms initial.broker.registration.timeout.ms
-    kafka.metrics.polling.interval.secs leader.imbalance.check.interval.seconds
-    log.cleaner.backoff.ms log.cleaner.dedupe.buffer.size log.cleaner.delete.retention.ms
-    log.cleaner.enable log.cleaner.io.buffer.load.factor log.cleaner.io.buffer.size
-    log.cleaner.io.max.bytes.per.second log.cleaner.max.compaction.lag.ms
-    log.cleaner.min.cleanable.ratio log.cleaner.min.compaction.lag.ms log.cleaner.threads
-    log.cleanup.policy log.flush.interval.messages log.flush.interval.ms
-    log.flush.offset.checkpoint.interval.ms log.flush.scheduler.interval.ms
-    log.flush.start.offset.checkpoint.interval.ms log.index.interval.bytes log.index.size.max.bytes
-    log.local.retention.bytes log.local.retention.ms log.message.timestamp.after.max.ms
-    log.message.timestamp.before.max.ms log.message.timestamp.type log.preallocate
-    log.retention.bytes log.retention.check.interval.ms log.retention.hours log.retention.minutes
-    log.retention.ms log.roll.hours log.roll.jitter.hours log.roll.jitter.ms log.roll.ms
-    log.segment.bytes log.segment.delete.delay.ms max.connection.creation.rate max.connections
-    max.connections.per.ip max.connections.per.ip.overrides
-    max.incremental.fetch.session.cache.slots max.request.partition.size.limit message.max.bytes
-    metadata.log.max.record.bytes.between.snapshots metadata.log.max.snapshot.interval.ms
-    metadata.log.segment.bytes metadata.log.segment.ms metadata.max.idle.interval.ms
-    metadata.max.retention.bytes metadata.max.retention.ms metrics.num.samples
-    metrics.recording.level metrics.sample.window.ms min.insync.replicas num.io.threads
-    num.network.threads num.partitions num.recovery.threads.per.data.dir
-    num.replica.alter.log.dirs.threads num.replica.fetchers offset.metadata.max.bytes
-    offsets.commit.timeout.ms offsets.load.buffer.size offsets.retention.check.interval.ms
-    offsets.retention.minutes offsets.topic.compression.codec offsets.topic.num.partitions
-    offsets.topic.replication.factor offsets.topic.segment.bytes producer.id.expiration.ms
-    producer.purgatory.purge.interval.requests queued.max.request.bytes queued.max.requests
-    quota.window.num quota.window.size.seconds replica.fetch.backoff.ms replica.fetch.max.bytes
-    replica.fetch.min.bytes replica.fetch.response.max.bytes replica.fetch.wait.max.ms
-    replica.high.watermark.checkpoint.interval.ms replica.lag.time.max.ms replica.selector.class
-    replica.socket.receive.buffer.bytes replica.socket.timeout.ms replication.quota.window.num
-    replication.quota.window.size.seconds request.timeout.ms share.coordinator.append.linger.ms
-    share.coordinator.cached.buffer.max.bytes share.coordinator.load.buffer.size
-    share.coordinator.snapshot.update.records.per.snapshot
-    share.coordinator.state.topic.compression.codec share.coordinator.state.topic.min.isr
-    share.coordinator.state.topic.num.partitions share.coordinator.state.topic.replication.factor
-    share.coordinator.state.topic.segment.bytes share.coordinator.threads
-    share.coordinator.write.timeout.ms share.fetch.purgatory.purge.interval.requests
-    socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms
-    socket.listen.backlog.size socket.receive.buffer.bytes socket.request.max.bytes
-    socket.send.buffer.bytes ssl.cipher.suites ssl.enabled.protocols telemetry.max.bytes
-    transaction.abort.timed.out.transaction.cleanup.interval.ms transaction.max.timeout.ms
-    transaction.partition.verification.enable
-    transaction.remove.expired.transaction.cleanup.interval.ms
-    transaction.state.log.load.buffer.size transaction.state.log.min.isr
-    transaction.state.log.num.partitions transaction.state.log.replication.factor
-    transaction.state.log.segment.bytes transaction.two.phase.commit.enable
-    transactional.id.expiration.ms unclean.leader.election.enable
-";
-/// Names of the configs that a KafkaTopic can have (`crds/src/config/topic.rs`).
-pub(super) const TOPIC: &str = "
-    cleanup.policy compression.gzip.level compression.lz4.level compression.type
-    compression.zstd.level delete.retention.ms file.delete.delay.ms flush.messages flush.ms
-    follower.replication.throttled.replicas index.interval.bytes
-    leader.replication.throttled.replicas local.retention.bytes local.retention.ms
-    max.compaction.lag.ms max.message.bytes message.timestamp.after.max.ms
-    message.timestamp.before.max.ms message.timestamp.type min.cleanable.dirty.ratio
-    min.compaction.lag.ms min.insync.replicas preallocate retention.bytes retention.ms
-    segment.bytes segment.index.bytes segment.jitter.ms segment.ms unclean.leader.election.enable
-";
-/// Those of them that take fewer values than in Apache Kafka, with these values.
-const LIMITED: [(&str, &[&str]); 11] = [
-    ("group.consumer.assignors", &["uniform,range", "range,uniform", "uniform", "range"]),
-    (
-        "group.coordinator.rebalance.protocols",
-        &[
-            "classic",
-            "classic,consumer",
-            "consumer,classic",
-            "classic,consumer,share",
-            "classic,consumer,streams",
-            "classic,consumer,share,streams",
-            "classic,consumer,streams,share",
-        ],
-    ),
-    ("group.share.assignors", &["simple"]),
-    ("local.retention.bytes", &["-2"]),
-    ("local.retention.ms", &["-2"]),
-    ("log.local.retention.bytes", &["-2"]),
-    ("log.local.retention.ms", &["-2"]),
-    ("max.connections.per.ip.overrides", &[""]),
-    ("preallocate", &["false"]),
-    (
-        "replica.selector.class",
-        &[
-            "org.apache.kafka.common.replica.LeaderSelector",
-            "org.apache.kafka.common.replica.RackAwareReplicaSelector",
-        ],
-    ),
-    (
-        PROTOCOLS,
-        &[
-            "TLSv1.3",
-            "TLSv1.2",
-            "TLSv1.2,TLSv1.3",
-            "TLSv1.3,TLSv1.2",
-            "TLSv1.2, TLSv1.3",
-            "TLSv1.3, TLSv1.2",
-        ],
-    ),
+/// Enumerated configs for which the CRDs accept fewer values than Apache Kafka.
+const LIMITED: [&str; 4] = [
+    "group.consumer.assignors",
+    "group.coordinator.rebalance.protocols",
+    "replica.selector.class",
+    PROTOCOLS,
 ];
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const CIPHER_SUITES: &str = "ssl.cipher.suites";
@@ -152,7 +19,7 @@ const CIPHER_SUITES: &str = "ssl.cipher.suites";
 const SEGMENT_MIN: i64 = 1 << 20;
 
 /// Converts the configs at `path` that are in `known`, and reports the others.
-pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
+pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, Kind)]) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
     let mut taken = Map::new();
     for (name, value) in given {
@@ -163,11 +30,13 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &str) -> Value {
             value if value.is_i64() => value,
             value => json!(text(&value)),
         };
-        if !known.split_whitespace().any(|it| it == name) {
+        let Some((_, kind)) = known.iter().find(|(known, _)| *known == name) else {
             // The value may be a password.
             let text = "left out: this config is unsupported or managed by the operator";
             object.note(&format!("{path}/{name}"), &Value::Null, text);
-        } else if let Some(reason) = rejection(&name, &value) {
+            continue;
+        };
+        if let Some(reason) = rejection(&name, *kind, &value) {
             object.note(&format!("{path}/{name}"), &value, &reason);
         } else {
             taken.insert(name, value);
@@ -217,45 +86,32 @@ pub(super) fn integer(value: &Value) -> Option<i64> {
 }
 
 /// Explains why `value` is not supported for a known config, or returns `None` if it is.
-fn rejection(name: &str, value: &Value) -> Option<String> {
+fn rejection(name: &str, kind: Kind, value: &Value) -> Option<String> {
     let is_segment = ["segment.bytes", "log.segment.bytes"].contains(&name);
     if is_segment && integer(value).is_some_and(|bytes| bytes < SEGMENT_MIN) {
         return Some(format!("left out: must be at least {SEGMENT_MIN}"));
     }
-    let (_, values) = LIMITED.iter().find(|(limited, _)| *limited == name)?;
+    let values = match &kind {
+        Kind::Only(default) => std::slice::from_ref(default),
+        Kind::OneOf(values) if LIMITED.contains(&name) => values,
+        _ => return None,
+    };
     let is_possible = values.contains(&text(value).as_str());
     (!is_possible).then(|| format!("left out: must be {:?}", values.join(" or ")))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-    use std::path::Path;
+    use barnabas_crds::config::{broker, topic};
 
     use super::*;
     use crate::strimzi::object::Notes;
 
-    /// The lines of a table of the definitions.
-    fn lines(table: &str) -> Vec<String> {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crds/src/config");
-        let text = std::fs::read_to_string(folder.join(table)).unwrap();
-        text.lines().filter(|line| line.starts_with("    (\"")).map(str::to_owned).collect()
-    }
-
-    fn name(line: &str) -> &str {
-        line.split('"').nth(1).unwrap()
-    }
-
     #[test]
-    fn the_names_are_those_of_the_definitions() {
-        for (table, known) in [("broker.rs", BROKER), ("topic.rs", TOPIC)] {
-            let lines = lines(table);
-            let defined: BTreeSet<&str> = lines.iter().map(|line| name(line)).collect();
-            assert!(defined.len() > 20, "{table}");
-            assert_eq!(known.split_whitespace().collect::<BTreeSet<_>>(), defined, "{table}");
-            for line in lines.iter().filter(|line| line.contains("Only(")) {
-                assert!(LIMITED.iter().any(|(limited, _)| *limited == name(line)), "{line}");
-            }
+    fn drops_unsupported_values_of_limited_configs() {
+        for name in LIMITED.into_iter().chain(["group.share.assignors"]) {
+            let (_, kind) = broker::CONFIGS.iter().find(|(known, _)| *known == name).unwrap();
+            assert!(rejection(name, *kind, &json!("com.example.Custom")).is_some(), "{name}");
         }
     }
 
@@ -269,7 +125,8 @@ mod tests {
         ];
         for (protocols, suites, is_kept) in cases {
             let given = json!({PROTOCOLS: protocols, CIPHER_SUITES: suites});
-            let found = configs(&mut Object::read(json!({"config": given})), "/config", BROKER);
+            let found =
+                configs(&mut Object::read(json!({"config": given})), "/config", &broker::CONFIGS);
             assert_eq!(found[PROTOCOLS], protocols);
             assert_eq!(found[CIPHER_SUITES] == suites, is_kept, "{protocols} {suites}");
         }
@@ -294,7 +151,7 @@ mod tests {
             "retention.ms": 7_200_000,
             "unclean.leader.election.enable": "false",
         });
-        assert_eq!(configs(&mut topic, "/config", TOPIC), expected);
+        assert_eq!(configs(&mut topic, "/config", topic::CONFIGS), expected);
         let mut notes = Notes::default();
         topic.finish(&mut notes);
         let lines = notes.lines();

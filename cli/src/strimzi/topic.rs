@@ -1,8 +1,9 @@
 //! Converts a Strimzi KafkaTopic. No I/O.
 
+use barnabas_crds::config::topic::CONFIGS;
 use serde_json::{Value, json};
 
-use super::configs::{TOPIC, configs, integer};
+use super::configs::{configs, integer};
 use super::names::cluster_name;
 use super::object::{Object, put};
 
@@ -21,7 +22,7 @@ pub(super) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
     put(&mut spec, "topicName", json!(name));
     put(&mut spec, "partitions", topic.number("/spec/partitions", 1, 100_000));
     let replicas = topic.number("/spec/replicas", 1, 1000);
-    let mut config = configs(topic, "/spec/config", TOPIC);
+    let mut config = configs(topic, "/spec/config", CONFIGS);
     let in_sync = config.get(MIN_IN_SYNC).and_then(integer);
     if replicas.as_i64().is_some_and(|replicas| in_sync > Some(replicas)) {
         let value = config.as_object_mut().and_then(|config| config.remove(MIN_IN_SYNC));

@@ -28,7 +28,7 @@ fn group_configs_match_broker() {
 
 #[test]
 fn broker_configs_match_broker() {
-    assert_eq!(disagreements(Scope::Broker, broker::CONFIGS), Vec::<String>::new());
+    assert_eq!(disagreements(Scope::Broker, &broker::CONFIGS), Vec::<String>::new());
 }
 
 #[test]
