@@ -74,8 +74,8 @@ pub(crate) async fn run(
     };
     let mut conversion = convert(all)?;
     if conversion.resources.is_empty() && conversion.failures.is_empty() {
-        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser found: select a namespace with -n, or \
-             files with -f";
+        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser found: select a namespace with -n, \
+                    or files with -f";
         conversion.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
@@ -160,9 +160,9 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
         conversion.add_user(user, has_full_access);
     }
     if !conversion.resources.is_empty() {
-        let text = "apply the output in a different namespace from the Strimzi cluster, whose Secrets \
-             have the same names. `metadata.namespace`, `status` and server-generated fields are \
-             left out";
+        let text = "apply the output in a different namespace from the Strimzi cluster, whose \
+                    Secrets have the same names. `metadata.namespace`, `status` and \
+                    server-generated fields are left out";
         conversion.notes.add("", "", text);
     }
     Ok(conversion)

@@ -145,8 +145,8 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         "!(has(self.spec.caSecretName) || has(self.spec.authority)) || \
          self.spec.listeners.exists(l, has(l.tls) && l.tls)"
     )
-    .message("caSecretName (or authority) requires a listener with tls: true: add one, or remove the \
-         field"),
+    .message("caSecretName (or authority) requires a listener with tls: true: add one, or remove \
+              the field"),
     validation = Rule::new(
         "!has(self.spec.caSecretName) || !has(self.spec.authority) || \
          self.spec.caSecretName == self.spec.authority"

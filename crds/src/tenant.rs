@@ -24,9 +24,9 @@ pub const NAMESPACE: &str = "{namespace}";
 /// whose name starts with the tenant's.
 const PREFIX_RULE: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?\
                         ([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))";
-const PREFIX_MESSAGE: &str = "prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. \
-     {namespace} must be followed by '.' or '_', or namespace shop could use the names of \
-     shop-two";
+const PREFIX_MESSAGE: &str = "prefixes must consist of letters, digits, '.', '-' and '_', and \
+    must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could \
+    use the names of shop-two";
 
 /// The access that the selected namespaces get to a Kafka cluster.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]

@@ -98,16 +98,17 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
          (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name) in \
          self.spec.authentication.serviceAccounts"
     )
-    .message("the current ServiceAccount would lose access: add it to authentication.serviceAccounts. \
-         A later update can remove it"),
+    .message("the current ServiceAccount would lose access: add it to \
+              authentication.serviceAccounts. A later update can remove it"),
     validation = Rule::new(
         "has(self.spec.authentication.serviceAccounts) || \
          !has(oldSelf.spec.authentication.serviceAccounts) || \
          (has(self.spec.userName) ? self.spec.userName : self.metadata.name) in \
          oldSelf.spec.authentication.serviceAccounts"
     )
-    .message("without authentication.serviceAccounts, the KafkaUser applies to the ServiceAccount in \
-         userName (default: metadata.name): set userName to one of the listed ServiceAccounts"),
+    .message("without authentication.serviceAccounts, the KafkaUser applies to the ServiceAccount \
+              in userName (default: metadata.name): set userName to one of the listed \
+              ServiceAccounts"),
     validation = Rule::new(
         "(self.spec.authentication.type == 'service-account') == \
          (oldSelf.spec.authentication.type == 'service-account')"
@@ -144,7 +145,8 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
          namespace"
     ),
     validation = Rule::new("!has(self.authentication.serviceAccounts) || !has(self.userName)")
-        .message("authentication.serviceAccounts and userName are mutually exclusive: remove userName"),
+        .message("authentication.serviceAccounts and userName are mutually exclusive: remove \
+                  userName"),
     validation = Rule::new(
         "!has(self.acls) || self.acls.map(a, size(a.operations) * \
          ((has(a.topics) ? size(a.topics) : 0) + (has(a.groups) ? size(a.groups) : 0) + \
@@ -176,13 +178,13 @@ pub struct KafkaUserSpec {
     #[schemars(length(min = 1, max = 255), regex(pattern = r"^[^\x00-\x1f\x7f-\x9f]+$"))]
     #[x_kube(
         validation = Rule::new("!(self in ['*', 'ANONYMOUS'])")
-            .message("'*' matches all users and ANONYMOUS matches all unauthenticated clients: choose \
-                 another name"),
+            .message("'*' matches all users and ANONYMOUS matches all unauthenticated clients: \
+                      choose another name"),
         validation = Rule::new("!self.matches('^CN=[a-zA-Z0-9._-]+$')")
             .message("a subject with only a CN maps to the bare common name: leave out CN="),
         validation = Rule::new("!self.startsWith('system:')")
-            .message("the prefix system: is reserved for ServiceAccounts: set authentication.type to \
-                 service-account, and userName to the name of the ServiceAccount")
+            .message("the prefix system: is reserved for ServiceAccounts: set authentication.type \
+                      to service-account, and userName to the name of the ServiceAccount")
     )]
     pub user_name: Option<String>,
 

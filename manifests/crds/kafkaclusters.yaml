@@ -19,11 +19,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Ready brokers of all brokers
+    - description: Ready brokers out of all brokers
       jsonPath: .status.brokers
       name: Brokers
       type: string
-    - description: Partitions with fewer replicas in sync than they have
+    - description: Partitions with out-of-sync replicas
       jsonPath: .status.partitions.underReplicated
       name: Under-Replicated
       type: integer
@@ -31,15 +31,15 @@ spec:
       jsonPath: .status.partitions.offline
       name: Offline
       type: integer
-    - description: What the operator is working on, empty when at rest
+    - description: Reason of the Reconciling condition, empty when idle
       jsonPath: .status.conditions[?(@.type=="Reconciling")].reason
       name: Doing
       type: string
-    - description: Why the operator cannot go on, empty when it can
+    - description: Reason why reconciliation is stalled, if it is
       jsonPath: .status.conditions[?(@.type=="Stalled")].reason
       name: Stalled
       type: string
-    - description: Node id of the active controller
+    - description: Node ID of the active controller
       jsonPath: .status.quorum.leaderId
       name: Controller
       priority: 1
@@ -49,7 +49,7 @@ spec:
       name: Bootstrap
       priority: 1
       type: string
-    - description: How it stands, in words
+    - description: Message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -60,10 +60,10 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'A Kafka cluster: its brokers, listeners and configuration. The smallest useful one has one node pool with a storage size, and one listener.'
+        description: 'KafkaCluster describes a Kafka cluster: its nodes, listeners and configuration. A minimal cluster has one listener and one node pool with a storage size.'
         properties:
           spec:
-            description: A Kafka cluster, run by the Barnabas operator.
+            description: The desired state of a Kafka cluster.
             properties:
               authentication:
                 description: 'Not supported: set tls: true and authentication on the listener.'
@@ -73,7 +73,7 @@ spec:
                 - message: 'authentication is not supported here: set tls: true and authentication on the listener'
                   rule: 'false'
               authority:
-                description: Secret with an authority of your own and its key, as cert-manager writes it (`tls.crt`, `tls.key`). It vouches for the certificates that the operator makes for listeners and KafkaUsers.
+                description: 'Deprecated: use `caSecretName`. If both are set, they must be equal.'
                 maxLength: 253
                 pattern: ^[-a-z0-9.]+$
                 type: string
@@ -84,18 +84,23 @@ spec:
                 x-kubernetes-validations:
                 - message: 'authorization is not supported here: the acls of KafkaUsers apply on every listener with authentication'
                   rule: 'false'
+              caSecretName:
+                description: 'Name of a Secret in this namespace with your CA certificate and key (`tls.crt` and `tls.key`, as cert-manager writes them). Certificates that the operator issues for listeners and KafkaUsers chain to this CA. Requires a listener with `tls: true`.'
+                maxLength: 253
+                pattern: ^[-a-z0-9.]+$
+                type: string
               config:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
-                description: 'Broker configs by Kafka''s names, for example `log.retention.hours: 24`. Whole numbers may be written as numbers, everything else is quoted. What other fields decide (listeners, ids, directories) cannot be set here. `ssl.enabled.protocols` and `ssl.cipher.suites` apply to the listeners of this spec, not between nodes.'
+                description: 'Kafka broker configs, for example `log.retention.hours: 24`. All values except integers must be quoted. Configs that the operator manages (listeners, IDs, directories) are rejected. `ssl.enabled.protocols` and `ssl.cipher.suites` apply to `listeners`, not to traffic between nodes.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
                 - message: 'a config is set by the operator from other fields: remove it here'
                   messageExpression: self.filter(k, !(!(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator from other fields:' + ' remove it here')
                   rule: self.all(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.'].exists(m, k.startsWith(m))))
-                - message: 'a config is decided by the operator: grant access with the acls of a KafkaUser'
-                  messageExpression: self.filter(k, !(!(['allow.everyone.if.no.acl.found','authorizer.','super.users'].exists(m, k.startsWith(m)))))[0] + (' is decided by the operator:' + ' grant access with the acls of a KafkaUser')
+                - message: 'a config is managed by the operator: grant access with the acls of a KafkaUser'
+                  messageExpression: self.filter(k, !(!(['allow.everyone.if.no.acl.found','authorizer.','super.users'].exists(m, k.startsWith(m)))))[0] + (' is managed by the operator:' + ' grant access with the acls of a KafkaUser')
                   rule: self.all(k, !(['allow.everyone.if.no.acl.found','authorizer.','super.users'].exists(m, k.startsWith(m))))
                 - message: 'a config would change which KafkaUser a certificate belongs to: set userName of a KafkaUser with type tls-external to the subject'
                   messageExpression: self.filter(k, !(!(['principal.','ssl.principal.'].exists(m, k.startsWith(m)))))[0] + (' would change which KafkaUser a certificate belongs to:' + ' set userName of a KafkaUser with type tls-external to the subject')
@@ -103,8 +108,8 @@ spec:
                 - message: 'a config is set by the operator for each listener: use authentication of the listener'
                   messageExpression: self.filter(k, !(!(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator for each listener:' + ' use authentication of the listener')
                   rule: self.all(k, !(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m))))
-                - message: 'a config is decided by the operator, which manages certificates: use certificate or authentication.authority of the listener'
-                  messageExpression: self.filter(k, !(!(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m)))))[0] + (' is decided by the operator, which manages certificates:' + ' use certificate or authentication.authority of the listener')
+                - message: 'a config is managed by the operator: use certificate or authentication.clientCaSecretName of the listener'
+                  messageExpression: self.filter(k, !(!(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m)))))[0] + (' is managed by the operator:' + ' use certificate or authentication.clientCaSecretName of the listener')
                   rule: self.all(k, !(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m))))
                 - message: 'a config has no effect: use ssl.enabled.protocols'
                   messageExpression: self.filter(k, !(!(['ssl.protocol'].exists(m, k.startsWith(m)))))[0] + (' has no effect:' + ' use ssl.enabled.protocols')
@@ -112,11 +117,11 @@ spec:
                 - message: 'a config is set by the operator: use replicationThrottle'
                   messageExpression: self.filter(k, !(!(['follower.replication.throttled.rate','leader.replication.throttled.rate'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator:' + ' use replicationThrottle')
                   rule: self.all(k, !(['follower.replication.throttled.rate','leader.replication.throttled.rate'].exists(m, k.startsWith(m))))
-                - message: 'a config belongs to a feature that a KafkaCluster does not offer: remove it'
-                  messageExpression: self.filter(k, !(!(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)))))[0] + (' belongs to a feature that a KafkaCluster does not offer:' + ' remove it')
+                - message: 'a config belongs to a feature that KafkaCluster does not support: remove it'
+                  messageExpression: self.filter(k, !(!(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)))))[0] + (' belongs to a feature that KafkaCluster does not support:' + ' remove it')
                   rule: self.all(k, !(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m))))
-                - message: 'a config is not a broker config that this version knows: correct or remove the name'
-                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config that this version knows:' + ' correct or remove the name')
+                - message: 'a config is not a broker config supported by this version: correct or remove the name'
+                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config supported by this version:' + ' correct or remove the name')
                   rule: self.all(k, ['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','follower.fetch.last.tiered.','kafka.metrics.reporters','metric.reporters','password.','remote.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','fetch.max.bytes','fetch.purgatory.purge.interval.requests','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable'])
                 - message: 'a config must keep its default: no other value is supported'
                   messageExpression: ([[['log.local.retention.bytes','-2'],['log.local.retention.ms','-2']].filter(p, p[0] in self && int(self[p[0]]) != int(p[1]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
@@ -124,36 +129,36 @@ spec:
                 - message: 'a config must keep its default: no other value is supported'
                   messageExpression: ([[['group.share.assignors','simple'],['max.connections.per.ip.overrides','']].filter(p, p[0] in self && !(self[p[0]] in [p[1]]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
                   rule: (![['group.share.assignors','simple'],['max.connections.per.ip.overrides','']].exists(p, p[0] in self && !(self[p[0]] in [p[1]])))
-                - message: a config must be a whole number within its bounds
-                  messageExpression: ([[['compression.zstd.level','-131072','22'],['group.coordinator.append.linger.ms','-1','2147483647'],['share.coordinator.append.linger.ms','-1','2147483647'],['socket.receive.buffer.bytes','-1','2147483647'],['socket.send.buffer.bytes','-1','2147483647'],['share.coordinator.snapshot.update.records.per.snapshot','0','500'],['compression.lz4.level','1','17'],['group.share.max.size','1','1000'],['default.replication.factor','1','32767'],['offsets.topic.replication.factor','1','32767'],['share.coordinator.state.topic.min.isr','1','32767'],['share.coordinator.state.topic.replication.factor','1','32767'],['transaction.state.log.replication.factor','1','32767'],['group.share.min.delivery.count.limit','2','5'],['group.share.delivery.count.limit','2','10'],['log.index.size.max.bytes','4','2147483647'],['group.share.max.delivery.count.limit','5','25'],['group.share.min.partition.max.record.locks','100','2000'],['group.share.partition.max.record.locks','100','10000'],['group.share.min.record.lock.duration.ms','1000','30000'],['group.share.record.lock.duration.ms','1000','3600000'],['fetch.max.bytes','1024','2147483647'],['group.share.max.partition.max.record.locks','2000','10000'],['group.share.max.record.lock.duration.ms','30000','3600000'],['group.coordinator.cached.buffer.max.bytes','524288','2147483647'],['share.coordinator.cached.buffer.max.bytes','524288','2147483647'],['log.segment.bytes','1048576','2147483647'],['metadata.log.segment.bytes','8388608','2147483647']].filter(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2])))[0]].map(p, p[0] + ' must be a whole number from ' + p[1] + ' to ' + p[2])[0])
+                - message: a config must be an integer within its bounds
+                  messageExpression: ([[['compression.zstd.level','-131072','22'],['group.coordinator.append.linger.ms','-1','2147483647'],['share.coordinator.append.linger.ms','-1','2147483647'],['socket.receive.buffer.bytes','-1','2147483647'],['socket.send.buffer.bytes','-1','2147483647'],['share.coordinator.snapshot.update.records.per.snapshot','0','500'],['compression.lz4.level','1','17'],['group.share.max.size','1','1000'],['default.replication.factor','1','32767'],['offsets.topic.replication.factor','1','32767'],['share.coordinator.state.topic.min.isr','1','32767'],['share.coordinator.state.topic.replication.factor','1','32767'],['transaction.state.log.replication.factor','1','32767'],['group.share.min.delivery.count.limit','2','5'],['group.share.delivery.count.limit','2','10'],['log.index.size.max.bytes','4','2147483647'],['group.share.max.delivery.count.limit','5','25'],['group.share.min.partition.max.record.locks','100','2000'],['group.share.partition.max.record.locks','100','10000'],['group.share.min.record.lock.duration.ms','1000','30000'],['group.share.record.lock.duration.ms','1000','3600000'],['fetch.max.bytes','1024','2147483647'],['group.share.max.partition.max.record.locks','2000','10000'],['group.share.max.record.lock.duration.ms','30000','3600000'],['group.coordinator.cached.buffer.max.bytes','524288','2147483647'],['share.coordinator.cached.buffer.max.bytes','524288','2147483647'],['log.segment.bytes','1048576','2147483647'],['metadata.log.segment.bytes','8388608','2147483647']].filter(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2])))[0]].map(p, p[0] + ' must be an integer from ' + p[1] + ' to ' + p[2])[0])
                   rule: (![['compression.zstd.level','-131072','22'],['group.coordinator.append.linger.ms','-1','2147483647'],['share.coordinator.append.linger.ms','-1','2147483647'],['socket.receive.buffer.bytes','-1','2147483647'],['socket.send.buffer.bytes','-1','2147483647'],['share.coordinator.snapshot.update.records.per.snapshot','0','500'],['compression.lz4.level','1','17'],['group.share.max.size','1','1000'],['default.replication.factor','1','32767'],['offsets.topic.replication.factor','1','32767'],['share.coordinator.state.topic.min.isr','1','32767'],['share.coordinator.state.topic.replication.factor','1','32767'],['transaction.state.log.replication.factor','1','32767'],['group.share.min.delivery.count.limit','2','5'],['group.share.delivery.count.limit','2','10'],['log.index.size.max.bytes','4','2147483647'],['group.share.max.delivery.count.limit','5','25'],['group.share.min.partition.max.record.locks','100','2000'],['group.share.partition.max.record.locks','100','10000'],['group.share.min.record.lock.duration.ms','1000','30000'],['group.share.record.lock.duration.ms','1000','3600000'],['fetch.max.bytes','1024','2147483647'],['group.share.max.partition.max.record.locks','2000','10000'],['group.share.max.record.lock.duration.ms','30000','3600000'],['group.coordinator.cached.buffer.max.bytes','524288','2147483647'],['share.coordinator.cached.buffer.max.bytes','524288','2147483647'],['log.segment.bytes','1048576','2147483647'],['metadata.log.segment.bytes','8388608','2147483647']].exists(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))))
-                - message: a config must be a whole number
-                  messageExpression: self.filter(k, !(!(k in ['connections.max.idle.ms','connections.max.reauth.ms','log.cleaner.dedupe.buffer.size','log.flush.interval.ms','log.flush.scheduler.interval.ms','log.retention.bytes','log.retention.ms','log.roll.jitter.ms','log.roll.ms','metadata.log.segment.ms','metadata.max.retention.bytes','metadata.max.retention.ms','queued.max.request.bytes','replica.lag.time.max.ms','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms']) || (int(self[k]) == int(self[k]))))[0] + (' must be a whole number')
+                - message: a config must be an integer
+                  messageExpression: self.filter(k, !(!(k in ['connections.max.idle.ms','connections.max.reauth.ms','log.cleaner.dedupe.buffer.size','log.flush.interval.ms','log.flush.scheduler.interval.ms','log.retention.bytes','log.retention.ms','log.roll.jitter.ms','log.roll.ms','metadata.log.segment.ms','metadata.max.retention.bytes','metadata.max.retention.ms','queued.max.request.bytes','replica.lag.time.max.ms','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms']) || (int(self[k]) == int(self[k]))))[0] + (' must be an integer')
                   rule: self.all(k, !(k in ['connections.max.idle.ms','connections.max.reauth.ms','log.cleaner.dedupe.buffer.size','log.flush.interval.ms','log.flush.scheduler.interval.ms','log.retention.bytes','log.retention.ms','log.roll.jitter.ms','log.roll.ms','metadata.log.segment.ms','metadata.max.retention.bytes','metadata.max.retention.ms','queued.max.request.bytes','replica.lag.time.max.ms','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms']) || (int(self[k]) == int(self[k])))
-                - message: a config must be a whole number from -2147483648 to 2147483647
-                  messageExpression: self.filter(k, !(!(k in ['controller.socket.timeout.ms','delete.records.purgatory.purge.interval.requests','fetch.purgatory.purge.interval.requests','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.min.session.timeout.ms','log.retention.hours','log.retention.minutes','num.replica.alter.log.dirs.threads','offset.metadata.max.bytes','offsets.topic.compression.codec','producer.purgatory.purge.interval.requests','replica.fetch.min.bytes','replica.fetch.wait.max.ms','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','request.timeout.ms','share.coordinator.state.topic.compression.codec','share.fetch.purgatory.purge.interval.requests']) || (int(self[k]) >= -2147483648 && int(self[k]) <= 2147483647)))[0] + (' must be a whole number from -2147483648 to 2147483647')
+                - message: a config must be an integer from -2147483648 to 2147483647
+                  messageExpression: self.filter(k, !(!(k in ['controller.socket.timeout.ms','delete.records.purgatory.purge.interval.requests','fetch.purgatory.purge.interval.requests','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.min.session.timeout.ms','log.retention.hours','log.retention.minutes','num.replica.alter.log.dirs.threads','offset.metadata.max.bytes','offsets.topic.compression.codec','producer.purgatory.purge.interval.requests','replica.fetch.min.bytes','replica.fetch.wait.max.ms','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','request.timeout.ms','share.coordinator.state.topic.compression.codec','share.fetch.purgatory.purge.interval.requests']) || (int(self[k]) >= -2147483648 && int(self[k]) <= 2147483647)))[0] + (' must be an integer from -2147483648 to 2147483647')
                   rule: self.all(k, !(k in ['controller.socket.timeout.ms','delete.records.purgatory.purge.interval.requests','fetch.purgatory.purge.interval.requests','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.min.session.timeout.ms','log.retention.hours','log.retention.minutes','num.replica.alter.log.dirs.threads','offset.metadata.max.bytes','offsets.topic.compression.codec','producer.purgatory.purge.interval.requests','replica.fetch.min.bytes','replica.fetch.wait.max.ms','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','request.timeout.ms','share.coordinator.state.topic.compression.codec','share.fetch.purgatory.purge.interval.requests']) || (int(self[k]) >= -2147483648 && int(self[k]) <= 2147483647))
-                - message: a config must be a whole number from 0 to 2147483647
-                  messageExpression: self.filter(k, !(!(k in ['add.partitions.to.txn.retry.backoff.max.ms','connection.failed.authentication.delay.ms','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','group.consumer.assignment.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.min.assignment.interval.ms','group.share.assignment.interval.ms','group.share.max.assignment.interval.ms','group.share.min.assignment.interval.ms','group.streams.assignment.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.num.standby.replicas','log.cleaner.io.buffer.size','log.cleaner.threads','log.flush.offset.checkpoint.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.roll.jitter.hours','max.connection.creation.rate','max.connections','max.connections.per.ip','max.incremental.fetch.session.cache.slots','message.max.bytes','metadata.max.idle.interval.ms','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.response.max.bytes']) || (int(self[k]) >= 0 && int(self[k]) <= 2147483647)))[0] + (' must be a whole number from 0 to 2147483647')
+                - message: a config must be an integer from 0 to 2147483647
+                  messageExpression: self.filter(k, !(!(k in ['add.partitions.to.txn.retry.backoff.max.ms','connection.failed.authentication.delay.ms','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','group.consumer.assignment.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.min.assignment.interval.ms','group.share.assignment.interval.ms','group.share.max.assignment.interval.ms','group.share.min.assignment.interval.ms','group.streams.assignment.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.num.standby.replicas','log.cleaner.io.buffer.size','log.cleaner.threads','log.flush.offset.checkpoint.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.roll.jitter.hours','max.connection.creation.rate','max.connections','max.connections.per.ip','max.incremental.fetch.session.cache.slots','message.max.bytes','metadata.max.idle.interval.ms','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.response.max.bytes']) || (int(self[k]) >= 0 && int(self[k]) <= 2147483647)))[0] + (' must be an integer from 0 to 2147483647')
                   rule: self.all(k, !(k in ['add.partitions.to.txn.retry.backoff.max.ms','connection.failed.authentication.delay.ms','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','group.consumer.assignment.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.min.assignment.interval.ms','group.share.assignment.interval.ms','group.share.max.assignment.interval.ms','group.share.min.assignment.interval.ms','group.streams.assignment.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.num.standby.replicas','log.cleaner.io.buffer.size','log.cleaner.threads','log.flush.offset.checkpoint.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.roll.jitter.hours','max.connection.creation.rate','max.connections','max.connections.per.ip','max.incremental.fetch.session.cache.slots','message.max.bytes','metadata.max.idle.interval.ms','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.response.max.bytes']) || (int(self[k]) >= 0 && int(self[k]) <= 2147483647))
-                - message: a config must be a whole number, 0 or more
-                  messageExpression: self.filter(k, !(!(k in ['log.cleaner.backoff.ms','log.cleaner.delete.retention.ms','log.cleaner.min.compaction.lag.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.segment.delete.delay.ms','metadata.log.max.snapshot.interval.ms']) || (int(self[k]) >= 0)))[0] + (' must be a whole number, 0 or more')
+                - message: a config must be an integer, 0 or more
+                  messageExpression: self.filter(k, !(!(k in ['log.cleaner.backoff.ms','log.cleaner.delete.retention.ms','log.cleaner.min.compaction.lag.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.segment.delete.delay.ms','metadata.log.max.snapshot.interval.ms']) || (int(self[k]) >= 0)))[0] + (' must be an integer, 0 or more')
                   rule: self.all(k, !(k in ['log.cleaner.backoff.ms','log.cleaner.delete.retention.ms','log.cleaner.min.compaction.lag.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.segment.delete.delay.ms','metadata.log.max.snapshot.interval.ms']) || (int(self[k]) >= 0))
-                - message: a config must be a whole number from 1 to 2147483647
-                  messageExpression: self.filter(k, !(!(k in ['add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','background.threads','broker.heartbeat.interval.ms','broker.session.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quota.window.num','controller.quota.window.size.seconds','group.consumer.heartbeat.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.background.threads','group.coordinator.threads','group.max.size','group.share.heartbeat.interval.ms','group.share.max.heartbeat.interval.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.min.heartbeat.interval.ms','group.share.min.session.timeout.ms','group.share.session.timeout.ms','group.streams.heartbeat.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','log.roll.hours','max.request.partition.size.limit','metrics.num.samples','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.fetchers','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.minutes','offsets.topic.num.partitions','offsets.topic.segment.bytes','producer.id.expiration.ms','queued.max.requests','quota.window.num','quota.window.size.seconds','replication.quota.window.num','replication.quota.window.size.seconds','share.coordinator.load.buffer.size','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','socket.listen.backlog.size','socket.request.max.bytes','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.segment.bytes','transactional.id.expiration.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647)))[0] + (' must be a whole number from 1 to 2147483647')
+                - message: a config must be an integer from 1 to 2147483647
+                  messageExpression: self.filter(k, !(!(k in ['add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','background.threads','broker.heartbeat.interval.ms','broker.session.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quota.window.num','controller.quota.window.size.seconds','group.consumer.heartbeat.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.background.threads','group.coordinator.threads','group.max.size','group.share.heartbeat.interval.ms','group.share.max.heartbeat.interval.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.min.heartbeat.interval.ms','group.share.min.session.timeout.ms','group.share.session.timeout.ms','group.streams.heartbeat.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','log.roll.hours','max.request.partition.size.limit','metrics.num.samples','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.fetchers','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.minutes','offsets.topic.num.partitions','offsets.topic.segment.bytes','producer.id.expiration.ms','queued.max.requests','quota.window.num','quota.window.size.seconds','replication.quota.window.num','replication.quota.window.size.seconds','share.coordinator.load.buffer.size','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','socket.listen.backlog.size','socket.request.max.bytes','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.segment.bytes','transactional.id.expiration.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647)))[0] + (' must be an integer from 1 to 2147483647')
                   rule: self.all(k, !(k in ['add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','background.threads','broker.heartbeat.interval.ms','broker.session.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quota.window.num','controller.quota.window.size.seconds','group.consumer.heartbeat.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.background.threads','group.coordinator.threads','group.max.size','group.share.heartbeat.interval.ms','group.share.max.heartbeat.interval.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.min.heartbeat.interval.ms','group.share.min.session.timeout.ms','group.share.session.timeout.ms','group.streams.heartbeat.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.session.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','log.roll.hours','max.request.partition.size.limit','metrics.num.samples','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.fetchers','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.minutes','offsets.topic.num.partitions','offsets.topic.segment.bytes','producer.id.expiration.ms','queued.max.requests','quota.window.num','quota.window.size.seconds','replication.quota.window.num','replication.quota.window.size.seconds','share.coordinator.load.buffer.size','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','socket.listen.backlog.size','socket.request.max.bytes','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.segment.bytes','transactional.id.expiration.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647))
-                - message: a config must be a whole number, 1 or more
-                  messageExpression: self.filter(k, !(!(k in ['leader.imbalance.check.interval.seconds','log.cleaner.max.compaction.lag.ms','log.flush.interval.messages','log.retention.check.interval.ms','metadata.log.max.record.bytes.between.snapshots','metrics.sample.window.ms','offsets.retention.check.interval.ms','replica.high.watermark.checkpoint.interval.ms']) || (int(self[k]) >= 1)))[0] + (' must be a whole number, 1 or more')
+                - message: a config must be an integer, 1 or more
+                  messageExpression: self.filter(k, !(!(k in ['leader.imbalance.check.interval.seconds','log.cleaner.max.compaction.lag.ms','log.flush.interval.messages','log.retention.check.interval.ms','metadata.log.max.record.bytes.between.snapshots','metrics.sample.window.ms','offsets.retention.check.interval.ms','replica.high.watermark.checkpoint.interval.ms']) || (int(self[k]) >= 1)))[0] + (' must be an integer, 1 or more')
                   rule: self.all(k, !(k in ['leader.imbalance.check.interval.seconds','log.cleaner.max.compaction.lag.ms','log.flush.interval.messages','log.retention.check.interval.ms','metadata.log.max.record.bytes.between.snapshots','metrics.sample.window.ms','offsets.retention.check.interval.ms','replica.high.watermark.checkpoint.interval.ms']) || (int(self[k]) >= 1))
-                - message: compression.gzip.level must be a whole number from 1 to 9, or -1
+                - message: compression.gzip.level must be an integer from 1 to 9, or -1
                   rule: '!(''compression.gzip.level'' in self) || (int(self[''compression.gzip.level'']) == -1 || int(self[''compression.gzip.level'']) >= 1 && int(self[''compression.gzip.level'']) <= 9)'
                 - message: a config must be a decimal number, quoted
                   messageExpression: self.filter(k, !(!(k in ['log.cleaner.io.buffer.load.factor','log.cleaner.io.max.bytes.per.second']) || (double(self[k]) == double(self[k]))))[0] + (' must be a decimal number, quoted')
                   rule: self.all(k, !(k in ['log.cleaner.io.buffer.load.factor','log.cleaner.io.max.bytes.per.second']) || (double(self[k]) == double(self[k])))
                 - message: log.cleaner.min.cleanable.ratio must be a decimal number from 0 to 1, quoted
                   rule: '!(''log.cleaner.min.cleanable.ratio'' in self) || (double(self[''log.cleaner.min.cleanable.ratio'']) >= 0.0 && double(self[''log.cleaner.min.cleanable.ratio'']) <= 1.0)'
-                - message: a config must be the word 'true' or 'false', quoted
-                  messageExpression: self.filter(k, !(!(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','log.preallocate','transaction.partition.verification.enable','transaction.two.phase.commit.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false'])))[0] + (' must be the word \'true\' or \'false\', quoted')
+                - message: a config must be the string 'true' or 'false', quoted
+                  messageExpression: self.filter(k, !(!(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','log.preallocate','transaction.partition.verification.enable','transaction.two.phase.commit.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false'])))[0] + (' must be the string \'true\' or \'false\', quoted')
                   rule: self.all(k, !(k in ['auto.create.topics.enable','auto.leader.rebalance.enable','controlled.shutdown.enable','delete.topic.enable','log.cleaner.enable','log.preallocate','transaction.partition.verification.enable','transaction.two.phase.commit.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false']))
                 - message: 'log.message.timestamp.type must be one of: CreateTime | LogAppendTime'
                   rule: '!(''log.message.timestamp.type'' in self) || (self[''log.message.timestamp.type''] in [''CreateTime'',''LogAppendTime''])'
@@ -199,20 +204,20 @@ spec:
                 - message: 'defaultUserQuotas has no known limit: set producerByteRate, consumerByteRate, requestPercentage or controllerMutationRate'
                   rule: has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage) || has(self.controllerMutationRate)
               image:
-                description: Broker image, by default the one that the operator was installed with.
+                description: The broker container image. Defaults to the image configured in the operator.
                 maxLength: 512
                 minLength: 1
                 pattern: ^[^\s]+$
                 type: string
               imagePullPolicy:
-                description: When the kubelet pulls an image.
+                description: 'The pull policy of the broker image: `Always`, `IfNotPresent` (default) or `Never`.'
                 enum:
                 - Always
                 - IfNotPresent
                 - Never
                 type: string
               imagePullSecrets:
-                description: Secrets with the credentials of the image's registry.
+                description: Secrets with registry credentials for pulling the broker image.
                 items:
                   properties:
                     name:
@@ -229,9 +234,9 @@ spec:
                 - message: 'kafka is not supported here: convert Strimzi resources with barnabas import-strimzi'
                   rule: 'false'
               listeners:
-                description: Where clients connect. Each listener is reachable at `<cluster>-bootstrap.<namespace>.svc:<port>`.
+                description: The listeners that clients connect to. Each is reachable at `<cluster>-bootstrap.<namespace>.svc:<port>`.
                 items:
-                  description: A port where clients connect. Without `tls` and `authentication` everybody who reaches it may do everything, and all can be read on the way.
+                  description: A port that clients connect to. Without `tls` traffic is unencrypted, and without `authentication` any client that can connect has full access.
                   properties:
                     auth:
                       description: 'Not supported: set tls: true and authentication on the listener.'
@@ -241,15 +246,20 @@ spec:
                       - message: 'auth is not supported here: set tls: true and authentication on the listener'
                         rule: 'false'
                     authentication:
-                      description: 'How clients say who they are, by default not at all. Needs `tls: true`. Each client is a KafkaUser then, and can do what its ACLs allow.'
+                      description: 'Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true`. By default, clients are not authenticated.'
                       properties:
                         authority:
-                          description: With `tls`, Secret whose `ca.crt` vouches for clients, too.
+                          description: 'Deprecated: use `clientCaSecretName`. If both are set, they must be equal.'
+                          maxLength: 253
+                          pattern: ^[-a-z0-9.]+$
+                          type: string
+                        clientCaSecretName:
+                          description: Name of a Secret in this namespace whose `ca.crt` is trusted for client certificates, in addition to the operator's CA. Requires type `tls`.
                           maxLength: 253
                           pattern: ^[-a-z0-9.]+$
                           type: string
                         type:
-                          description: '`scram-sha-512` or `scram-sha-256`: by a password. `tls`: by a certificate. `service-account`: by a token of Kubernetes.'
+                          description: 'The authentication mechanism: `scram-sha-512` or `scram-sha-256` (password), `tls` (mTLS client certificate) or `service-account` (Kubernetes ServiceAccount token).'
                           enum:
                           - scram-sha-512
                           - scram-sha-256
@@ -286,16 +296,16 @@ spec:
                       - message: 'configuration is not supported here: use networkPolicy for loadBalancerSourceRanges, and certificate for brokerCertChainAndKey'
                         rule: 'false'
                     gateway:
-                      description: With `sni` the Gateway that is the router, as `namespace/name`. By default you make routes.
+                      description: For type `sni`, the Gateway to attach routes to, as `namespace/name`. Without `gateway` or `ingressClass`, you create the routes yourself.
                       maxLength: 317
                       pattern: ^[-a-z0-9]+/[-a-z0-9.]+$
                       type: string
                     host:
-                      description: 'With `nodePort` the address of the Kubernetes nodes, by default their own. With `sni` a domain: broker 0 is `broker-0.<host>:443`.'
+                      description: 'For type `nodePort`, the address to advertise instead of the Kubernetes nodes'' own. For type `sni`, the base domain: broker 0 is `broker-0.<host>:443`.'
                       maxLength: 200
                       type: string
                     ingressClass:
-                      description: With `sni` the IngressClass of the router.
+                      description: For type `sni`, the IngressClass of a controller that supports TLS passthrough.
                       maxLength: 253
                       pattern: ^[-a-z0-9.]+$
                       type: string
@@ -308,7 +318,7 @@ spec:
                       - message: 'loadBalancerSourceRanges is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
                         rule: size(self) == 0
                     name:
-                      description: Name of the listener, unique in the cluster; upper-cased it is Kafka's listener name.
+                      description: Name of the listener, unique in the cluster. Kafka's listener name is its upper-case form.
                       maxLength: 15
                       minLength: 1
                       type: string
@@ -321,7 +331,7 @@ spec:
                       - message: 'networkPolicies is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
                         rule: size(self) == 0
                     networkPolicy:
-                      description: Namespaces and IP ranges that may connect, such as `shop` and `10.0.0.0/8`, by default all.
+                      description: The namespaces and CIDR ranges that may connect, such as `shop` and `10.0.0.0/8`. By default, all sources may connect.
                       items:
                         maxLength: 63
                         type: string
@@ -338,7 +348,7 @@ spec:
                       - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
                         rule: size(self) == 0
                     port:
-                      description: TCP port, unique in the cluster, above 1023.
+                      description: The TCP port. Must be unique in the cluster and above 1023.
                       maximum: 65535.0
                       minimum: 1024.0
                       type: integer
@@ -356,10 +366,10 @@ spec:
                       - message: 'ssl is not supported here: set tls: true on the listener'
                         rule: self == false
                     tls:
-                      description: Whether connections are encrypted, by default not. The certificate of the brokers is signed by an authority of the cluster, which each KafkaUser's Secret has as `ca.crt`.
+                      description: Enables TLS. Defaults to false. Unless `certificate` is set, the brokers' certificate is signed by the cluster CA, which is `ca.crt` in each KafkaUser's Secret.
                       type: boolean
                     type:
-                      description: 'From where clients connect. `internal` (default): from inside of Kubernetes. `nodePort`, `loadBalancer`: from outside, each broker has its own. `sni`: through a router that goes by the names in TLS handshakes.'
+                      description: How the listener is exposed. `internal` (default) is reachable only inside Kubernetes. `nodePort` and `loadBalancer` expose each broker through its own Service. `sni` uses an Ingress or Gateway with TLS passthrough, routed by SNI.
                       enum:
                       - internal
                       - nodePort
@@ -371,28 +381,30 @@ spec:
                   - port
                   type: object
                   x-kubernetes-validations:
-                  - message: names of listeners have lower-case letters, digits and single '-', and start with a letter
+                  - message: listener names must consist of lower-case letters, digits and single '-', and start with a letter
                     rule: self.name.matches('^[a-z](-?[a-z0-9])*$')
-                  - message: 'host is a name or an IPv4 address in lower case: remove scheme and port'
+                  - message: 'host must be a lower-case DNS name or an IPv4 address: remove scheme and port'
                     rule: '!has(self.host) || self.host.matches(''^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'')'
-                  - message: 'networkPolicy has names of namespaces and IP ranges: write an address as 10.0.0.1/32'
+                  - message: 'networkPolicy entries must be namespace names or CIDR ranges: write an address as 10.0.0.1/32'
                     rule: '!has(self.networkPolicy) || self.networkPolicy.all(p, p.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?|[0-9a-f.:]+/[0-9]+)$''))'
-                  - message: 'controller, http and replication name the broker''s own ports: choose another name'
+                  - message: 'the names controller, http and replication are reserved for internal ports: choose another name'
                     rule: '!(self.name in [''controller'', ''http'', ''replication''])'
-                  - message: 'ports 8080, 9090 and 9091 are the broker''s own (HTTP, controller, replication): choose another, such as 9092'
+                  - message: 'ports 8080, 9090 and 9091 are reserved (HTTP, controller, replication): choose another, such as 9092'
                     rule: '!(self.port in [8080, 9090, 9091])'
-                  - message: 'authentication needs tls: true: without it, others on the way could go on in the name of a client'
+                  - message: 'authentication needs tls: true, because unencrypted connections can be hijacked'
                     rule: '!has(self.authentication) || (has(self.tls) && self.tls)'
-                  - message: 'from outside of Kubernetes anybody could do everything: add tls: true and authentication'
+                  - message: 'an external listener without authentication would give any client full access: add tls: true and authentication'
                     rule: '!has(self.type) || self.type == ''internal'' || has(self.authentication)'
-                  - message: 'type sni needs a host, nodePort may have one, and no other type: correct host'
+                  - message: host is required for type sni, optional for nodePort and not allowed otherwise
                     rule: 'has(self.host) ? has(self.type) && self.type in [''nodePort'', ''sni''] : !has(self.type) || self.type != ''sni'''
-                  - message: 'gateway and ingressClass are for type sni: remove them, or correct the type'
+                  - message: 'gateway and ingressClass require type sni: remove them, or change the type'
                     rule: '!has(self.gateway) && !has(self.ingressClass) || has(self.type) && self.type == ''sni'''
                   - message: 'certificate needs tls: true'
                     rule: '!has(self.certificate) || (has(self.tls) && self.tls)'
-                  - message: 'authority is for type: tls'
-                    rule: '!has(self.authentication) || !has(self.authentication.authority) || self.authentication.type == ''tls'''
+                  - message: clientCaSecretName (or authority) requires authentication type tls
+                    rule: '!has(self.authentication) || self.authentication.type == ''tls'' || !(has(self.authentication.clientCaSecretName) || has(self.authentication.authority))'
+                  - message: 'clientCaSecretName and its deprecated alias authority differ: remove authority'
+                    rule: '!has(self.authentication) || !has(self.authentication.clientCaSecretName) || !has(self.authentication.authority) || self.authentication.clientCaSecretName == self.authentication.authority'
                 maxItems: 16
                 minItems: 1
                 type: array
@@ -402,12 +414,12 @@ spec:
                 x-kubernetes-validations:
                 - message: 'two listeners have the same port: give each its own'
                   rule: self.all(a, self.exists_one(b, b.port == a.port))
-                - message: 'a listener keeps its name and port, since clients would lose it while the brokers are restarted: add another listener, move the clients, then remove this one'
+                - message: 'a listener''s name and port cannot change, because clients would lose access during the rolling restart: add a new listener, migrate the clients, then remove the old listener'
                   rule: self.all(n, !oldSelf.exists(o, (o.name == n.name) != (o.port == n.port)))
-                - message: 'a listener keeps its tls and authentication, since clients would lose it: add another listener, move the clients, then remove this one'
+                - message: 'a listener''s tls and authentication cannot change, because clients would lose access: add a new listener, migrate the clients, then remove the old listener'
                   rule: 'self.all(n, !oldSelf.exists(o, o.name == n.name && ((has(o.tls) && o.tls) != (has(n.tls) && n.tls) || (has(o.authentication) ? o.authentication.type : '''') != (has(n.authentication) ? n.authentication.type : ''''))))'
               networkPolicy:
-                description: Who decides which connections reach the brokers. With Managed, the default, the operator's NetworkPolicy lets all connect to the listeners whom these do not exclude, and only the cluster and the operator to other ports. Unmanaged is for platforms with their own policies, and for service meshes that carry all connections to one port.
+                description: Whether the operator manages a NetworkPolicy for the cluster. With `Managed` (default), listeners accept all clients unless their own `networkPolicy` restricts them, and other ports accept only the cluster and the operator. Use `Unmanaged` on platforms with their own policies, or with a service mesh that tunnels all connections through one port.
                 enum:
                 - Managed
                 - Unmanaged
@@ -422,13 +434,13 @@ spec:
                 - message: 'networkPolicyPeers is not supported here: list namespaces and IP ranges in networkPolicy of the listener'
                   rule: size(self) == 0
               nodePools:
-                description: Groups of nodes that share roles, storage, resources and scheduling. Of all nodes, 1, 3 or 5 are controllers; controllers and brokers can be added and removed.
+                description: Groups of nodes that share roles, storage, resources and scheduling. The pools must have 1, 3 or 5 controllers in total. Controllers and brokers can be added and removed later.
                 items:
                   description: A group of nodes that share roles, storage, resources and scheduling.
                   properties:
                     firstNodeId:
                       default: 0
-                      description: Node id of the pool's first node; the others follow. It is also the ordinal of its pod.
+                      description: The node ID of the pool's first node. Further nodes are numbered consecutively. A node's ID is also its pod ordinal.
                       maximum: 1000000.0
                       minimum: 0.0
                       type: integer
@@ -439,22 +451,22 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     rack:
-                      description: 'Rack of every node of the pool: Kafka''s `broker.rack`. By default each has the rack of the Kubernetes node that it runs on, see `spec.rack`.'
+                      description: Sets `broker.rack` for all nodes of the pool. By default, each rack comes from a label of the Kubernetes node; see `spec.rack`.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
                     replicas:
                       default: 1
-                      description: Number of nodes. When it is lowered, the nodes with the highest ids go, once they hold no replicas and vote no more.
+                      description: The number of nodes. Scaling down removes the nodes with the highest IDs, once they hold no replicas and have left the quorum.
                       maximum: 1000.0
                       minimum: 1.0
                       type: integer
                     resources:
-                      description: CPU and memory of each node's container.
+                      description: CPU and memory requests and limits of each node's container.
                       properties:
                         limits:
-                          description: What the container may not exceed.
+                          description: The maximum resources that the container may use.
                           properties:
                             cpu:
                               minimum: 0.0
@@ -478,7 +490,7 @@ spec:
                                 rule: type(self) in [int] && self >= 0 || type(self) in [string] && isQuantity(self) && !self.startsWith('-')
                           type: object
                         requests:
-                          description: What the scheduler sets aside.
+                          description: The resources that the scheduler reserves for the container.
                           properties:
                             cpu:
                               minimum: 0.0
@@ -506,9 +518,9 @@ spec:
                       default:
                       - controller
                       - broker
-                      description: 'What the pool''s nodes are: `broker`, `controller`, or both (default).'
+                      description: 'The roles of the pool''s nodes: `broker`, `controller`, or both (default).'
                       items:
-                        description: What a node does.
+                        description: A KRaft process role.
                         enum:
                         - broker
                         - controller
@@ -518,24 +530,24 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     storage:
-                      description: The disk of each node.
+                      description: The persistent volume of each node.
                       properties:
                         class:
-                          description: StorageClass, by default the cluster's default class. It can change while a node of the pool has no disk yet, and counts for those.
+                          description: The StorageClass. Defaults to the default class of the Kubernetes cluster. It can change only while a node of the pool has no volume yet, and then applies to such nodes.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         deleteClaim:
                           default: false
-                          description: Whether deleting the KafkaCluster also deletes its disks. By default they are kept, and a cluster made again with the same names finds its data.
+                          description: Whether deleting the KafkaCluster also deletes its PVCs. By default they are retained, and a cluster recreated with the same names reuses the data.
                           type: boolean
                         size:
-                          description: 'Size of the disk, for example 20Gi. It can grow, if the storage class allows it. Disks that exist never shrink: the status says which are larger.'
+                          description: The volume size, for example `20Gi`. It can be increased if the StorageClass supports expansion. Existing volumes never shrink; the status reports those that are larger.
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: 'a broker needs a disk of 64Mi or more: write it like 20Gi or 500M, without a B'
+                          - message: 'a broker needs a volume of 64Mi or more: write it like 20Gi or 500M, without a B'
                             rule: type(self) in [int] && self >= 67108864 || type(self) in [string] && quantity(self).compareTo(quantity('64Mi')) >= 0
                       required:
                       - size
@@ -940,28 +952,28 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: Annotations to add.
+                              description: Additional annotations for the pods.
                               maxProperties: 32
                               type: object
                               x-kubernetes-validations:
-                              - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are the operator''s: choose another prefix'
+                              - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
                                 rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                             labels:
                               additionalProperties:
                                 maxLength: 63
                                 pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
                                 type: string
-                              description: Labels to add.
+                              description: Additional labels for the pods.
                               maxProperties: 32
                               type: object
                               x-kubernetes-validations:
-                              - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are the operator''s: choose another prefix'
+                              - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
                                 rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                           type: object
                         nodeSelector:
                           additionalProperties:
                             type: string
-                          description: Labels that a node must have.
+                          description: Labels that a Kubernetes node must have to run the pods.
                           type: object
                         priorityClassName:
                           description: PriorityClass of the pods.
@@ -969,7 +981,7 @@ spec:
                           minLength: 1
                           type: string
                         terminationGracePeriodSeconds:
-                          description: Seconds that a broker gets to shut down cleanly, by default 120.
+                          description: The time allowed for a controlled shutdown, in seconds. Defaults to 120.
                           format: int64
                           maximum: 3600.0
                           minimum: 10.0
@@ -992,7 +1004,7 @@ spec:
                             type: object
                           type: array
                         topologySpreadConstraints:
-                          description: Spread over the topology; see `kubectl explain pod.spec.topologySpreadConstraints`. By default pods spread over zones and nodes where they can.
+                          description: Controls how pods are spread; see `kubectl explain pod.spec.topologySpreadConstraints`. By default, pods are spread across zones and nodes where possible.
                           items:
                             properties:
                               labelSelector:
@@ -1050,7 +1062,7 @@ spec:
                   - storage
                   type: object
                   x-kubernetes-validations:
-                  - message: 'a rack cannot be taken away from brokers that have one: restore it'
+                  - message: 'rack cannot be removed once set: restore it'
                     rule: has(self.rack) == has(oldSelf.rack) || !has(oldSelf.rack)
                 maxItems: 16
                 minItems: 1
@@ -1059,11 +1071,11 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 x-kubernetes-validations:
-                - message: 'a cluster has 1, 3 or 5 controllers: correct the replicas of the pools that have the role, and put further brokers into a pool with roles: [broker]'
+                - message: 'a cluster must have 1, 3 or 5 controllers: adjust replicas of the controller pools, and put additional brokers in a pool with roles: [broker]'
                   rule: 'self.map(p, ''controller'' in p.roles ? p.replicas : 0).sum() in [1, 3, 5]'
                 - message: 'a cluster needs brokers: give a node pool the role broker'
                   rule: self.exists(p, 'broker' in p.roles)
-                - message: 'two node pools have the same node ids, which run from firstNodeId: give each pool a range of its own, for example firstNodeId: 100'
+                - message: 'node pools have overlapping node IDs: give each pool its own range, for example with firstNodeId: 100'
                   rule: self.all(a, self.all(b, a.name == b.name || a.firstNodeId + a.replicas <= b.firstNodeId || b.firstNodeId + b.replicas <= a.firstNodeId))
               quotas:
                 description: 'Not supported: use defaultUserQuotas, or quotas of a KafkaUser.'
@@ -1073,18 +1085,18 @@ spec:
                 - message: 'quotas is not supported here: use defaultUserQuotas, or quotas of a KafkaUser'
                   rule: 'false'
               rack:
-                description: Where the racks of brokers come from, by default the zones of the nodes that they run on.
+                description: Configures rack awareness. By default, a broker's rack is the zone of its Kubernetes node.
                 properties:
                   topologyKey:
                     default: topology.kubernetes.io/zone
-                    description: Label of Kubernetes nodes whose value is the rack of the brokers on the node, and over whose values the pods spread. A `rack` of a node pool goes first.
+                    description: The Kubernetes node label that provides each broker's rack. Pods are spread across its values. A node pool's `rack` takes precedence.
                     maxLength: 317
                     minLength: 1
                     pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                     type: string
                 type: object
               replicationThrottle:
-                description: Bytes per second that each broker receives at most, and sends at most, of replicas that move because a KafkaTopic says so (`leader.replication.throttled.rate` and `follower.replication.throttled.rate`). By default there is no limit.
+                description: Limits reassignment traffic caused by KafkaTopic changes, in bytes per second per broker and direction (`leader.replication.throttled.rate` and `follower.replication.throttled.rate`). Unlimited by default.
                 format: int64
                 minimum: 1024.0
                 type: integer
@@ -1106,50 +1118,50 @@ spec:
                 reason: NotReconciled
                 status: Unknown
                 type: Ready
-            description: What the operator knows about a cluster.
+            description: The observed state of the cluster.
             properties:
               brokers:
-                description: Brokers that serve, of all brokers, such as `1/1`.
+                description: The number of ready brokers and the total, such as `2/3`.
                 type: string
               certificateExpires:
-                description: When the certificate of the nodes ends, if there is one. The operator replaces it four months before.
+                description: The expiry time of the nodes' certificate, if any. The operator renews it four months earlier.
                 type: string
               clusterId:
-                description: Id of the cluster, chosen once when it is created.
+                description: The Kafka cluster ID, generated when the cluster is created.
                 type: string
               conditions:
                 default: []
-                description: '`Ready`; `Reconciling` and `Stalled` while they are true.'
+                description: The cluster's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while true.
                 items:
                   properties:
                     lastTransitionTime:
-                      description: When the status last changed.
+                      description: The time when the status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: What is going on, in words.
+                      description: A human-readable explanation of the condition.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that this condition is about.
+                      description: The metadata.generation that this condition reflects.
                       format: int64
                       minimum: 0.0
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: True, False or Unknown.
+                      description: 'The status of the condition: True, False or Unknown.'
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                       type: string
                     type:
-                      description: Ready, Reconciling, Stalled or Warning.
+                      description: 'The condition type: Ready, Reconciling, Stalled or Warning.'
                       maxLength: 316
                       type: string
                   required:
@@ -1172,28 +1184,28 @@ spec:
                     type: string
                   managed:
                     default: false
-                    description: Whether they come from `spec.defaultUserQuotas`. The operator leaves other defaults alone.
+                    description: Whether the quotas come from `spec.defaultUserQuotas`. The operator does not change defaults that were set by other means.
                     type: boolean
                 type: object
               image:
-                description: Image that the brokers are to run.
+                description: The desired broker image.
                 type: string
               listeners:
-                description: Where clients connect, one entry for each listener.
+                description: The address and exposure of each listener.
                 items:
-                  description: Where clients connect to a listener.
+                  description: The address and exposure of a listener.
                   properties:
                     bootstrapServers:
-                      description: What clients set as `bootstrap.servers`.
+                      description: The value for the clients' `bootstrap.servers`.
                       type: string
                     certificateExpires:
-                      description: 'When the certificate ends that somebody else made and the brokers show here: that of the listener, or of the `authority`. Absent while all are the operator''s. Whoever made it replaces it.'
+                      description: The expiry time of the user-provided certificate served on this listener, from `certificate` or `spec.caSecretName`. The operator does not renew it. Absent if the operator issued all certificates.
                       type: string
                     name:
                       description: Name of the listener in the spec.
                       type: string
                     openTo:
-                      description: 'Who may connect: `everybody`, who may then do everything, or KafkaUsers with this kind of authentication, and who else can log in.'
+                      description: 'The clients that the listener accepts: `everybody` (unauthenticated, with full access), or KafkaUsers with its authentication type and any other principals that can authenticate.'
                       type: string
                     reachableFrom:
                       description: The namespaces and IP ranges that the operator's NetworkPolicy admits, or `anywhere`.
@@ -1207,40 +1219,40 @@ spec:
                   type: object
                 type: array
               nodePools:
-                description: How each node pool stands.
+                description: The status of each node pool.
                 items:
-                  description: How a node pool stands.
+                  description: The status of a node pool.
                   properties:
                     diskSize:
-                      description: 'Largest `storage.size` that the spec has asked for while there were disks of that size: they cannot shrink.'
+                      description: The largest `storage.size` for which volumes were provisioned. Volumes cannot shrink.
                       type: string
                     disks:
-                      description: Nodes that have a disk. While none has, the pool can be removed, and everything about it can be corrected.
+                      description: The number of nodes that have a volume. While it is 0, the pool can be removed or changed freely.
                       format: int32
                       type: integer
                     labelSelector:
-                      description: Label selector of the pool's pods, as text.
+                      description: The label selector of the pool's pods, in string form.
                       type: string
                     name:
                       description: Name of the pool in the spec.
                       maxLength: 30
                       type: string
                     nodeIds:
-                      description: Ids of the pool's nodes.
+                      description: The IDs of the pool's nodes.
                       items:
                         format: int32
                         type: integer
                       type: array
                     readyReplicas:
-                      description: Nodes that serve.
+                      description: The number of ready nodes.
                       format: int32
                       type: integer
                     replicas:
-                      description: Nodes that there are.
+                      description: The number of existing nodes.
                       format: int32
                       type: integer
                     updatedReplicas:
-                      description: Nodes that run the current spec.
+                      description: The number of nodes that run the current spec.
                       format: int32
                       type: integer
                   required:
@@ -1254,29 +1266,29 @@ spec:
                 maxItems: 16
                 type: array
               nodes:
-                description: How each node stands, by id.
+                description: The status of each node, ordered by ID.
                 items:
-                  description: How a node stands.
+                  description: The status of a node.
                   properties:
                     id:
-                      description: Node id.
+                      description: The Kafka node ID.
                       format: int32
                       type: integer
                     partitionsLeft:
-                      description: While it is drained, how many partitions still have a replica on it.
+                      description: The number of partitions that still have a replica on the node. Set only during a drain.
                       format: int32
                       type: integer
                     pod:
-                      description: Name of its pod.
+                      description: Name of the node's pod.
                       type: string
                     rack:
-                      description: Its rack; absent while it is not known, and when there is none.
+                      description: The node's rack. Absent if unknown or unset.
                       type: string
                     restart:
-                      description: Why it has to be restarted, if it has.
+                      description: The reason for a pending restart, if any.
                       type: string
                     state:
-                      description: What it does at the moment.
+                      description: The node's current lifecycle state.
                       enum:
                       - Running
                       - CatchingUp
@@ -1293,26 +1305,26 @@ spec:
                   type: object
                 type: array
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               partitions:
-                description: How the partitions stand; absent while the brokers cannot be asked.
+                description: Partition health. Absent while the brokers are unreachable.
                 properties:
                   offline:
-                    description: Partitions without a leader.
+                    description: The number of partitions without a leader.
                     format: int32
                     type: integer
                   total:
-                    description: All partitions, those of Kafka's own topics included.
+                    description: The number of partitions, including those of internal topics.
                     format: int32
                     type: integer
                   underMinIsr:
-                    description: 'Partitions with fewer replicas in sync than `min.insync.replicas`: nobody can produce to them with `acks=all`.'
+                    description: The number of partitions whose ISR is smaller than `min.insync.replicas`. They reject writes with `acks=all`.
                     format: int32
                     type: integer
                   underReplicated:
-                    description: Partitions with fewer replicas in sync than they have.
+                    description: The number of partitions with out-of-sync replicas.
                     format: int32
                     type: integer
                 required:
@@ -1322,20 +1334,20 @@ spec:
                 - underReplicated
                 type: object
               quorum:
-                description: How the controllers stand; without `leaderId` while none is active or can be asked.
+                description: The status of the controller quorum. `leaderId` is absent while no active controller is reachable.
                 properties:
                   lagging:
-                    description: Node ids of voters whose copy of the metadata is behind.
+                    description: The node IDs of voters whose metadata log is lagging.
                     items:
                       format: int32
                       type: integer
                     type: array
                   leaderId:
-                    description: Node id of the active controller.
+                    description: The node ID of the active controller.
                     format: int32
                     type: integer
                   voters:
-                    description: Node ids of the voters, as they were known last.
+                    description: The node IDs of the last known voters.
                     items:
                       format: int32
                       type: integer
@@ -1345,7 +1357,7 @@ spec:
                 type: object
               quorumFormed:
                 default: false
-                description: Whether the quorum of controllers was made. From then on a controller with an empty disk joins the others instead of voting about metadata that it does not have.
+                description: Whether the controller quorum has been bootstrapped. From then on, a controller with an empty volume joins the existing quorum instead of starting as a voter without metadata.
                 type: boolean
             type: object
         required:
@@ -1355,20 +1367,22 @@ spec:
         x-kubernetes-validations:
         - message: 'the name becomes part of Service names: use at most 40 lower-case letters, digits and ''-'', starting with a letter'
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40
-        - message: 'the cluster''s name and a pool''s name become a pod''s name: together they may have 51 characters, shorten one'
+        - message: 'the cluster name and a pool name form pod names and must not exceed 51 characters together: shorten one of them'
           rule: self.spec.nodePools.all(p, size(self.metadata.name) + size(p.name) <= 51)
         - message: 'a node pool cannot be removed or renamed: its brokers hold data. Restore the pool''s name, or delete the cluster'
           rule: oldSelf.spec.nodePools.all(o, self.spec.nodePools.exists(n, n.name == o.name) || !(!has(oldSelf.status) || !has(oldSelf.status.nodePools) || oldSelf.status.nodePools.exists(s, s.name == o.name && (!has(s.disks) || s.disks > 0)) || ('controller' in o.roles && (!has(oldSelf.status.quorumFormed) || !oldSelf.status.quorumFormed))))
-        - message: 'roles cannot change: restore them, or make another pool'
+        - message: 'roles cannot change: restore them, or create another pool'
           rule: oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, n.name != o.name || (o.roles.all(r, r in n.roles) && n.roles.all(r, r in o.roles))) || !(!has(oldSelf.status) || !has(oldSelf.status.nodePools) || oldSelf.status.nodePools.exists(s, s.name == o.name && (!has(s.disks) || s.disks > 0)) || ('controller' in o.roles && (!has(oldSelf.status.quorumFormed) || !oldSelf.status.quorumFormed))))
-        - message: 'firstNodeId cannot change: brokers keep their ids. Restore it'
+        - message: 'firstNodeId cannot change: node IDs are permanent. Restore it'
           rule: oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, n.name != o.name || o.firstNodeId == n.firstNodeId) || !(!has(oldSelf.status) || !has(oldSelf.status.nodePools) || oldSelf.status.nodePools.exists(s, s.name == o.name && (!has(s.disks) || s.disks > 0)) || ('controller' in o.roles && (!has(oldSelf.status.quorumFormed) || !oldSelf.status.quorumFormed))))
-        - message: 'the storage class of existing disks cannot change: restore it'
+        - message: 'the storage class of existing volumes cannot change: restore it'
           rule: oldSelf.spec.nodePools.all(o, self.spec.nodePools.all(n, n.name != o.name || (has(o.storage.class) == has(n.storage.class) && (!has(o.storage.class) || o.storage.class == n.storage.class))) || (has(oldSelf.status) && has(oldSelf.status.nodePools) && oldSelf.status.nodePools.exists(s, s.name == o.name && has(s.disks) && s.disks < size(s.nodeIds))))
-        - message: 'with networkPolicy: Unmanaged nothing would keep others from the listeners: remove it, or the networkPolicy of the listeners'
+        - message: 'a listener''s networkPolicy is not enforced with networkPolicy: Unmanaged: remove one of the two settings'
           rule: '!has(self.spec.networkPolicy) || self.spec.networkPolicy == ''Managed'' || self.spec.listeners.all(l, !has(l.networkPolicy))'
-        - message: 'authority is for listeners with tls: true: add one, or remove authority'
-          rule: '!has(self.spec.authority) || self.spec.listeners.exists(l, has(l.tls) && l.tls)'
+        - message: 'caSecretName (or authority) requires a listener with tls: true: add one, or remove the field'
+          rule: '!(has(self.spec.caSecretName) || has(self.spec.authority)) || self.spec.listeners.exists(l, has(l.tls) && l.tls)'
+        - message: 'caSecretName and its deprecated alias authority differ: remove authority'
+          rule: '!has(self.spec.caSecretName) || !has(self.spec.authority) || self.spec.caSecretName == self.spec.authority'
     served: true
     storage: true
     subresources:

@@ -113,8 +113,8 @@ fn network_policy(kafka: &mut Object, at: &str) -> Value {
         return Value::Null;
     }
     if given.is_empty() {
-        let text = "becomes `networkPolicy`, which also applies to clients inside Kubernetes: add their \
-             namespaces";
+        let text = "becomes `networkPolicy`, which also applies to clients inside Kubernetes: add \
+                    their namespaces";
         kafka.note(&balancer, &Value::Null, text);
         return Value::Array(ranges);
     }

@@ -191,8 +191,8 @@ fn template(object: &mut Object, at: &str) -> Value {
         let path = format!("{at}/{name}");
         let mut value = object.take(&path);
         if value.to_string().contains("strimzi.io/") {
-            let text = "left out: refers to labels that only Strimzi pods have. Barnabas spreads pods \
-                 over zones and nodes by default";
+            let text = "left out: refers to labels that only Strimzi pods have. Barnabas spreads \
+                        pods over zones and nodes by default";
             object.note(&path, &Value::Null, text);
         } else {
             for text in selectors::translate(&mut value, &cluster) {

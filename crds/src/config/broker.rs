@@ -91,6 +91,9 @@ const RESTRICTED: &[(&str, Kind)] = &[
     ("ssl.enabled.protocols", Kind::OneOf(TLS_PROTOCOLS)),
 ];
 
+/// A Barnabas extension that users may set, although the broker's table marks it as internal.
+const OTLP_ENDPOINT: &str = "barnabas.telemetry.otlp.endpoint";
+
 /// All public broker configs that are neither [`MANAGED`] nor [`REJECTED`], sorted by name.
 pub static CONFIGS: LazyLock<Vec<(&str, Kind)>> = LazyLock::new(|| {
     let settable = definitions(Scope::Broker).filter(|config| is_settable(config));
@@ -101,7 +104,8 @@ pub static CONFIGS: LazyLock<Vec<(&str, Kind)>> = LazyLock::new(|| {
 
 fn is_settable(config: &ConfigDef) -> bool {
     let mut excluded = MANAGED.iter().chain(REJECTED.iter().flat_map(|(prefixes, _)| *prefixes));
-    !config.internal && !excluded.any(|prefix| config.name.starts_with(prefix))
+    let is_public = !config.internal || config.name == OTLP_ENDPOINT;
+    is_public && !excluded.any(|prefix| config.name.starts_with(prefix))
 }
 
 fn value_type(config: &ConfigDef) -> Kind {

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// Allows `*` only at the end of a name.
 const WILDCARD_RULE: &str = "self.all(n, n.matches('^[^*]*[*]?$'))";
-const WILDCARD_MESSAGE: &str = "'*' marks a prefix: move it to the end, or set resource for a name that contains a literal \
-     '*'";
+const WILDCARD_MESSAGE: &str = "'*' marks a prefix: move it to the end, or set resource for a \
+    name that contains a literal '*'";
 
 /// Allows or denies operations on resources. Topics, groups and transactional IDs have a shorthand:
 /// `{topics: [orders-*], operations: [Read]}`. A trailing `*` marks a prefix, and `*` alone matches

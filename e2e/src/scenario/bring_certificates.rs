@@ -88,5 +88,22 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=merge", "-p", patch])?;
     stage.kubernetes.until("the broker is known by the company", NOTICED_MAX, trusted)?;
     ensure!(stage.pod_uid(CLUSTER)? == before, "a certificate restarted the broker");
+    rename_ca_fields(stage)
+}
+
+/// Replacing the deprecated `authority` fields must not restart the broker or reissue certificates.
+fn rename_ca_fields(stage: &Stage<'_>) -> Result<()> {
+    let snapshot = || -> Result<_> {
+        stage.settled(CLUSTER, NOTICED_MAX)?;
+        Ok((stage.pod_uid(CLUSTER)?, stage.get(&format!("secret/{CLUSTER}-tls"))?["data"].take()))
+    };
+    let before = snapshot()?;
+    let patch = r#"[
+        {"op": "move", "from": "/spec/authority", "path": "/spec/caSecretName"},
+        {"op": "move", "from": "/spec/listeners/1/authentication/authority",
+         "path": "/spec/listeners/1/authentication/clientCaSecretName"}
+    ]"#;
+    stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=json", "-p", patch])?;
+    ensure!(snapshot()? == before, "renaming the CA fields replaced the pod or its certificates");
     Ok(())
 }

@@ -43,7 +43,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for file in &files {
         let text = fs::read_to_string(file)?;
         let (first, rest) = text.split_once('\n').context("an empty manifest")?;
-        let expected = first.strip_prefix("# refused: ").context("no expected message")?;
+        let expected = first.strip_prefix("# rejected: ").context("no expected message")?;
         let name = file.display().to_string();
         let refusal = match rest.split_once("\n---\n") {
             None => creator.refusal(rest).context(&name)?,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    DefaultUserQuotas, DefaultUserQuotasStatus, ImagePullPolicy, Listener, ListenerType,
-    NetworkPolicyMode, PLAINTEXT_NODES, PodTemplate, Resources, Role, ZONE,
+    DefaultUserQuotas, DefaultUserQuotasStatus, ImagePullPolicy, Listener, ListenerAuthentication,
+    ListenerType, NetworkPolicyMode, PLAINTEXT_NODES, PodTemplate, Resources, Role, ZONE,
 };
 use k8s_openapi::api::core::v1::LocalObjectReference;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -21,6 +21,9 @@ pub(super) enum Invalid {
     /// The resource did not come from an API server.
     #[error("the resource has no {0}")]
     Incomplete(&'static str),
+    /// A field and its deprecated alias name different Secrets.
+    #[error("{0} and its deprecated alias authority differ: remove authority")]
+    AliasConflict(&'static str),
     /// A quorum of that many would not be better than a smaller one.
     #[error(
         "a cluster has 1, 3 or 5 controllers, the spec has {0}: correct the replicas of the pools \
@@ -48,7 +51,7 @@ impl Invalid {
     #[must_use]
     pub(super) fn reason(&self) -> &'static str {
         match self {
-            Self::Incomplete(_) => "InvalidResource",
+            Self::Incomplete(_) | Self::AliasConflict(_) => "InvalidResource",
             Self::Controllers(_) => "UnsupportedControllers",
             Self::NoBrokers => "NoBrokers",
             Self::CipherSuites { .. } => "NoCipherSuite",
@@ -341,6 +344,9 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
     let namespace = raw.metadata.namespace.clone().ok_or(Invalid::Incomplete("namespace"))?;
     let owner = raw.controller_owner_ref(&()).ok_or(Invalid::Incomplete("uid"))?;
     let spec = &raw.spec;
+    if let Some(field) = spec.alias_conflict() {
+        return Err(Invalid::AliasConflict(field));
+    }
     let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
     let mut cluster = Cluster {
         namespace,
@@ -356,7 +362,7 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
         listeners: spec.listeners.iter().map(shortest).collect(),
-        authority: spec.authority.clone(),
+        authority: spec.ca_secret().map(str::to_owned),
         stage: Stage::Open,
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
         config: spec.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect(),
@@ -418,6 +424,7 @@ fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Ve
 /// A listener without what it would have anyway: to write `tls: false` is no change.
 fn shortest(listener: &Listener) -> Listener {
     Listener {
+        authentication: listener.authentication.as_ref().map(ListenerAuthentication::normalized),
         tls: listener.tls.filter(|has_tls| *has_tls),
         type_: listener.type_.filter(|type_| *type_ != ListenerType::Internal),
         ..listener.clone()
@@ -448,4 +455,44 @@ fn default_resources() -> Resources {
     let requests = [("cpu", "100m"), ("memory", "128Mi")];
     let requests = requests.map(|(name, size)| (name.to_owned(), Quantity(size.to_owned())));
     Resources { requests: requests.into(), limits: BTreeMap::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::cluster::fixtures::{ID, resource};
+
+    /// Validates a cluster with the given CA fields, each as `[new name, deprecated alias]`.
+    fn with_cas(ca: [Option<&str>; 2], client_ca: [Option<&str>; 2]) -> Result<Spec, Invalid> {
+        let mut raw = resource();
+        [raw.spec.ca_secret_name, raw.spec.authority] = ca.map(|it| it.map(str::to_owned));
+        let mtls =
+            json!({"type": "tls", "clientCaSecretName": client_ca[0], "authority": client_ca[1]});
+        raw.spec.listeners[0].tls = Some(true);
+        raw.spec.listeners[0].authentication = serde_json::from_value(mtls).unwrap();
+        let broker_image = "broker".to_owned();
+        let defaults = Defaults { broker_image, assigned_users: false, operator_namespace: None };
+        validate(&raw, ID, &defaults)
+    }
+
+    #[test]
+    fn both_spellings_of_ca_fields_yield_the_same_cluster() {
+        let (ca, client_ca) = (Some("root"), Some("partners"));
+        let old = with_cas([None, ca], [None, client_ca]).unwrap();
+        assert_eq!(with_cas([ca, None], [client_ca, None]).unwrap(), old);
+        assert_eq!(with_cas([ca; 2], [client_ca; 2]).unwrap(), old);
+        // Pod fingerprints hash this JSON, so it must match that of earlier releases.
+        let hashed: Value = json!(old.cluster().listeners[0].authentication);
+        assert_eq!(hashed, json!({"type": "tls", "authority": "partners"}));
+    }
+
+    #[test]
+    fn rejects_conflicting_ca_fields() {
+        let conflict = [Some("a"), Some("b")];
+        assert_eq!(with_cas(conflict, [None; 2]), Err(Invalid::AliasConflict("caSecretName")));
+        let field = "authentication.clientCaSecretName";
+        assert_eq!(with_cas([None; 2], conflict), Err(Invalid::AliasConflict(field)));
+    }
 }

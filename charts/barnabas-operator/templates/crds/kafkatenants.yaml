@@ -18,15 +18,15 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether namespaces get what it grants
+    - description: Whether the grant is in effect
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: The KafkaCluster that it is about
+    - description: Name of the KafkaCluster
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: How it stands, in words
+    - description: Message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -36,13 +36,13 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Lets other namespaces have KafkaTopics and KafkaUsers of a KafkaCluster in this one, within prefixes and limits. Without it nobody else can.
+        description: KafkaTenant allows other namespaces to create KafkaTopics and KafkaUsers for a KafkaCluster in this namespace, within name prefixes and limits. Without a KafkaTenant, only the cluster's namespace can.
         properties:
           spec:
-            description: What other namespaces may have of a Kafka cluster.
+            description: The access that the selected namespaces get to a Kafka cluster.
             properties:
               clusterRef:
-                description: The KafkaCluster, in the namespace of this resource.
+                description: The KafkaCluster to grant access to. It must be in the same namespace as this resource.
                 properties:
                   name:
                     description: Name of the KafkaCluster.
@@ -51,7 +51,7 @@ spec:
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
                   namespace:
-                    description: Its namespace, by default that of this resource. Any other one needs a KafkaTenant there that allows it.
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
                     maxLength: 63
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -60,10 +60,10 @@ spec:
                 - name
                 type: object
                 x-kubernetes-validations:
-                - message: 'a KafkaTenant is in the namespace of its KafkaCluster: create it there, and remove clusterRef.namespace'
+                - message: 'a KafkaTenant must be in the namespace of its KafkaCluster: create it there, and remove clusterRef.namespace'
                   rule: '!has(self.__namespace__)'
               groupPrefixes:
-                description: The same for consumer groups and transactional ids, by default as for topics.
+                description: The allowed prefixes of consumer group IDs and transactional IDs. Defaults to `topicPrefixes`.
                 items:
                   maxLength: 200
                   minLength: 1
@@ -73,7 +73,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
                 x-kubernetes-validations:
-                - message: 'prefixes have letters, digits, ''.'', ''-'' and ''_'', and do not begin with ''_''. After {namespace} comes ''.'' or ''_'': otherwise the namespace shop could use names of shop-two'
+                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
                   rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))
               limits:
                 additionalProperties:
@@ -84,11 +84,11 @@ spec:
                   x-kubernetes-validations:
                   - message: 'is not a number: write it like 100, 500M or 10Gi, without B or %'
                     rule: type(self) in [int] || type(self) in [string] && isQuantity(self)
-                description: 'How much each of the namespaces may have, as integers or quantities such as `10Gi`. A key that is left out has no limit. `topics`: KafkaTopics. `partitions`: partitions of all topics; each KafkaTopic must then set `partitions`. `storageBytes`: the sum of `partitions` times `retention.bytes`, without replicas; each KafkaTopic must then set both. `producerByteRate`, `consumerByteRate` (bytes per second and broker) and `requestPercentage` (percent of one thread of each broker): the sum of that quota over all KafkaUsers; each must then set it in `quotas`.'
+                description: Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited. `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times `retention.bytes`, before replication; each KafkaTopic must then set both. `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage` (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each must then set it in `quotas`.
                 maxProperties: 8
                 type: object
                 x-kubernetes-validations:
-                - message: 'limits names no limit: set one, or leave limits out'
+                - message: 'limits must not be empty: set a limit, or remove the field'
                   rule: size(self) > 0
                 - message: 'limits has an unknown key: use only topics, partitions, storageBytes, producerByteRate, consumerByteRate, requestPercentage'
                   rule: self.all(k, k in ['topics', 'partitions', 'storageBytes', 'producerByteRate', 'consumerByteRate', 'requestPercentage'])
@@ -105,7 +105,7 @@ spec:
                   - matchLabels
                   - matchExpressions
                 - maxProperties: 0
-                description: The namespaces that it is for, by `matchLabels` and `matchExpressions`. `{}` selects all namespaces and sets a `Warning` condition. If several KafkaTenants select a namespace, the first one by name applies.
+                description: Selects the tenant namespaces with `matchLabels` and `matchExpressions`. `{}` selects all namespaces and sets a `Warning` condition. If several KafkaTenants select a namespace, the first by name applies.
                 properties:
                   matchExpressions:
                     description: Requirements that the labels of a namespace must meet.
@@ -147,13 +147,13 @@ spec:
                     additionalProperties:
                       maxLength: 63
                       type: string
-                    description: Labels that a namespace must have. Kubernetes gives each namespace `kubernetes.io/metadata.name` with its name.
+                    description: Labels that a namespace must have. Use `kubernetes.io/metadata.name` to select by name.
                     maxProperties: 16
                     type: object
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               topicConfigs:
-                description: The configs that KafkaTopics may set, by default all.
+                description: The configs that the tenant's KafkaTopics may set. By default, all are allowed.
                 items:
                   maxLength: 64
                   minLength: 1
@@ -161,7 +161,7 @@ spec:
                 maxItems: 64
                 type: array
               topicPrefixes:
-                description: How the names of their topics have to begin. `{namespace}` stands for the name of the namespace, so that `{namespace}.` gives each one names of its own.
+                description: The allowed prefixes of topic names. `{namespace}` expands to the tenant's namespace, so `{namespace}.` gives each namespace its own prefix.
                 items:
                   maxLength: 200
                   minLength: 1
@@ -171,7 +171,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
                 x-kubernetes-validations:
-                - message: 'prefixes have letters, digits, ''.'', ''-'' and ''_'', and do not begin with ''_''. After {namespace} comes ''.'' or ''_'': otherwise the namespace shop could use names of shop-two'
+                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
                   rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))
             required:
             - clusterRef
@@ -186,41 +186,41 @@ spec:
                 reason: NotReconciled
                 status: Unknown
                 type: Ready
-            description: What the operator knows about a tenant.
+            description: The observed state of the tenant.
             properties:
               conditions:
                 default: []
-                description: '`Ready`, and why it is not. `Warning` while the grant differs from what it seems to be.'
+                description: The tenant's conditions. `Ready` is always present; `Warning` only while the effective grant may differ from what was intended.
                 items:
                   properties:
                     lastTransitionTime:
-                      description: When the status last changed.
+                      description: The time when the status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: What is going on, in words.
+                      description: A human-readable explanation of the condition.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that this condition is about.
+                      description: The metadata.generation that this condition reflects.
                       format: int64
                       minimum: 0.0
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: True, False or Unknown.
+                      description: 'The status of the condition: True, False or Unknown.'
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                       type: string
                     type:
-                      description: Ready, Reconciling, Stalled or Warning.
+                      description: 'The condition type: Ready, Reconciling, Stalled or Warning.'
                       maxLength: 316
                       type: string
                   required:
@@ -236,27 +236,27 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               effectiveGrant:
-                description: What the stored spec grants, with all defaults filled in.
+                description: The access that the stored spec grants, with defaults applied.
                 properties:
                   groupPrefixes:
-                    description: The prefixes of consumer groups and transactional ids.
+                    description: The allowed prefixes of consumer group IDs and transactional IDs.
                     items:
                       type: string
                     type: array
                   limits:
                     additionalProperties:
                       x-kubernetes-int-or-string: true
-                    description: 'Every limit: an integer, or `unlimited`.'
+                    description: 'The value of each limit: an integer, or `unlimited`.'
                     maxProperties: 16
                     type: object
                   namespaces:
-                    description: '`all namespaces`, or the selector as `kubectl get namespaces --selector` takes it.'
+                    description: The selector in the syntax of `kubectl get namespaces --selector`, or `all namespaces`.
                     type: string
                   topicConfigs:
                     description: 'The configs that KafkaTopics may set: `all`, `none`, or their names.'
                     type: string
                   topicPrefixes:
-                    description: The prefixes of topics.
+                    description: The allowed prefixes of topic names.
                     items:
                       type: string
                     type: array
@@ -268,36 +268,36 @@ spec:
                 - topicPrefixes
                 type: object
               namespaces:
-                description: 'What namespaces have of their limits: the first 100 by name of those that have anything.'
+                description: Usage per namespace. Lists the first 100 namespaces, by name, that have any usage.
                 items:
-                  description: What a namespace has of its limits.
+                  description: A namespace's usage of the tenant limits.
                   properties:
                     consumerByteRate:
-                      description: The same for what they may consume.
+                      description: The sum of the KafkaUsers' consume quotas, in bytes per second per broker.
                       format: int64
                       type: integer
                     name:
-                      description: The namespace.
+                      description: Name of the namespace.
                       type: string
                     partitions:
-                      description: Their partitions, as far as the specs say.
+                      description: The total number of partitions that the KafkaTopics specify.
                       format: int64
                       type: integer
                     producerByteRate:
-                      description: Bytes per second and broker that its KafkaUsers may produce, as far as there are quotas.
+                      description: The sum of the KafkaUsers' produce quotas, in bytes per second per broker.
                       format: int64
                       type: integer
                     requestPercentage:
                       default: 0
-                      description: Time of each broker's threads that their requests may take, in percent of one thread, as far as there are quotas.
+                      description: The sum of the KafkaUsers' request quotas, in percent of one thread per broker.
                       format: int64
                       type: integer
                     storageBytes:
-                      description: Bytes that they may keep, as far as the specs say.
+                      description: The total retention that the KafkaTopics specify, in bytes.
                       format: int64
                       type: integer
                     topics:
-                      description: Its KafkaTopics.
+                      description: The number of KafkaTopics.
                       format: int64
                       type: integer
                   required:
@@ -311,7 +311,7 @@ spec:
                 maxItems: 100
                 type: array
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
             type: object

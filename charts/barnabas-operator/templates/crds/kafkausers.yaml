@@ -18,31 +18,31 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether the user is as the spec says
+    - description: Whether the user matches the spec
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: The KafkaCluster that it belongs to
+    - description: Name of the KafkaCluster
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: Its name in Kafka
+    - description: User name in Kafka
       jsonPath: .status.userName
       name: User
       type: string
-    - description: How it says who it is
+    - description: Authentication mechanism
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: The Secret with what its clients need
+    - description: Secret with the connection settings
       jsonPath: .status.secretName
       name: Secret
       type: string
-    - description: Why the operator cannot go on, empty when it can
+    - description: Reason why reconciliation is stalled, if it is
       jsonPath: .status.conditions[?(@.type=="Stalled")].reason
       name: Stalled
       type: string
-    - description: How it stands, in words
+    - description: Message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -53,18 +53,18 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'A user of a KafkaCluster: how it authenticates, what it may do, and how much it may use. A Secret of the same name has what its clients need.'
+        description: 'KafkaUser describes a user of a KafkaCluster: its authentication, ACLs and quotas. The operator writes the client''s connection settings to a Secret of the same name.'
         properties:
           spec:
-            description: A user of a Kafka cluster.
+            description: The desired state of a Kafka user.
             properties:
               acls:
-                description: 'What the user may do. It can do nothing else: ACLs that others give this user are taken away.'
+                description: The user's complete list of ACLs. The operator removes any other ACLs of this principal.
                 items:
-                  description: 'Operations that a user may do to resources, or may not. For topics, groups and transactional ids there is a short form: `{topics: [orders-*], operations: [Read]}`. A name that ends with `*` stands for all that begin so, `*` alone for all.'
+                  description: 'Allows or denies operations on resources. Topics, groups and transactional IDs have a shorthand: `{topics: [orders-*], operations: [Read]}`. A trailing `*` marks a prefix, and `*` alone matches all names.'
                   properties:
                     groups:
-                      description: Names of consumer groups.
+                      description: The consumer groups that the ACL applies to. A trailing `*` marks a prefix.
                       items:
                         maxLength: 255
                         minLength: 1
@@ -74,20 +74,20 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                       x-kubernetes-validations:
-                      - message: 'a ''*'' is for all names that begin so: move it to the end, or set resource for a name that has one'
+                      - message: '''*'' marks a prefix: move it to the end, or set resource for a name that contains a literal ''*'''
                         rule: self.all(n, n.matches('^[^*]*[*]?$'))
                     host:
-                      description: The IP address that the client has to have, by default any.
+                      description: Restricts the ACL to one client IP address. By default, it applies to all hosts.
                       maxLength: 45
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: 'host is one IP address: Kafka compares neither names of hosts nor ranges. Correct it, or leave it out'
+                      - message: 'host must be a single IP address, not a host name or a range: correct or remove it'
                         rule: self == '*' || self.matches('^[0-9]{1,3}([.][0-9]{1,3}){3}$') || self.matches('^[0-9a-fA-F]*:[0-9a-fA-F:.]+$')
                     operations:
-                      description: What is done. `Read`, `Write`, `Delete` and `Alter` include `Describe`.
+                      description: The operations to allow or deny. Allowing `Read`, `Write`, `Delete` or `Alter` implies `Describe`.
                       items:
-                        description: 'What is done (Kafka''s `AclOperation`). `ClusterAction` is missing: whoever has it can act as any user.'
+                        description: A Kafka ACL operation. `ClusterAction` is not offered because it allows impersonating any user.
                         enum:
                         - All
                         - Read
@@ -107,21 +107,21 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     permission:
-                      description: Whether something is allowed.
+                      description: 'Whether the ACL allows or denies the operations: `Allow` (default) or `Deny`, which takes precedence.'
                       enum:
                       - Allow
                       - Deny
                       type: string
                     resource:
-                      description: 'The whole form: one resource of any kind, with its exact name.'
+                      description: A single resource of any type, as an alternative to the shorthand fields.
                       properties:
                         name:
-                          description: Its name, or how names begin. A literal `*` stands for all.
+                          description: The resource name or prefix. A literal `*` matches all resources of the type.
                           maxLength: 255
                           minLength: 1
                           type: string
                         pattern:
-                          description: How names are compared.
+                          description: 'How `name` is matched: `Literal` (default) for the exact name, or `Prefixed` for all names that start with it.'
                           enum:
                           - Literal
                           - Prefixed
@@ -131,7 +131,7 @@ spec:
                           maxLength: 16
                           type: string
                         type:
-                          description: The kind of resource.
+                          description: The Kafka resource type.
                           enum:
                           - Topic
                           - Group
@@ -144,14 +144,14 @@ spec:
                       - type
                       type: object
                       x-kubernetes-validations:
-                      - message: 'a resource needs its name, and the cluster has none: set name, or remove it'
+                      - message: name is required for every resource type except Cluster, which takes no name
                         rule: has(self.name) != (self.type == 'Cluster')
-                      - message: 'there is only one cluster: remove pattern'
+                      - message: 'type Cluster cannot be prefixed: remove pattern'
                         rule: self.type != 'Cluster' || !has(self.pattern) || self.pattern == 'Literal'
                       - message: 'patternType is Strimzi''s field: replace it with pattern: Prefixed or pattern: Literal'
                         rule: '!has(self.patternType) || self.patternType == (has(self.pattern) && self.pattern == ''Prefixed'' ? ''prefix'' : ''literal'')'
                     topics:
-                      description: Names of topics.
+                      description: The topics that the ACL applies to. A trailing `*` marks a prefix.
                       items:
                         maxLength: 250
                         minLength: 1
@@ -161,10 +161,10 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                       x-kubernetes-validations:
-                      - message: 'names of topics have letters, digits, ''.'', ''_'' and ''-'', and a ''*'' only at the end, as in orders-*, for all that begin so: correct the name'
+                      - message: topic names must consist of letters, digits, '.', '_' and '-', with a '*' only at the end, as in orders-*, to mark a prefix
                         rule: self.all(n, n.matches('^[a-zA-Z0-9._-]*[*]?$'))
                     transactionalIds:
-                      description: Transactional ids of producers.
+                      description: The transactional IDs that the ACL applies to. A trailing `*` marks a prefix.
                       items:
                         maxLength: 255
                         minLength: 1
@@ -174,7 +174,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                       x-kubernetes-validations:
-                      - message: 'a ''*'' is for all names that begin so: move it to the end, or set resource for a name that has one'
+                      - message: '''*'' marks a prefix: move it to the end, or set resource for a name that contains a literal ''*'''
                         rule: self.all(n, n.matches('^[^*]*[*]?$'))
                     type:
                       description: 'Use `permission` instead. Strimzi''s field is declared so that `type: deny` is rejected, not dropped. `type: allow` has no effect.'
@@ -184,29 +184,29 @@ spec:
                   - operations
                   type: object
                   x-kubernetes-validations:
-                  - message: 'the ACL names nothing that it is for: set topics, groups, transactionalIds or resource'
+                  - message: 'an ACL must specify a resource: set topics, groups, transactionalIds or resource'
                     rule: has(self.topics) || has(self.groups) || has(self.transactionalIds) || has(self.resource)
-                  - message: 'topics have the operations All, Read, Write, Create, Delete, Alter, Describe, DescribeConfigs and AlterConfigs: move others to an ACL of their own'
+                  - message: 'topics support the operations All, Read, Write, Create, Delete, Alter, Describe, DescribeConfigs and AlterConfigs: move others to a separate ACL'
                     rule: '!has(self.topics) || self.operations.all(o, o in [''All'', ''Read'', ''Write'', ''Create'', ''Delete'', ''Alter'', ''Describe'', ''DescribeConfigs'', ''AlterConfigs''])'
-                  - message: 'groups have the operations All, Read, Delete, Describe, DescribeConfigs and AlterConfigs: move others to an ACL of their own'
+                  - message: 'groups support the operations All, Read, Delete, Describe, DescribeConfigs and AlterConfigs: move others to a separate ACL'
                     rule: '!has(self.groups) || self.operations.all(o, o in [''All'', ''Read'', ''Delete'', ''Describe'', ''DescribeConfigs'', ''AlterConfigs''])'
-                  - message: 'transactionalIds have the operations All, Write and Describe: move others to an ACL of their own'
+                  - message: 'transactionalIds support the operations All, Write and Describe: move others to a separate ACL'
                     rule: '!has(self.transactionalIds) || self.operations.all(o, o in [''All'', ''Write'', ''Describe''])'
-                  - message: 'the cluster has the operations All, Create, Alter, Describe, DescribeConfigs, AlterConfigs and IdempotentWrite: move others to an ACL of their own'
+                  - message: 'the cluster supports the operations All, Create, Alter, Describe, DescribeConfigs, AlterConfigs and IdempotentWrite: move others to a separate ACL'
                     rule: '!has(self.resource) || self.resource.type != ''Cluster'' || self.operations.all(o, o in [''All'', ''Create'', ''Alter'', ''Describe'', ''DescribeConfigs'', ''AlterConfigs'', ''IdempotentWrite''])'
                   - message: 'type is Strimzi''s field: replace it with permission: Deny or permission: Allow'
                     rule: '!has(self.type) || self.type in [''allow'', ''Allow''] || (self.type in [''deny'', ''Deny''] && has(self.permission) && self.permission == ''Deny'')'
                 maxItems: 64
                 type: array
               authentication:
-                description: How the user says who it is.
+                description: Configures how the user authenticates.
                 properties:
                   passwordFrom:
-                    description: The password, if it is not to be generated. A change of this Secret is noticed within a minute.
+                    description: Reads the password from a Secret instead of generating it. Changes to the Secret are detected within a minute.
                     properties:
                       key:
                         default: password
-                        description: The key with the password, by default `password`.
+                        description: The key that holds the password. Defaults to `password`.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -221,28 +221,28 @@ spec:
                     - name
                     type: object
                   rotation:
-                    description: 'When the operator replaces the password that it made, by default never. With `passwordFrom` you replace it: then only `overlapHours` can be set, and without `rotation` the old password is refused at once.'
+                    description: Configures password rotation. By default, generated passwords are never rotated. With `passwordFrom`, you rotate the password and only `overlapHours` can be set; without `rotation`, the old password is rejected immediately.
                     properties:
                       everyDays:
-                        description: Days after which there is a new password.
+                        description: The rotation interval in days.
                         maximum: 3650.0
                         minimum: 1.0
                         type: integer
                       overlapHours:
-                        description: Hours for which the old password stays valid, by default 24.
+                        description: The number of hours for which the old password stays valid. Defaults to 24.
                         maximum: 720.0
                         minimum: 1.0
                         type: integer
                       request:
-                        description: Any number. When it is set or changed, there is a new password at once.
+                        description: Set or change this number to rotate the password immediately.
                         format: int64
                         type: integer
                     type: object
                     x-kubernetes-validations:
-                    - message: 'two passwords are valid at a time, not three: lower overlapHours, or raise everyDays'
+                    - message: 'at most two passwords can be valid at a time: lower overlapHours, or raise everyDays'
                       rule: '!has(self.everyDays) || !has(self.overlapHours) || self.overlapHours <= self.everyDays * 24'
                   serviceAccounts:
-                    description: The ServiceAccounts of this namespace that the KafkaUser is for, with `service-account`. Each of them has the same rights and quotas. By default it is the one with the name of the user.
+                    description: For type `service-account`, the ServiceAccounts in this namespace that the KafkaUser applies to. Each gets the same ACLs and quotas. Defaults to the ServiceAccount with the user's name.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -252,10 +252,10 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                     x-kubernetes-validations:
-                    - message: 'write only names of ServiceAccounts, such as orders-app: they are in the namespace of the KafkaUser'
+                    - message: entries must be plain ServiceAccount names, such as orders-app, from the namespace of the KafkaUser
                       rule: self.all(s, s.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'))
                   type:
-                    description: '`scram-sha-512` or `scram-sha-256`: by a password. `tls`: by a certificate that the operator makes. `tls-external`: by a certificate that somebody else makes. `service-account`: by a token that Kubernetes gives the pods of a ServiceAccount. The KafkaCluster needs a listener with the same authentication, `tls` for both kinds of certificates.'
+                    description: 'The authentication mechanism: `scram-sha-512` or `scram-sha-256` (password), `tls` (certificate issued by the operator), `tls-external` (certificate issued elsewhere) or `service-account` (Kubernetes ServiceAccount token). The KafkaCluster needs a listener of the same type; both certificate types use `tls`.'
                     enum:
                     - scram-sha-512
                     - scram-sha-256
@@ -267,18 +267,18 @@ spec:
                 - type
                 type: object
                 x-kubernetes-validations:
-                - message: 'passwordFrom is for users with a password: remove it, or set type: scram-sha-512'
+                - message: 'passwordFrom requires SCRAM authentication: remove it, or set type: scram-sha-512'
                   rule: '!has(self.passwordFrom) || self.type.startsWith(''scram-'')'
-                - message: 'rotation is for users with a password: remove it, or set type: scram-sha-512'
+                - message: 'rotation requires SCRAM authentication: remove it, or set type: scram-sha-512'
                   rule: '!has(self.rotation) || self.type.startsWith(''scram-'')'
-                - message: 'you replace the password of passwordFrom yourself: remove everyDays and request from rotation. overlapHours says how long the old one stays valid'
+                - message: 'the operator does not rotate a password from passwordFrom: remove everyDays and request from rotation. overlapHours sets how long the old password stays valid'
                   rule: '!has(self.rotation) || !has(self.passwordFrom) || !(has(self.rotation.everyDays) || has(self.rotation.request))'
-                - message: 'rotation does not say when: set everyDays or request'
+                - message: 'rotation needs a trigger: set everyDays or request'
                   rule: '!has(self.rotation) || has(self.passwordFrom) || has(self.rotation.everyDays) || has(self.rotation.request)'
-                - message: 'serviceAccounts is for users that show the token of a ServiceAccount: remove it, or create a KafkaUser with type: service-account'
+                - message: 'serviceAccounts requires ServiceAccount authentication: remove it, or create a KafkaUser with type: service-account'
                   rule: '!has(self.serviceAccounts) || self.type == ''service-account'''
               clusterRef:
-                description: The KafkaCluster that the user belongs to. Cannot change.
+                description: The KafkaCluster that the user belongs to. Immutable.
                 properties:
                   name:
                     description: Name of the KafkaCluster.
@@ -287,7 +287,7 @@ spec:
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
                   namespace:
-                    description: Its namespace, by default that of this resource. Any other one needs a KafkaTenant there that allows it.
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
                     maxLength: 63
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -296,7 +296,7 @@ spec:
                 - name
                 type: object
                 x-kubernetes-validations:
-                - message: 'clusterRef cannot change: a user does not move. Restore it, or create another KafkaUser'
+                - message: 'clusterRef cannot change: restore it, or create another KafkaUser'
                   rule: self == oldSelf
               groupConfigs:
                 additionalProperties:
@@ -305,77 +305,77 @@ spec:
                   maxProperties: 32
                   type: object
                   x-kubernetes-validations:
-                  - message: 'a config is not a group config that this version knows: correct or remove the name'
-                    messageExpression: self.filter(k, !(k in ['consumer.assignment.interval.ms','consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.assignment.interval.ms','share.auto.offset.reset','share.delivery.count.limit','share.heartbeat.interval.ms','share.isolation.level','share.partition.max.record.locks','share.record.lock.duration.ms','share.renew.acknowledge.enable','share.session.timeout.ms','streams.assignment.interval.ms','streams.heartbeat.interval.ms','streams.initial.rebalance.delay.ms','streams.num.standby.replicas','streams.session.timeout.ms']))[0] + (' is not a group config that this version knows:' + ' correct or remove the name')
+                  - message: 'a config is not a group config supported by this version: correct or remove the name'
+                    messageExpression: self.filter(k, !(k in ['consumer.assignment.interval.ms','consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.assignment.interval.ms','share.auto.offset.reset','share.delivery.count.limit','share.heartbeat.interval.ms','share.isolation.level','share.partition.max.record.locks','share.record.lock.duration.ms','share.renew.acknowledge.enable','share.session.timeout.ms','streams.assignment.interval.ms','streams.heartbeat.interval.ms','streams.initial.rebalance.delay.ms','streams.num.standby.replicas','streams.session.timeout.ms']))[0] + (' is not a group config supported by this version:' + ' correct or remove the name')
                     rule: self.all(k, k in ['consumer.assignment.interval.ms','consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.assignment.interval.ms','share.auto.offset.reset','share.delivery.count.limit','share.heartbeat.interval.ms','share.isolation.level','share.partition.max.record.locks','share.record.lock.duration.ms','share.renew.acknowledge.enable','share.session.timeout.ms','streams.assignment.interval.ms','streams.heartbeat.interval.ms','streams.initial.rebalance.delay.ms','streams.num.standby.replicas','streams.session.timeout.ms'])
-                  - message: a config must be a whole number within its bounds
-                    messageExpression: ([[['consumer.assignment.interval.ms','0','2147483647'],['share.assignment.interval.ms','0','2147483647'],['streams.assignment.interval.ms','0','2147483647'],['streams.initial.rebalance.delay.ms','0','2147483647'],['streams.num.standby.replicas','0','2147483647'],['share.delivery.count.limit','2','2147483647'],['share.partition.max.record.locks','100','2147483647'],['share.record.lock.duration.ms','1000','2147483647']].filter(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2])))[0]].map(p, p[0] + ' must be a whole number from ' + p[1] + ' to ' + p[2])[0])
+                  - message: a config must be an integer within its bounds
+                    messageExpression: ([[['consumer.assignment.interval.ms','0','2147483647'],['share.assignment.interval.ms','0','2147483647'],['streams.assignment.interval.ms','0','2147483647'],['streams.initial.rebalance.delay.ms','0','2147483647'],['streams.num.standby.replicas','0','2147483647'],['share.delivery.count.limit','2','2147483647'],['share.partition.max.record.locks','100','2147483647'],['share.record.lock.duration.ms','1000','2147483647']].filter(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2])))[0]].map(p, p[0] + ' must be an integer from ' + p[1] + ' to ' + p[2])[0])
                     rule: (![['consumer.assignment.interval.ms','0','2147483647'],['share.assignment.interval.ms','0','2147483647'],['streams.assignment.interval.ms','0','2147483647'],['streams.initial.rebalance.delay.ms','0','2147483647'],['streams.num.standby.replicas','0','2147483647'],['share.delivery.count.limit','2','2147483647'],['share.partition.max.record.locks','100','2147483647'],['share.record.lock.duration.ms','1000','2147483647']].exists(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))))
-                  - message: a config must be a whole number from 1 to 2147483647
-                    messageExpression: self.filter(k, !(!(k in ['consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.heartbeat.interval.ms','share.session.timeout.ms','streams.heartbeat.interval.ms','streams.session.timeout.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647)))[0] + (' must be a whole number from 1 to 2147483647')
+                  - message: a config must be an integer from 1 to 2147483647
+                    messageExpression: self.filter(k, !(!(k in ['consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.heartbeat.interval.ms','share.session.timeout.ms','streams.heartbeat.interval.ms','streams.session.timeout.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647)))[0] + (' must be an integer from 1 to 2147483647')
                     rule: self.all(k, !(k in ['consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.heartbeat.interval.ms','share.session.timeout.ms','streams.heartbeat.interval.ms','streams.session.timeout.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647))
-                  - message: share.renew.acknowledge.enable must be the word 'true' or 'false', quoted
+                  - message: share.renew.acknowledge.enable must be the string 'true' or 'false', quoted
                     rule: '!(''share.renew.acknowledge.enable'' in self) || (self[''share.renew.acknowledge.enable''] in [''true'', ''false''])'
                   - message: 'share.isolation.level must be one of: read_committed | read_uncommitted'
                     rule: '!(''share.isolation.level'' in self) || (self[''share.isolation.level''] in [''read_committed'',''read_uncommitted''])'
-                description: Configs of consumer groups, share groups and streams groups, by the id of the group. `acls` must let the user `Read` the group. What is not here has the broker's default, and is set back to it.
+                description: Configs of consumer, share and streams groups, keyed by group ID. `acls` must allow `Read` on each group. Configs that are not listed are reset to the broker's default.
                 maxProperties: 16
                 type: object
                 x-kubernetes-validations:
-                - message: 'configs are for one group each: name it by its whole id, without *'
+                - message: groupConfigs keys must be exact group IDs, without *
                   rule: self.all(g, size(g) > 0 && size(g) < 256 && !g.endsWith('*'))
               quotas:
-                description: How much the user may use, on each broker. By default there is no limit of its own.
+                description: The user's client quotas, enforced per broker. By default, the user has no quotas of its own.
                 properties:
                   consumerByteRate:
-                    description: Bytes per second that it may consume.
+                    description: Bytes per second that the user may consume.
                     format: int64
                     minimum: 1.0
                     type: integer
                   controllerMutationRate:
-                    description: Partitions per second that it may create or delete.
+                    description: Partitions per second that the user may create or delete.
                     maximum: 1000000.0
                     minimum: 1.0
                     type: integer
                   producerByteRate:
-                    description: Bytes per second that it may produce.
+                    description: Bytes per second that the user may produce.
                     format: int64
                     minimum: 1.0
                     type: integer
                   requestPercentage:
-                    description: Time of the broker's threads that its requests may take, in percent of one thread.
+                    description: Broker thread time that the user's requests may take, in percent of one thread.
                     maximum: 1000000.0
                     minimum: 1.0
                     type: integer
                 type: object
                 x-kubernetes-validations:
-                - message: 'quotas names no limit: set one, or leave quotas out'
+                - message: 'quotas must not be empty: set a quota, or remove the field'
                   rule: has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage) || has(self.controllerMutationRate)
               userName:
-                description: The user's name in Kafka, by default the resource's own name. With `tls-external` it is the subject of the certificate, as the broker shows it. With `service-account` it is the name of a ServiceAccount in the same namespace, unless `authentication.serviceAccounts` names several. If the KafkaCluster is in another namespace, the name in Kafka begins with this one, as in `shop.app`. Cannot change.
+                description: The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the certificate subject as the broker reports it. For `service-account`, it is the name of a ServiceAccount in this namespace, unless `authentication.serviceAccounts` is set. If the KafkaCluster is in another namespace, the name is prefixed with the user's namespace, as in `shop.app`. Immutable.
                 maxLength: 255
                 minLength: 1
                 pattern: ^[^\x00-\x1f\x7f-\x9f]+$
                 type: string
                 x-kubernetes-validations:
-                - message: '''*'' is everybody and ANONYMOUS is every client without authentication: choose another name'
+                - message: '''*'' matches all users and ANONYMOUS matches all unauthenticated clients: choose another name'
                   rule: '!(self in [''*'', ''ANONYMOUS''])'
-                - message: 'the brokers call a certificate that has nothing but a CN by this name alone: leave out CN='
+                - message: 'a subject with only a CN maps to the bare common name: leave out CN='
                   rule: '!self.matches(''^CN=[a-zA-Z0-9._-]+$'')'
-                - message: 'Kubernetes names its ServiceAccounts so: set authentication.type to service-account, and userName to the name of the ServiceAccount'
+                - message: 'the prefix system: is reserved for ServiceAccounts: set authentication.type to service-account, and userName to the name of the ServiceAccount'
                   rule: '!self.startsWith(''system:'')'
             required:
             - authentication
             - clusterRef
             type: object
             x-kubernetes-validations:
-            - message: 'userName may have letters, digits, ''.'', ''_'' and ''-'': only with authentication tls-external it may be the subject of a certificate, such as CN=app,O=Example'
+            - message: 'userName must consist of letters, digits, ''.'', ''_'' and ''-'': a certificate subject such as CN=app,O=Example is allowed only with authentication tls-external'
               rule: '!has(self.userName) || self.authentication.type == ''tls-external'' || self.userName.matches(''^[a-zA-Z0-9._-]+$'')'
-            - message: 'a certificate of somebody else could have the name of another tenant''s user: use authentication tls, or remove clusterRef.namespace if the KafkaCluster is in this namespace'
+            - message: 'an external certificate could carry the name of another tenant''s user: use authentication tls, or remove clusterRef.namespace if the KafkaCluster is in this namespace'
               rule: '!has(self.clusterRef.__namespace__) || self.authentication.type != ''tls-external'''
-            - message: 'authentication.serviceAccounts names all that the KafkaUser is for: remove userName'
+            - message: 'authentication.serviceAccounts and userName are mutually exclusive: remove userName'
               rule: '!has(self.authentication.serviceAccounts) || !has(self.userName)'
-            - message: 'a KafkaUser has at most 1000 ACLs, one for each name, operation and ServiceAccount: use prefixes such as orders-*'
+            - message: 'a KafkaUser can have at most 1000 ACLs, one for each name, operation and ServiceAccount: use prefixes such as orders-*'
               rule: '!has(self.acls) || self.acls.map(a, size(a.operations) * ((has(a.topics) ? size(a.topics) : 0) + (has(a.groups) ? size(a.groups) : 0) + (has(a.transactionalIds) ? size(a.transactionalIds) : 0) + (has(a.resource) ? 1 : 0))).sum() * (has(self.authentication.serviceAccounts) ? size(self.authentication.serviceAccounts) : 1) <= 1000'
           status:
             default:
@@ -385,44 +385,44 @@ spec:
                 reason: NotReconciled
                 status: Unknown
                 type: Ready
-            description: What the operator knows about a user. Nothing of it is secret.
+            description: The observed state of the user. Contains no credentials.
             properties:
               certificateExpires:
-                description: When the certificate in the Secret ends, if there is one. The operator replaces it four months before.
+                description: The expiry time of the certificate in the Secret, if any. The operator renews it four months earlier.
                 type: string
               conditions:
                 default: []
-                description: '`Ready`; `Reconciling`, `Stalled` and `Warning` while they are true.'
+                description: The user's conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning` only while true.
                 items:
                   properties:
                     lastTransitionTime:
-                      description: When the status last changed.
+                      description: The time when the status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: What is going on, in words.
+                      description: A human-readable explanation of the condition.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that this condition is about.
+                      description: The metadata.generation that this condition reflects.
                       format: int64
                       minimum: 0.0
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: True, False or Unknown.
+                      description: 'The status of the condition: True, False or Unknown.'
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                       type: string
                     type:
-                      description: Ready, Reconciling, Stalled or Warning.
+                      description: 'The condition type: Ready, Reconciling, Stalled or Warning.'
                       maxLength: 316
                       type: string
                   required:
@@ -438,7 +438,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               effectiveGrant:
-                description: What the stored spec grants, with all defaults filled in.
+                description: The access that the stored spec grants, with defaults applied.
                 properties:
                   acls:
                     description: One line for each item of `spec.acls`, truncated to 512 characters.
@@ -454,24 +454,24 @@ spec:
                     type: object
                 type: object
               groups:
-                description: The groups whose configs the operator looks after, for the same reason.
+                description: The groups whose configs the operator manages. It resets the configs of groups that are no longer in the spec.
                 items:
                   type: string
                 type: array
               observedGeneration:
-                description: The generation of the spec that this status is about.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               secretName:
-                description: The Secret, in the same namespace, with what clients need to connect.
+                description: Name of the Secret in this namespace that holds the client's connection settings.
                 type: string
               serviceAccounts:
-                description: The ServiceAccounts that have rights through this resource, if it names several. The operator takes back what it finds here and not in the spec.
+                description: The ServiceAccounts that were granted access through `authentication.serviceAccounts`. The operator revokes access for entries that are no longer in the spec.
                 items:
                   type: string
                 type: array
               userName:
-                description: The user's name in Kafka. Of several ServiceAccounts it is the first one's.
+                description: The user name in Kafka. With several ServiceAccounts, this is the name of the first.
                 type: string
             type: object
         required:
@@ -479,17 +479,17 @@ spec:
         title: KafkaUser
         type: object
         x-kubernetes-validations:
-        - message: 'userName cannot change: clients would lose their rights. Restore it, or create another KafkaUser'
+        - message: 'userName cannot change: clients would lose access. Restore it, or create another KafkaUser'
           rule: 'has(self.spec.authentication.serviceAccounts) || has(oldSelf.spec.authentication.serviceAccounts) || (has(self.spec.userName) ? self.spec.userName : self.metadata.name) == (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name)'
-        - message: 'the ServiceAccount that the KafkaUser was for would lose its rights: add it to authentication.serviceAccounts. A later change can remove it'
+        - message: 'the current ServiceAccount would lose access: add it to authentication.serviceAccounts. A later update can remove it'
           rule: '!has(self.spec.authentication.serviceAccounts) || has(oldSelf.spec.authentication.serviceAccounts) || (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name) in self.spec.authentication.serviceAccounts'
-        - message: 'without authentication.serviceAccounts the KafkaUser is for the ServiceAccount userName, by default the one of its own name: set userName to one of the list'
+        - message: 'without authentication.serviceAccounts, the KafkaUser applies to the ServiceAccount in userName (default: metadata.name): set userName to one of the listed ServiceAccounts'
           rule: 'has(self.spec.authentication.serviceAccounts) || !has(oldSelf.spec.authentication.serviceAccounts) || (has(self.spec.userName) ? self.spec.userName : self.metadata.name) in oldSelf.spec.authentication.serviceAccounts'
-        - message: 'a ServiceAccount has another name in Kafka than a user with a password or a certificate: restore authentication.type, or create another KafkaUser'
+        - message: 'switching to or from service-account would change the principal: restore authentication.type, or create another KafkaUser'
           rule: (self.spec.authentication.type == 'service-account') == (oldSelf.spec.authentication.type == 'service-account')
         - message: 'the operator writes a Secret with the name of the KafkaUser: keep the password in a Secret with another name'
           rule: '!has(self.spec.authentication.passwordFrom) || self.spec.authentication.passwordFrom.name != self.metadata.name'
-        - message: 'a certificate has no room for a name of more than 64 characters: set a shorter userName'
+        - message: 'a certificate''s common name must not exceed 64 characters: set a shorter userName'
           rule: 'self.spec.authentication.type != ''tls'' || size(has(self.spec.userName) ? self.spec.userName : self.metadata.name) <= 64'
     selectableFields:
     - jsonPath: .spec.clusterRef.name
