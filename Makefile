@@ -10,16 +10,16 @@ export CARGO_TARGET_DIR ?= $(CACHE)/target
 CARGO ?= cargo
 MUSL = x86_64-unknown-linux-musl
 CHECKED = $(CARGO_TARGET_DIR)/$(MUSL)/debug
-# What a target needs is built as all tests are (e2e/src/checkout.rs has the same options): nothing
+# What a target needs is built as all tests are (testkit/src/artifacts.rs has the same options): nothing
 # is compiled twice. The first build takes minutes: it says what it does.
 built = $(CARGO) build --config .cargo/checks.toml --workspace --locked \
 	--features barnabas-sim/seeded-bugs --test budgets --bin $(1) \
-	$(if $(wildcard $(CHECKED)/$(1)),--quiet) && CARGO_MANIFEST_DIR='$(CURDIR)/e2e' '$(CHECKED)/$(1)'
+	$(if $(wildcard $(CHECKED)/$(1)),--quiet) && CARGO_MANIFEST_DIR='$(CURDIR)/xtask' '$(CHECKED)/$(1)'
 E2E = $(call built,barnabas-e2e)
 SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-sim),--quiet) \
 	--config .cargo/soak.toml --profile soak -p barnabas-sim --features seeded-bugs --
 BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
-	--release -p barnabas-e2e -- bench
+	--release -p barnabas-xtask -- bench
 TARGET ?= bed
 # `make up` reports its time from here, so that the first build counts.
 export MAKE_STARTED_S := $(shell date +%s)

@@ -4,20 +4,19 @@
 
 mod controllers;
 mod leaders;
-mod many;
+mod many_partitions;
 mod restarts;
 mod security;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::load::{Load, Options, Outcome, Patience};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::system::System;
 use serde::Serialize;
-
-use crate::cluster::{Cluster, Plan};
-use crate::failure::{Context, Failure, Result};
-use crate::load::{Load, Options, Outcome, Patience};
-use crate::system::System;
-use crate::tally::Tally;
 
 /// The topic of the load and its partitions: two led by each of three brokers.
 const TOPIC: &str = "load";
@@ -63,7 +62,7 @@ const FAULTS: &[Fault] = &[
     Fault { name: "controller-kill", run: controllers::kill },
     Fault { name: "rolling-restart", run: restarts::rolling },
     Fault { name: "kill-all", run: restarts::kill_all },
-    Fault { name: "many-partitions", run: many::run },
+    Fault { name: "many-partitions", run: many_partitions::run },
     Fault { name: "security", run: security::turn_on },
 ];
 

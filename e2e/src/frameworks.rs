@@ -5,19 +5,20 @@ mod connect;
 mod copiers;
 mod flink;
 mod jvm;
-mod mirror;
+mod mirror_maker;
 mod reader;
-mod words;
+mod word_count;
 
 use std::time::Duration;
 
-use crate::cluster::{Cluster, Controllers, Plan};
-use crate::ensure;
-use crate::failure::{Context, Result};
+use barnabas_testkit::cluster::{Cluster, Controllers, Plan};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka;
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::system::System;
+
 use crate::faults::Setting;
-use crate::kafka;
-use crate::system::System;
-use crate::tally::Tally;
 
 /// How long anything may take that a case waits for: members that were killed are missed after 6 s,
 /// their transactions end after 10 s, and a JVM starts slowly.
@@ -46,11 +47,11 @@ struct Case {
 }
 
 const CASES: &[Case] = &[
-    Case { name: "streams", run: words::run_classic },
-    Case { name: "streams-protocol", run: words::run_streams },
+    Case { name: "streams", run: word_count::run_classic },
+    Case { name: "streams-protocol", run: word_count::run_streams },
     Case { name: "copiers", run: copiers::run },
     Case { name: "connect", run: connect::run },
-    Case { name: "mirror", run: mirror::run },
+    Case { name: "mirror", run: mirror_maker::run },
     Case { name: "flink", run: flink::run_incrementing },
     Case { name: "flink-pool", run: flink::run_pooling },
 ];

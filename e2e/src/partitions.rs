@@ -1,17 +1,17 @@
 //! What partitions cost: many of them on brokers that may open few files. Each gets records; the
 //! brokers are stopped, started, killed and started; then every record has to be there.
 
-mod alone;
 mod records;
 mod replicated;
+mod single_broker;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use crate::failure::{Context, Result};
-use crate::{broker, ensure, usage};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::{broker, ensure, usage};
 
 /// Partitions of a topic, and those that one request covers.
 const EACH: i32 = 1_000;
@@ -65,7 +65,7 @@ pub fn run(options: &Options) -> Result<()> {
     if options.is_replicated {
         replicated::run(options, binary, topics)
     } else {
-        alone::run(options, &binary, folder.path(), topics)
+        single_broker::run(options, &binary, folder.path(), topics)
     }
 }
 

@@ -1,71 +1,72 @@
 //! Scenarios on real pods: what a person or a failure does, and what must be true after it. Each
 //! has a namespace of its own; all share one Kubernetes and one operator.
 
-mod bring_certificates;
+mod auth_probe;
+mod broken_image_rollout;
+mod broker_scaling;
 mod brokers;
 mod capture;
 mod certificate;
-mod change_controllers;
-mod delete_namespaces;
-mod follow_the_manual;
-mod give_access;
-mod grow_from_one_broker;
-mod grow_volumes;
-mod hide_records_on_the_way;
-mod install_a_release;
-mod keep_tenants_apart;
-mod logins;
-mod look_after_a_cluster;
-mod lose_a_disk;
-mod manage_topics;
-mod move_replicas;
+mod certificate_renewal;
+mod chart_lifecycle;
+mod cli_restart_drain;
+mod cluster_recreation;
+mod container_images;
+mod context;
+mod controller_scaling;
+mod custom_ca;
+mod doc_examples;
+mod enable_security;
+mod encryption_in_transit;
+mod external_access;
+mod full_cluster_crash;
+mod manifest_validation;
+mod monitoring;
+mod multi_tenancy;
+mod name_collision;
+mod namespace_removal;
 mod operator;
-mod queue;
-mod reach_from_outside;
-mod reach_the_figures;
-mod recreate_a_cluster;
-mod refuse_bad_manifests;
+mod operator_crash;
+mod operator_performance;
+mod password_rotation;
+mod pod_failure;
+mod quorum_probe;
 mod release_files;
-mod renew_certificates;
-mod replace_a_password;
-mod resume_after_operator_kill;
-mod roll_under_load;
-mod router;
-mod scale_out_and_in;
-mod serve_thousands_of_users;
-mod share_a_cluster;
-mod show_metrics;
-mod stage;
-mod stop_at_a_broken_image;
-mod survive_pod_deletion_and_kill;
-mod survive_the_kill_of_all;
-mod survive_the_loss_of_a_zone;
-mod turn_security_on;
-mod upgrade_and_uninstall_the_chart;
-mod upgrade_from_earlier_releases;
-mod use_service_accounts;
-mod use_the_images;
+mod release_install;
+mod release_upgrade;
+mod replica_reassignment;
+mod rolling_restart;
+mod scheduler;
+mod service_account_auth;
+mod single_node_scale_up;
+mod sni_router;
+mod tenant_isolation;
+mod topic_lifecycle;
 mod user;
-mod want_the_same_name;
+mod user_access;
+mod user_scalability;
+mod volume_expansion;
+mod volume_loss;
 mod watch;
-mod witness;
+mod zone_failure;
 
 use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc;
 use std::thread::available_parallelism;
 
-use crate::bed::Bed;
-use crate::cache;
-use crate::checkout::Binaries;
-use crate::deployment;
-use crate::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
-use crate::failure::{Failure, Result};
-use crate::kubernetes::Kubernetes;
-use crate::progress::step;
-use crate::tally::Tally;
-use queue::Company;
-use stage::Stage;
+use barnabas_testkit::artifacts::Binaries;
+use barnabas_testkit::cache;
+use barnabas_testkit::deployment;
+use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kubernetes::Kubernetes;
+use barnabas_testkit::progress::step;
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::test_cluster::Bed;
+
+use context::Stage;
+use scheduler::Company;
 
 struct Scenario {
     name: &'static str,
@@ -75,76 +76,76 @@ struct Scenario {
 
 /// These share the machine, the longest first.
 const QUEUE: &[Scenario] = &[
-    Scenario { name: "turn-security-on", company: Company::ROUGH, run: turn_security_on::run },
-    Scenario { name: "change-controllers", company: Company::ROUGH, run: change_controllers::run },
-    Scenario { name: "move-replicas", company: Company::ROUGH, run: move_replicas::run },
-    Scenario { name: "renew-certificates", company: Company::ROUGH, run: renew_certificates::run },
+    Scenario { name: "turn-security-on", company: Company::ROUGH, run: enable_security::run },
+    Scenario { name: "change-controllers", company: Company::ROUGH, run: controller_scaling::run },
+    Scenario { name: "move-replicas", company: Company::ROUGH, run: replica_reassignment::run },
+    Scenario { name: "renew-certificates", company: Company::ROUGH, run: certificate_renewal::run },
     Scenario {
         name: "survive-the-kill-of-all",
         company: Company::PATIENT,
-        run: survive_the_kill_of_all::run,
+        run: full_cluster_crash::run,
     },
     Scenario {
         name: "resume-after-operator-kill",
         company: Company::EXACT,
-        run: resume_after_operator_kill::run,
+        run: operator_crash::run,
     },
-    Scenario { name: "lose-a-disk", company: Company::PATIENT, run: lose_a_disk::run },
+    Scenario { name: "lose-a-disk", company: Company::PATIENT, run: volume_loss::run },
     Scenario {
         name: "survive-pod-deletion-and-kill",
         company: Company::PATIENT,
-        run: survive_pod_deletion_and_kill::run,
+        run: pod_failure::run,
     },
     Scenario {
         name: "refuse-bad-manifests",
         company: Company::PATIENT,
-        run: refuse_bad_manifests::run,
+        run: manifest_validation::run,
     },
     Scenario {
         name: "stop-at-a-broken-image",
         company: Company::SHARED,
-        run: stop_at_a_broken_image::run,
+        run: broken_image_rollout::run,
     },
     Scenario {
         name: "look-after-a-cluster",
         company: Company::SHARED,
-        run: look_after_a_cluster::run,
+        run: cli_restart_drain::run,
     },
-    Scenario { name: "follow-the-manual", company: Company::SHARED, run: follow_the_manual::run },
-    Scenario { name: "show-metrics", company: Company::SHARED, run: show_metrics::run },
-    Scenario { name: "scale-out-and-in", company: Company::SHARED, run: scale_out_and_in::run },
-    Scenario { name: "give-access", company: Company::SHARED, run: give_access::run },
-    Scenario { name: "reach-from-outside", company: Company::SHARED, run: reach_from_outside::run },
+    Scenario { name: "follow-the-manual", company: Company::SHARED, run: doc_examples::run },
+    Scenario { name: "show-metrics", company: Company::SHARED, run: monitoring::run },
+    Scenario { name: "scale-out-and-in", company: Company::SHARED, run: broker_scaling::run },
+    Scenario { name: "give-access", company: Company::SHARED, run: user_access::run },
+    Scenario { name: "reach-from-outside", company: Company::SHARED, run: external_access::run },
     Scenario {
         name: "grow-from-one-broker",
         company: Company::SHARED,
-        run: grow_from_one_broker::run,
+        run: single_node_scale_up::run,
     },
-    Scenario { name: "bring-certificates", company: Company::SHARED, run: bring_certificates::run },
-    Scenario { name: "delete-namespaces", company: Company::SHARED, run: delete_namespaces::run },
-    Scenario { name: "share-a-cluster", company: Company::SHARED, run: share_a_cluster::run },
-    Scenario { name: "grow-volumes", company: Company::SHARED, run: grow_volumes::run },
+    Scenario { name: "bring-certificates", company: Company::SHARED, run: custom_ca::run },
+    Scenario { name: "delete-namespaces", company: Company::SHARED, run: namespace_removal::run },
+    Scenario { name: "share-a-cluster", company: Company::SHARED, run: multi_tenancy::run },
+    Scenario { name: "grow-volumes", company: Company::SHARED, run: volume_expansion::run },
     Scenario {
         name: "hide-records-on-the-way",
         company: Company::SHARED,
-        run: hide_records_on_the_way::run,
+        run: encryption_in_transit::run,
     },
-    Scenario { name: "manage-topics", company: Company::SHARED, run: manage_topics::run },
-    Scenario { name: "recreate-a-cluster", company: Company::SHARED, run: recreate_a_cluster::run },
+    Scenario { name: "manage-topics", company: Company::SHARED, run: topic_lifecycle::run },
+    Scenario { name: "recreate-a-cluster", company: Company::SHARED, run: cluster_recreation::run },
     Scenario {
         name: "use-service-accounts",
         company: Company::SHARED,
-        run: use_service_accounts::run,
+        run: service_account_auth::run,
     },
-    Scenario { name: "use-the-images", company: Company::PATIENT, run: use_the_images::run },
-    Scenario { name: "want-the-same-name", company: Company::SHARED, run: want_the_same_name::run },
-    Scenario { name: "replace-a-password", company: Company::SHARED, run: replace_a_password::run },
+    Scenario { name: "use-the-images", company: Company::PATIENT, run: container_images::run },
+    Scenario { name: "want-the-same-name", company: Company::SHARED, run: name_collision::run },
+    Scenario { name: "replace-a-password", company: Company::SHARED, run: password_rotation::run },
     // A busy machine may hold another election, and the active controller has to restart last.
-    Scenario { name: "roll-under-load", company: Company::ALONE, run: roll_under_load::run },
+    Scenario { name: "roll-under-load", company: Company::ALONE, run: rolling_restart::run },
     Scenario {
         name: "survive-the-loss-of-a-zone",
         company: Company::ALONE,
-        run: survive_the_loss_of_a_zone::run,
+        run: zone_failure::run,
     },
 ];
 
@@ -152,13 +153,13 @@ const QUEUE: &[Scenario] = &[
 const LONG: &[Scenario] = &[Scenario {
     name: "serve-thousands-of-users",
     company: Company::ALONE,
-    run: serve_thousands_of_users::run,
+    run: user_scalability::run,
 }];
 
 /// These compare times or hold them to limits, so they run alone, after all of [`QUEUE`].
 const LAST: &[Scenario] = &[
-    Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: keep_tenants_apart::run },
-    Scenario { name: "reach-the-figures", company: Company::ALONE, run: reach_the_figures::run },
+    Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: tenant_isolation::run },
+    Scenario { name: "reach-the-figures", company: Company::ALONE, run: operator_performance::run },
 ];
 
 /// These replace and remove the operator: nobody else can be on their Kubernetes.
@@ -166,27 +167,23 @@ const INSTALLATIONS: &[Scenario] = &[
     Scenario {
         name: "upgrade-and-uninstall-the-chart",
         company: Company::ALONE,
-        run: upgrade_and_uninstall_the_chart::run,
+        run: chart_lifecycle::run,
     },
-    Scenario { name: "install-a-release", company: Company::ALONE, run: install_a_release::run },
+    Scenario { name: "install-a-release", company: Company::ALONE, run: release_install::run },
 ];
 
 /// These begin with the operator of an earlier release, so each needs its own test cluster.
 const UPGRADES: &[Scenario] = &[
-    Scenario {
-        name: "upgrade",
-        company: Company::ALONE,
-        run: upgrade_from_earlier_releases::from_0_1_0,
-    },
+    Scenario { name: "upgrade", company: Company::ALONE, run: release_upgrade::from_0_1_0 },
     Scenario {
         name: "upgrade-and-turn-security-on",
         company: Company::ALONE,
-        run: upgrade_from_earlier_releases::from_0_1_0_with_security,
+        run: release_upgrade::from_0_1_0_with_security,
     },
     Scenario {
         name: "upgrade-from-0-2-0",
         company: Company::ALONE,
-        run: upgrade_from_earlier_releases::from_0_2_0,
+        run: release_upgrade::from_0_2_0,
     },
 ];
 
@@ -195,7 +192,10 @@ const LOG_LINES: usize = 30;
 
 /// The name of the bed that scenarios run on.
 pub fn bed_name() -> String {
-    format!("test-{}", cache::hash(&[crate::repository().display().to_string().as_bytes()]))
+    format!(
+        "test-{}",
+        cache::hash(&[barnabas_testkit::repository().display().to_string().as_bytes()])
+    )
 }
 
 /// The names of all scenarios but the long ones, in two parts with a bed each: those that share an
@@ -236,17 +236,17 @@ pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
     Ok(tally)
 }
 
-/// Runs scenarios as [`queue`] says, until none is left.
+/// Runs scenarios as [`scheduler`] says, until none is left.
 fn side_by_side(bed: &Bed, kubernetes: &Kubernetes, mut waiting: Vec<&'static Scenario>) -> Tally {
     let is_shared = waiting.len() > 1;
-    let room = queue::room(available_parallelism().map_or(1, NonZero::get));
+    let room = scheduler::room(available_parallelism().map_or(1, NonZero::get));
     let company = |of: &[&Scenario]| of.iter().map(|one| one.company).collect::<Vec<_>>();
     let mut running: Vec<&Scenario> = Vec::new();
     let mut tally = Tally::default();
     let (ends, ended) = mpsc::channel();
     std::thread::scope(|scope| {
         loop {
-            while let Some(index) = queue::next(room, &company(&running), &company(&waiting)) {
+            while let Some(index) = scheduler::next(room, &company(&running), &company(&waiting)) {
                 let scenario = waiting.remove(index);
                 running.push(scenario);
                 let ends = ends.clone();

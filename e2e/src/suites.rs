@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use crate::failure::{Context, Failure, Result};
+use barnabas_testkit::error::{Context, Failure, Result};
 
 /// One of the suites.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -55,7 +55,7 @@ pub fn run(suite: Suite, binary: &Path, only: &[String]) -> Result<()> {
 
 /// The tests that are not run, with the reasons: a line `NAME REASON` each.
 fn left_out(suite: &str) -> Result<BTreeMap<String, String>> {
-    let path = crate::repository().join("e2e/clients").join(suite).join("left-out.txt");
+    let path = barnabas_testkit::repository().join("e2e/clients").join(suite).join("left-out.txt");
     let text = fs::read_to_string(&path).context(path.display())?;
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     Ok(lines

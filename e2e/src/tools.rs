@@ -7,12 +7,13 @@ mod verifiable;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::clients;
-use crate::cluster::{Cluster, Node, Plan, until};
-use crate::failure::{Context, Result};
+use barnabas_testkit::clients;
+use barnabas_testkit::cluster::{Cluster, Node, Plan, until};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::{ensure, process, system};
+
 use crate::faults::Setting;
-use crate::tally::Tally;
-use crate::{ensure, program, system};
 
 /// How long the quorum may take to follow a change of its voters.
 const VOTERS_MAX: Duration = Duration::from_secs(30);
@@ -55,9 +56,9 @@ pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
 /// Topics, reassignments, elections, log directories, the quorum.
 fn admin(setting: Setting<'_>) -> Result<()> {
     let cluster = Cluster::start(&Plan::three(setting.system))?;
-    let mut matrix = clients::java(&crate::repository().join("e2e/clients"))?;
+    let mut matrix = clients::java(&barnabas_testkit::repository().join("e2e/clients"))?;
     matrix.arg(cluster.bootstrap().join(","));
-    let printed = program::output(&mut matrix).map_err(|error| cluster.explain(&error))?;
+    let printed = process::output(&mut matrix).map_err(|error| cluster.explain(&error))?;
     println!("    {}", printed.lines().last().unwrap_or_default());
     Ok(())
 }
@@ -75,7 +76,7 @@ fn remove_and_add(cluster: &Cluster) -> Result<()> {
     let other = other.context("no other controller")?;
     let (id, directory) = (other.id().to_string(), other.directory_id().to_string());
     let bootstrap = cluster.bootstrap().join(",");
-    program::output(quorum(&bootstrap)?.args([
+    process::output(quorum(&bootstrap)?.args([
         "remove-controller",
         "--controller-id",
         &id,
@@ -87,7 +88,7 @@ fn remove_and_add(cluster: &Cluster) -> Result<()> {
         Ok((quorum.voters.len() != 2).then(|| format!("{quorum:?}")))
     })?;
     cluster.create("with-two-voters", 1, &[])?;
-    program::output(add(&bootstrap, other)?.arg("add-controller"))?;
+    process::output(add(&bootstrap, other)?.arg("add-controller"))?;
     until("three voters are there again", VOTERS_MAX, || {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 3).then(|| format!("{quorum:?}")))

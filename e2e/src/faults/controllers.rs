@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Controllers, Plan, until};
+use barnabas_testkit::error::Result;
+use barnabas_testkit::load::{Load, Patience};
+
 use super::{Figure, Setting, WHOLE_MAX, figures_of, under_load};
-use crate::cluster::{Cluster, Controllers, Plan, until};
-use crate::failure::Result;
-use crate::load::{Load, Patience};
 
 /// How long the load is watched after a kill.
 const WATCHED: Duration = Duration::from_secs(3);

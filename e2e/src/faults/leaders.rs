@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::load::{Load, Patience};
+
 use super::{Figure, PARTITIONS, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, figures_of, under_load};
-use crate::cluster::{Cluster, Plan, until};
-use crate::failure::{Context, Result};
-use crate::load::{Load, Patience};
 
 /// kill -9 of the leader of one partition after the other, to the next acknowledged send of every
 /// partition that it led, with a default client.

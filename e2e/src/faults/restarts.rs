@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::load::{Load, Patience};
+
 use super::{Figure, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, figures_of, under_load};
-use crate::cluster::{Cluster, Plan};
-use crate::ensure;
-use crate::failure::Result;
-use crate::load::{Load, Patience};
 
 /// SIGTERM and start of all brokers, each when the one before is in sync again. A default client
 /// sees no failed send.

@@ -1,12 +1,18 @@
 //! A cluster without any security gets TLS and passwords while it works, and later new
 //! certificates: docs/security.md, "Turn security on in a running cluster", step by step.
 
-mod newcomers;
+mod connection_probe;
 
 use std::num::NonZeroU32;
 use std::time::Duration;
 
 use barnabas_security::sasl::{ITERATIONS_MIN, ScramMechanism};
+use barnabas_testkit::clients::security::SCRAM_LOGIN;
+use barnabas_testkit::cluster::{Authority, Certificates, Cluster, Controllers, Node, Plan, until};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::load::{Load, Patience};
 use barnabas_wire::api::{
     AlterUserScramCredentialsRequest, alter_user_scram_credentials::ScramCredentialUpsertion,
 };
@@ -16,13 +22,7 @@ use tempfile::TempDir;
 use super::controllers::await_follower;
 use super::restarts::restart;
 use super::{Figure, Setting, WHOLE_MAX, figures_of, under_load};
-use crate::clients::security::SCRAM_LOGIN;
-use crate::cluster::{Authority, Certificates, Cluster, Controllers, Node, Plan, until};
-use crate::ensure;
-use crate::failure::{Context, Result};
-use crate::kafka::Connection;
-use crate::load::{Load, Patience};
-use newcomers::{Access, while_connecting};
+use connection_probe::{Access, while_connecting};
 
 /// A name with a password, as the documentation gives it.
 struct User {

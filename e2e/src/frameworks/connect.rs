@@ -7,16 +7,16 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::slice::from_mut;
 
+use barnabas_testkit::cluster::{Cluster, until};
+use barnabas_testkit::error::Result;
+use barnabas_testkit::{ensure, ports};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::Reader;
 use super::{PATIENCE, alone};
-use crate::cluster::{Cluster, until};
-use crate::failure::Result;
 use crate::faults::Setting;
-use crate::{ensure, ports};
 
 const TOPIC: &str = "file";
 /// How many lines are there for each kill.

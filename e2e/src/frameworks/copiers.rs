@@ -4,14 +4,14 @@
 
 use std::path::Path;
 
+use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
 use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
 use super::{PATIENCE, write};
-use crate::cluster::{Cluster, Plan};
-use crate::ensure;
-use crate::failure::Result;
 use crate::faults::Setting;
 
 /// From one copier to the next.

@@ -4,15 +4,15 @@ use std::slice::from_mut;
 use std::thread;
 use std::time::Duration;
 
+use barnabas_testkit::cluster::Cluster;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::{clients, ensure};
 use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::Reader;
 use super::{alone, write};
-use crate::cluster::Cluster;
-use crate::failure::Result;
 use crate::faults::Setting;
-use crate::{clients, ensure};
 
 const TOPICS: [&str; 2] = ["original", "copy"];
 /// Records are written in small portions, over the time of several checkpoints: so some are

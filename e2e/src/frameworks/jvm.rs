@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::{clients, fail, process};
 use rustix::process::Signal;
 
 use super::PATIENCE;
-use crate::failure::{Context, Failure, Result};
-use crate::{clients, fail, program};
 
 const LOG_LINES_SHOWN: usize = 25;
 /// How long after its last start a program is started again that ends by itself.
@@ -79,7 +79,8 @@ impl Jvm {
     pub(super) fn restart(&mut self) -> Result<()> {
         self.kill();
         let open = |path: &Path| File::options().create(true).append(true).open(path);
-        let mut java = (self.java)(&crate::repository().join("e2e/clients"), &self.class)?;
+        let mut java =
+            (self.java)(&barnabas_testkit::repository().join("e2e/clients"), &self.class)?;
         let level = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn";
         java.args(&self.arguments)
             .env("JAVA_TOOL_OPTIONS", format!("-XX:+UseSerialGC {level}"))
@@ -114,7 +115,7 @@ impl Jvm {
     pub(super) fn terminate(&mut self) -> Result<()> {
         self.must_be_alive()?;
         if let Some(child) = &self.process {
-            program::signal_process(child.id(), Signal::TERM);
+            process::signal_process(child.id(), Signal::TERM);
         }
         // The JVM reports the signal (128 + 15) even when it shut down cleanly.
         match self.ended_within(PATIENCE)? {

@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::Cluster;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::fail;
+
 use super::jvm::Jvm;
 use super::{PATIENCE, write};
-use crate::cluster::Cluster;
-use crate::fail;
-use crate::failure::{Context, Result};
 
 /// The last value of each partition.
 pub(super) const END: &str = "end";

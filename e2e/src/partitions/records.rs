@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use barnabas_records::Batches;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
 use super::LED_MAX;
-use crate::ensure;
-use crate::failure::{Failure, Result};
-use crate::kafka::{self, Connection, PRODUCE_VERSION};
 
 /// A record in each partition of a topic, again where there is no leader yet.
 pub(super) fn produce(

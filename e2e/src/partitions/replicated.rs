@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Node, Plan, until};
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::system::System;
+
 use super::{IDLE, LED_MAX, Meter, Options, SETTLED, Topics, count, records, row};
-use crate::cluster::{Cluster, Node, Plan, until};
-use crate::failure::{Context, Failure, Result};
-use crate::kafka::Connection;
-use crate::system::System;
 
 const REPLICAS: i16 = 3;
 /// The topic that gets records while all others are idle.

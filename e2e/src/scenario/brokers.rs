@@ -3,12 +3,13 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::failure::{Context, Result};
-use crate::kafka::{Connection, Partition};
-use crate::load::{Outcome, Remote};
-use crate::scenario::stage::Stage;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::{Connection, Partition};
+use barnabas_testkit::load::{Outcome, Remote};
+use barnabas_testkit::{ensure, fail};
+
+use crate::scenario::context::Stage;
 use crate::scenario::user::User;
-use crate::{ensure, fail};
 
 /// The topic of the load.
 pub(super) const TOPIC: &str = "ledger";
@@ -145,7 +146,7 @@ impl<'a> Brokers<'a> {
     /// When they are not in time.
     pub(super) fn create_topic(self, more: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n  replicas: 3\n{more}");
-        self.stage.apply(&super::stage::topic_of(self.cluster, TOPIC, &spec))?;
+        self.stage.apply(&super::context::topic_of(self.cluster, TOPIC, &spec))?;
         self.stage.ready(&format!("kafkatopic/{TOPIC}"))?;
         self.whole(self.list()?.len())
     }

@@ -3,12 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::{ChildStderr, Stdio};
 
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::Running;
+use barnabas_testkit::test_cluster::{Bed, packages};
 use tempfile::TempDir;
-
-use crate::bed::{Bed, packages};
-use crate::ensure;
-use crate::failure::{Context, Result};
-use crate::program::Running;
 
 /// The ending is one that security profiles of tcpdump allow.
 const FILE: &str = "network.pcap";

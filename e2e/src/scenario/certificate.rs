@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use crate::failure::Result;
-use crate::pki::{Authority, Subject};
-use crate::scenario::stage::Stage;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::pki::{Authority, Subject};
+
+use crate::scenario::context::Stage;
 
 /// The name of the Secret.
 const SECRET: &str = "web";

@@ -1,10 +1,11 @@
 //! The operator: where it shows its metrics, and how it is taken away in the middle of something.
 
-use crate::deployment::SYSTEM;
-use crate::failure::Result;
-use crate::prometheus::Target;
+use barnabas_testkit::deployment::SYSTEM;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::prometheus::Target;
+
 use crate::scenario::OPERATOR_LABEL;
-use crate::scenario::stage::{READY_MAX, Stage};
+use crate::scenario::context::{READY_MAX, Stage};
 
 /// How its processes are named.
 const PROGRAM: &str = "barnabas-operator";

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::bed::Bed;
-use crate::failure::{Context, Result};
-use crate::release;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::release;
+use barnabas_testkit::test_cluster::Bed;
 
 /// The folder that `BARNABAS_RELEASE` names, if it is set.
 pub(super) fn given() -> Option<PathBuf> {

@@ -2,13 +2,13 @@
 
 use std::process::Command;
 
+use barnabas_testkit::error::Result;
+use barnabas_testkit::process;
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::user_secret::UserFiles;
 use tempfile::TempDir;
 
-use crate::bed::packages;
-use crate::failure::Result;
-use crate::program;
-use crate::scenario::stage::Stage;
-use crate::user_files::UserFiles;
+use crate::scenario::context::Stage;
 
 /// How long kcat may take to be let in, s: it tries again and again.
 const PATIENCE: &str = "5";
@@ -74,7 +74,7 @@ spec:
     /// When kcat fails.
     pub(super) fn send(&self, topic: &str, lines: &str) -> Result<()> {
         let mut kcat = self.kcat()?;
-        program::output_with_input(kcat.args(["-P", "-t", topic]), lines.as_bytes()).map(|_| ())
+        process::output_with_input(kcat.args(["-P", "-t", topic]), lines.as_bytes()).map(|_| ())
     }
 
     /// The records of a topic, each as a line.
@@ -82,7 +82,7 @@ spec:
     /// # Errors
     /// When kcat fails, as it does if the user may not read the topic.
     pub(super) fn receive(&self, topic: &str) -> Result<String> {
-        program::output(self.kcat()?.args(["-C", "-q", "-e", "-t", topic]))
+        process::output(self.kcat()?.args(["-C", "-q", "-e", "-t", topic]))
     }
 
     /// The topics that the brokers show it.
@@ -90,7 +90,7 @@ spec:
     /// # Errors
     /// When kcat fails.
     pub(super) fn topics(&self) -> Result<Vec<String>> {
-        let shown = program::output(self.kcat()?.args(["-L", "-m", PATIENCE]))?;
+        let shown = process::output(self.kcat()?.args(["-L", "-m", PATIENCE]))?;
         let name = |line: &str| {
             let (name, _) = line.trim_start().strip_prefix("topic \"")?.split_once('"')?;
             Some(name.to_owned())
@@ -103,7 +103,7 @@ spec:
     /// # Errors
     /// When its files cannot be read.
     pub(super) fn is_let_in(&self) -> Result<bool> {
-        Ok(program::output(self.kcat()?.args(["-L", "-m", PATIENCE])).is_ok())
+        Ok(process::output(self.kcat()?.args(["-L", "-m", PATIENCE])).is_ok())
     }
 
     fn kcat(&self) -> Result<Command> {

@@ -9,6 +9,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use barnabas_crds::KafkaCluster;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kubernetes::Kubernetes;
 use futures::StreamExt;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -17,10 +20,6 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
-
-use crate::ensure;
-use crate::failure::{Context, Failure, Result};
-use crate::kubernetes::Kubernetes;
 
 /// How long the first list may take.
 const BEGUN_MAX: Duration = Duration::from_secs(30);

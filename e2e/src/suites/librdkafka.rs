@@ -11,13 +11,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
+use barnabas_testkit::clients::OPENSSL;
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::{cache, process, progress};
+
 use self::runner::Runner;
 use super::{Verdict, left_out};
-use crate::bed::packages;
-use crate::clients::OPENSSL;
-use crate::failure::{Failure, Result};
-use crate::manual::Desk;
-use crate::{cache, program, progress};
+use crate::docs::Desk;
 
 /// librdkafka knows zstd only if this header is there.
 const ZSTD: (&str, &str) = ("/usr/include/zstd.h", "libzstd-dev");
@@ -60,16 +61,16 @@ fn numbers(folder: &Path) -> Result<Vec<String>> {
 
 fn build() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++"), ("python3", "python3"), OPENSSL, ZSTD])?;
-    let manifest = crate::repository().join("e2e/clients/librdkafka/Cargo.toml");
+    let manifest = barnabas_testkit::repository().join("e2e/clients/librdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
     let folder = cache::folder("librdkafka", &[&lock, BUILD.as_bytes()], |folder| {
         progress::step("build librdkafka and its tests (once, about 4 minutes)", || {
             let sources = super::rdkafka::crate_folder(&manifest, "rdkafka-sys")?;
-            program::output(
+            process::output(
                 Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(folder),
             )?;
             let built = folder.join("librdkafka");
-            program::output(Command::new("sh").args(["-c", BUILD]).current_dir(built)).map(|_| ())
+            process::output(Command::new("sh").args(["-c", BUILD]).current_dir(built)).map(|_| ())
         })
     })?;
     Ok(folder.join("librdkafka"))

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::{cache, process, progress};
+
 use super::{Verdict, left_out};
-use crate::bed::packages;
-use crate::broker::Broker;
-use crate::failure::{Context, Failure, Result};
-use crate::{cache, program, progress};
 
 /// What the tests take the broker for.
 const KAFKA_VERSION: &str = "4.0.0";
@@ -71,13 +72,13 @@ fn tests(bootstrap: &str, only: &[String]) -> Result<Verdict> {
 /// The crate's sources as a workspace of their own, where cargo may write a lock file.
 fn sources() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++")])?;
-    let manifest = crate::repository().join("e2e/clients/rdkafka/Cargo.toml");
+    let manifest = barnabas_testkit::repository().join("e2e/clients/rdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
     let folder = cache::folder("rdkafka-suite", &[&lock], |folder| {
         progress::step("copy the sources of the rdkafka crate", || {
             let sources = crate_folder(&manifest, "rdkafka")?;
             let copy = folder.join("rdkafka");
-            program::output(Command::new("cp").arg("-r").arg(sources).arg(&copy))?;
+            process::output(Command::new("cp").arg("-r").arg(sources).arg(&copy))?;
             let manifest = copy.join("Cargo.toml");
             let text = fs::read_to_string(&manifest)?;
             fs::write(&manifest, format!("{text}\n[workspace]\n"))?;
@@ -89,7 +90,7 @@ fn sources() -> Result<PathBuf> {
 
 /// Where cargo keeps the sources of a dependency.
 pub(super) fn crate_folder(manifest: &Path, name: &str) -> Result<PathBuf> {
-    let described = program::output(
+    let described = process::output(
         Command::new("cargo")
             .args(["metadata", "--format-version", "1", "--locked", "--manifest-path"])
             .arg(manifest),

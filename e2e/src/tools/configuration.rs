@@ -4,14 +4,14 @@
 use std::path::Path;
 use std::process::Command;
 
+use barnabas_testkit::broker::CLUSTER_ID;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::system::System;
+use barnabas_testkit::{ensure, fail, ports};
 use tempfile::TempDir;
 
-use crate::broker::CLUSTER_ID;
-use crate::failure::Result;
+use crate::docs::{Desk, Page, Reader};
 use crate::faults::Setting;
-use crate::manual::{Desk, Page, Reader};
-use crate::system::System;
-use crate::{ensure, fail, ports};
 
 /// Follows the page to its end.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {

@@ -8,21 +8,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_security::sasl::{Login, Mechanism, ScramMechanism, Secret};
+use barnabas_testkit::broker::CLUSTER_ID;
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::security_config::trusting;
+use barnabas_testkit::system::System;
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::{ensure, fail, ports};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tempfile::TempDir;
 
-use crate::bed::packages;
-use crate::broker::CLUSTER_ID;
-use crate::cluster::until;
-use crate::failure::{Context, Result};
+use crate::docs::{Desk, Going, Page, Reader};
 use crate::faults::Setting;
-use crate::kafka::{Access, Connection};
-use crate::manual::{Desk, Going, Page, Reader};
-use crate::secured::trusting;
-use crate::system::System;
-use crate::{ensure, fail, ports};
 
 /// How long a broker may take to know of a password, or that it is gone.
 const KNOWN_MAX: Duration = Duration::from_secs(60);

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::{ensure, process, system};
 use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::cluster::{Cluster, Plan, until};
-use crate::failure::{Context, Result};
 use crate::faults::Setting;
-use crate::{ensure, program, system};
 
 const TOPIC: &str = "verified";
 const PARTITIONS: i32 = 6;
@@ -131,7 +131,7 @@ impl Tool {
     }
 
     fn terminate(&mut self) -> Result<()> {
-        program::signal_process(self.process.id(), Signal::TERM);
+        process::signal_process(self.process.id(), Signal::TERM);
         self.process.wait()?;
         Ok(())
     }

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use barnabas_testkit::clients::security::{Security, Way};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process;
+use barnabas_testkit::test_cluster::packages;
+
 use super::runner::Test;
-use crate::bed::packages;
-use crate::clients::security::{Security, Way};
-use crate::failure::{Context, Result};
-use crate::program;
 
 /// Of the PKCS#12 store.
 const PASSWORD: &str = "a-password";
@@ -71,5 +72,5 @@ pub(super) fn convert(folder: &Path) -> Result<()> {
 }
 
 fn openssl(folder: &Path, arguments: &[&str]) -> Result<()> {
-    program::output(Command::new("openssl").args(arguments).current_dir(folder)).map(|_| ())
+    process::output(Command::new("openssl").args(arguments).current_dir(folder)).map(|_| ())
 }

@@ -5,11 +5,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use barnabas_testkit::error::Result;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, copy};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
-
-use crate::failure::Result;
 
 /// How much later answers come.
 const DELAY: Duration = Duration::from_millis(5);

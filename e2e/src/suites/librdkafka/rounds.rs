@@ -5,15 +5,16 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
 
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::clients::security::{self, AUTHORIZER, SCRAM_LOGIN, Security, Way};
+use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::ports;
+use barnabas_testkit::system::System;
+
 use super::distance::Distance;
 use super::runner::{Runner, Test};
 use super::{certificates, users};
-use crate::broker::Broker;
-use crate::clients::security::{self, AUTHORIZER, SCRAM_LOGIN, Security, Way};
-use crate::cluster::{Cluster, Plan};
-use crate::failure::{Failure, Result};
-use crate::ports;
-use crate::system::System;
 
 /// Concurrent tests of the plaintext round. They mostly wait, so there are more than cores.
 const WORKERS: usize = 8;

@@ -8,8 +8,9 @@ use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::time::Instant;
 
+use barnabas_testkit::error::{Context, Failure, Result};
+
 use super::Verdict;
-use crate::failure::{Context, Failure, Result};
 
 /// How long one test may take, in seconds.
 const TEST_MAX: &str = "1800";

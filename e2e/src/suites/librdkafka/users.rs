@@ -1,10 +1,9 @@
 //! The users of SCRAM.
 
 use barnabas_security::sasl::ScramMechanism::{Sha256, Sha512};
-
-use crate::clients::security::{self, Way};
-use crate::failure::Result;
-use crate::kafka::Connection;
+use barnabas_testkit::clients::security::{self, Way};
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Connection;
 
 /// Makes a user for each mechanism. Asks every broker, for each answers when it knows them itself.
 pub(super) fn add(bootstrap: &[String]) -> Result<()> {

@@ -1,0 +1,352 @@
+//! The loads: the same frames, encoded before the clock starts, for every system.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kafka::{self, Access, Connection, PRODUCE_VERSION};
+use barnabas_testkit::{ensure, fail};
+use barnabas_wire::api::produce::ProduceRequest;
+use bytes::Bytes;
+use hdrhistogram::Histogram;
+
+use crate::measurements::as_f64;
+
+/// Partitions of the topics under load.
+pub(super) const PARTITIONS: i32 = 12;
+
+/// Whatever takes longer counts as this.
+const LATENCY_MAX_MICROS: u64 = 120_000_000;
+
+/// Requests that a connection has on the way at once, as Kafka's own producer by default.
+const IN_FLIGHT: usize = 5;
+
+/// What is produced: the size of a record, and how many are sent together.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Shape {
+    /// Bytes of a record's value.
+    pub record_bytes: usize,
+    /// Records of a batch.
+    pub batch_records: usize,
+}
+
+impl Shape {
+    /// User bytes of so many batches.
+    pub(super) fn bytes(self, batches: u64) -> f64 {
+        as_f64(batches) * as_f64((self.record_bytes * self.batch_records) as u64)
+    }
+
+    /// A Produce frame for each of these partitions. The bytes do not compress and differ from
+    /// record to record.
+    fn frames(self, topic: &str, partitions: &[i32]) -> Result<Vec<Bytes>> {
+        let mut state = 0x9e37_79b9_7f4a_7c15_u64;
+        let mut byte = move || {
+            state ^= state << 13;
+            state ^= state >> 7;
+            state ^= state << 17;
+            state.to_le_bytes()[0]
+        };
+        partitions
+            .iter()
+            .map(|partition| {
+                let values: Vec<Vec<u8>> = (0..self.batch_records)
+                    .map(|_| (0..self.record_bytes).map(|_| byte()).collect())
+                    .collect();
+                let batch = kafka::batch(kafka::now_ms(), values.iter().map(Vec::as_slice));
+                kafka::frame(&kafka::produce_request(topic, *partition, batch), PRODUCE_VERSION)
+            })
+            .collect()
+    }
+}
+
+/// A broker and the partitions that it leads.
+#[derive(Clone, Debug)]
+pub(super) struct Route {
+    /// Where it is.
+    pub address: String,
+    /// How it lets clients in.
+    pub access: Access,
+    /// What it leads.
+    pub partitions: Vec<i32>,
+}
+
+impl Route {
+    /// To the one broker that leads everything.
+    pub(super) fn alone(address: &str, access: &Access) -> Self {
+        let partitions = (0..PARTITIONS).collect();
+        Self { address: address.to_owned(), access: access.clone(), partitions }
+    }
+
+    fn open(&self) -> Result<Connection> {
+        Connection::open_by(&self.address, &self.access)
+    }
+}
+
+/// The one broker that leads everything, and lets everybody in.
+pub(super) fn all_at(address: &str) -> Vec<Route> {
+    vec![Route::alone(address, &Access::default())]
+}
+
+/// Produces as fast as the brokers take it, for `time`, over so many connections to each, and
+/// returns how many batches they took.
+///
+/// # Errors
+/// When a broker refuses a batch or closes a connection.
+pub(super) fn produce_at_will(
+    routes: &[Route],
+    topic: &str,
+    shape: Shape,
+    connections: usize,
+    time: Duration,
+) -> Result<u64> {
+    let encoded: Vec<Vec<Bytes>> =
+        routes.iter().map(|route| shape.frames(topic, &route.partitions)).collect::<Result<_>>()?;
+    let batches = AtomicU64::new(0);
+    let deadline = Instant::now() + time;
+    std::thread::scope(|scope| {
+        let mut workers = Vec::new();
+        for (route, frames) in routes.iter().zip(&encoded) {
+            for worker in 0..connections {
+                let batches = &batches;
+                let first = worker * frames.len() / connections;
+                workers.push(scope.spawn(move || {
+                    let mut connection = route.open()?;
+                    let mut next = frames.iter().cycle().skip(first);
+                    let mut under_way = 0;
+                    while Instant::now() < deadline || under_way > 0 {
+                        while under_way < IN_FLIGHT && Instant::now() < deadline {
+                            connection.send(next.next().context("no frame")?)?;
+                            under_way += 1;
+                        }
+                        if under_way > 0 {
+                            expect_acknowledged(&mut connection)?;
+                            under_way -= 1;
+                            batches.fetch_add(1, Ordering::Relaxed);
+                        }
+                    }
+                    Ok(())
+                }));
+            }
+        }
+        join_all(workers)
+    })?;
+    Ok(batches.load(Ordering::Relaxed))
+}
+
+/// What came of an open-loop run.
+pub(super) struct Latencies {
+    /// Microseconds from when a batch was due to when it was acknowledged.
+    pub histogram: Histogram<u64>,
+    /// Batches that were acknowledged.
+    pub batches: u64,
+}
+
+impl Latencies {
+    /// None yet.
+    ///
+    /// # Errors
+    /// When there can be no histogram.
+    pub(super) fn none() -> Result<Self> {
+        let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_MICROS, 3);
+        let histogram = histogram.map_err(|error| Failure::new(format!("{error:?}")))?;
+        Ok(Self { histogram, batches: 0 })
+    }
+
+    /// Those of all workers.
+    ///
+    /// # Errors
+    /// When one of them has failed.
+    pub(super) fn of_all(
+        workers: Vec<std::thread::ScopedJoinHandle<'_, Result<Self>>>,
+    ) -> Result<Self> {
+        let mut all = Self::none()?;
+        for worker in workers {
+            let one = worker.join().map_err(|_| Failure::new("a worker panicked"))??;
+            all.batches += one.batches;
+            all.histogram.add(one.histogram).map_err(|error| Failure::new(format!("{error:?}")))?;
+        }
+        Ok(all)
+    }
+}
+
+/// Produces `rate` batches a second over one connection to each broker, evenly over the partitions,
+/// each at its time whether or not those before are acknowledged, so that a stall is felt by
+/// everything that falls due in it. The first `warm_up` is not counted.
+///
+/// # Errors
+/// When a broker refuses a batch or closes the connection.
+pub(super) fn produce_at_rate(
+    routes: &[Route],
+    topic: &str,
+    shape: Shape,
+    rate: f64,
+    warm_up: Duration,
+    time: Duration,
+) -> Result<Latencies> {
+    let partitions: usize = routes.iter().map(|route| route.partitions.len()).sum();
+    std::thread::scope(|scope| {
+        let mut workers = Vec::new();
+        for route in routes {
+            #[expect(clippy::cast_precision_loss, reason = "a few partitions")]
+            let share = route.partitions.len() as f64 / partitions as f64;
+            let produce = move || to_one_at_rate(route, topic, shape, rate * share, warm_up, time);
+            workers.push(scope.spawn(produce));
+        }
+        Latencies::of_all(workers)
+    })
+}
+
+fn to_one_at_rate(
+    route: &Route,
+    topic: &str,
+    shape: Shape,
+    rate: f64,
+    warm_up: Duration,
+    time: Duration,
+) -> Result<Latencies> {
+    let frames = shape.frames(topic, &route.partitions)?;
+    let mut writer = route.open()?;
+    let mut reader = writer.share()?;
+    let (due, awaited) = mpsc::channel::<Instant>();
+    let failed = AtomicBool::new(false);
+    let start = Instant::now();
+    let count_from = start + warm_up;
+    let end = count_from + time;
+    std::thread::scope(|scope| {
+        let reading = scope.spawn(|| -> Result<Latencies> {
+            let Latencies { mut histogram, mut batches } = Latencies::none()?;
+            for at in awaited {
+                expect_acknowledged(&mut reader)
+                    .inspect_err(|_| failed.store(true, Ordering::Relaxed))?;
+                if at >= count_from {
+                    let micros = u64::try_from(at.elapsed().as_micros()).unwrap_or(u64::MAX);
+                    histogram.saturating_record(micros.max(1));
+                    batches += 1;
+                }
+            }
+            Ok(Latencies { histogram, batches })
+        });
+        let mut sent = 0_u32;
+        let mut next = frames.iter().cycle();
+        loop {
+            let at = start + Duration::from_secs_f64(f64::from(sent) / rate);
+            if at >= end || failed.load(Ordering::Relaxed) {
+                break;
+            }
+            if let Some(early) = at.checked_duration_since(Instant::now()) {
+                std::thread::sleep(early);
+            }
+            due.send(at).map_err(|_| Failure::new("the reading thread ended"))?;
+            writer.send(next.next().context("no frame")?)?;
+            sent += 1;
+        }
+        drop(due);
+        reading.join().map_err(|_| Failure::new("the reading thread panicked"))?
+    })
+}
+
+/// How much a consumer asks for at once.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Appetite {
+    /// Partitions in a request.
+    pub partitions: usize,
+    /// Bytes of each (`max.partition.fetch.bytes`); a whole batch at least.
+    pub bytes: i32,
+}
+
+/// Fetches so many records of each partition, some partitions on each connection, and returns how
+/// many bytes of batches came.
+///
+/// # Errors
+/// When the broker refuses a fetch or closes a connection.
+pub(super) fn consume(
+    route: &Route,
+    topic: &str,
+    connections: i32,
+    records: i64,
+    appetite: Appetite,
+) -> Result<u64> {
+    let bytes = AtomicU64::new(0);
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..connections)
+            .map(|worker| {
+                let bytes = &bytes;
+                scope.spawn(move || -> Result<()> {
+                    let mut connection = route.open()?;
+                    let mut positions = Vec::new();
+                    for partition in
+                        (worker..PARTITIONS).step_by(connections.unsigned_abs() as usize)
+                    {
+                        positions.push(Position { partition, offset: 0, end: records });
+                    }
+                    while positions.iter().any(|position| position.offset < position.end) {
+                        let fetched =
+                            fetch_round(&mut connection, topic, &mut positions, appetite)?;
+                        bytes.fetch_add(fetched, Ordering::Relaxed);
+                    }
+                    Ok(())
+                })
+            })
+            .collect();
+        join_all(workers)
+    })?;
+    Ok(bytes.load(Ordering::Relaxed))
+}
+
+struct Position {
+    partition: i32,
+    offset: i64,
+    end: i64,
+}
+
+fn fetch_round(
+    connection: &mut Connection,
+    topic: &str,
+    positions: &mut Vec<Position>,
+    appetite: Appetite,
+) -> Result<u64> {
+    positions.retain(|position| position.offset < position.end);
+    let asked = positions.iter().take(appetite.partitions);
+    let from: Vec<(i32, i64)> = asked.map(|p| (p.partition, p.offset)).collect();
+    let mut request = kafka::fetch_request(topic, &from);
+    for partition in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        partition.partition_max_bytes = appetite.bytes;
+    }
+    let response = connection.fetch_by(topic, &request)?;
+    let mut fetched = 0;
+    for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+        let Some(bytes) = data.records.as_ref().and_then(|records| records.bytes()) else {
+            continue;
+        };
+        fetched += bytes.len() as u64;
+        let position = positions.iter_mut().find(|p| p.partition == data.partition_index);
+        let position = position.context("a partition that was not asked for")?;
+        for batch in barnabas_records::Batches::new(bytes.clone()) {
+            // The last batch of a fetch may be cut off.
+            let Ok(batch) = batch else { break };
+            position.offset = batch.header.next_offset();
+        }
+    }
+    // What is asked for next comes after what is left, so that no partition starves.
+    if !positions.is_empty() {
+        positions.rotate_left(1);
+    }
+    ensure!(fetched > 0, "nothing is fetched from {topic}");
+    Ok(fetched)
+}
+
+fn expect_acknowledged(connection: &mut Connection) -> Result<()> {
+    let response = connection.receive::<ProduceRequest>(PRODUCE_VERSION)?;
+    match kafka::acknowledged(&response) {
+        Ok(_) => Ok(()),
+        Err(code) => fail!("a batch is refused: {code:?}"),
+    }
+}
+
+fn join_all(workers: Vec<std::thread::ScopedJoinHandle<'_, Result<()>>>) -> Result<()> {
+    for worker in workers {
+        worker.join().map_err(|_| Failure::new("a worker panicked"))??;
+    }
+    Ok(())
+}

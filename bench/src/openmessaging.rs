@@ -1,0 +1,251 @@
+//! The workloads of the OpenMessaging Benchmark, by which others publish their figures: a producer
+//! and a consumer in one JVM, which stays for all runs, and three brokers of each system. All run
+//! the whole time, and the client turns from one to the other.
+
+use std::io::{BufRead, BufReader, Lines, Write};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::time::Duration;
+
+use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::progress::step;
+use barnabas_testkit::{ensure, system};
+use serde::Deserialize;
+
+use crate::comparison::{Options, Rival, order};
+use crate::measure::Times;
+use crate::measurements::{GB, figure, middle};
+
+/// Records a second of one producer, unless that is more than half of what the first system takes.
+const RATE: f64 = 50_000.0;
+/// Figures of a run in a row of the table.
+const COLUMNS: usize = 8;
+
+/// What is sent to a topic of which kind.
+#[derive(Clone, Copy, Debug)]
+struct Workload {
+    record_bytes: u32,
+    partitions: i32,
+    replicas: i16,
+}
+
+/// What every run shows: each size, number of partitions and number of replicas once.
+const CHOSEN: [Workload; 4] = [
+    Workload { record_bytes: 1_024, partitions: 1, replicas: 1 },
+    Workload { record_bytes: 1_024, partitions: 16, replicas: 3 },
+    Workload { record_bytes: 1_024, partitions: 100, replicas: 3 },
+    Workload { record_bytes: 100, partitions: 16, replicas: 3 },
+];
+
+impl Workload {
+    fn all() -> Vec<Self> {
+        let sizes = [1_024, 100].into_iter();
+        let with_partitions = sizes.flat_map(|size| [1, 16, 100].map(|count| (size, count)));
+        with_partitions
+            .flat_map(|(record_bytes, partitions)| {
+                [1, 3].map(|replicas| Self { record_bytes, partitions, replicas })
+            })
+            .collect()
+    }
+
+    fn name(self) -> String {
+        let size = if self.record_bytes == 1_024 { "1 KB" } else { "100 B" };
+        let plural = |count: i32| if count == 1 { "" } else { "s" };
+        let (partitions, replicas) = (self.partitions, i32::from(self.replicas));
+        format!(
+            "{size}, {partitions} partition{}, {replicas} replica{}",
+            plural(partitions),
+            plural(replicas)
+        )
+    }
+}
+
+/// What the client says of a run.
+#[derive(Debug, Deserialize)]
+struct Seen {
+    records_per_second: f64,
+    /// The median, the 99th and the 99.9th percentile.
+    publish_ms: [f64; 3],
+    end_to_end_ms: [f64; 3],
+}
+
+/// Runs the workloads and prints their table.
+///
+/// # Errors
+/// When a cluster cannot be started, or a record is refused.
+pub(super) fn run(rivals: &[Rival; 2], options: &Options) -> Result<()> {
+    let times = options.times();
+    let workloads = if options.quick { CHOSEN.to_vec() } else { Workload::all() };
+    println!("workloads of the OpenMessaging Benchmark");
+    let [first, second] = rivals;
+    let what = "start three brokers of each system, and warm them and the client up";
+    let (clusters, mut client) = step(what, || {
+        let start = |rival: &Rival| Cluster::start(&Plan::three(&rival.system));
+        let clusters = [start(first)?, start(second)?];
+        let mut client = Client::start()?;
+        let [_, usual, ..] = CHOSEN;
+        let times = Times { warm_up: 2 * times.warm_up, measure: times.warm_up };
+        for cluster in &clusters {
+            client.run(cluster, usual, 0.0, times)?;
+        }
+        Ok((clusters, client))
+    })?;
+    let mut table = Vec::new();
+    for workload in workloads {
+        let rows = step(&workload.name(), || {
+            measure(&clusters, &mut client, workload, options.runs(), times)
+        })?;
+        table.push((workload, rows));
+    }
+    print_table(rivals, &table);
+    Ok(())
+}
+
+/// The medians of each system.
+fn measure(
+    clusters: &[Cluster; 2],
+    client: &mut Client,
+    workload: Workload,
+    runs: u32,
+    times: Times,
+) -> Result<[[f64; COLUMNS]; 2]> {
+    let mut peaks = [Vec::new(), Vec::new()];
+    let mut others: [Vec<[f64; COLUMNS - 1]>; 2] = [Vec::new(), Vec::new()];
+    for run in 1..=runs {
+        for index in order(run) {
+            let (seen, _) = client.run(&clusters[index], workload, 0.0, times)?;
+            peaks[index].push(seen.records_per_second);
+        }
+        let rate = RATE.min(middle(&peaks[0]) / 2.0);
+        for index in order(run) {
+            let (seen, cpu) = client.run(&clusters[index], workload, rate, times)?;
+            let bytes = seen.records_per_second
+                * f64::from(workload.record_bytes)
+                * times.measure.as_secs_f64();
+            let ([p50, p99, p999], [e50, e99, e999]) = (seen.publish_ms, seen.end_to_end_ms);
+            others[index].push([p50, p99, p999, e50, e99, e999, cpu / (bytes / GB)]);
+        }
+    }
+    Ok([0, 1].map(|index| {
+        let mut row = [middle(&peaks[index]); COLUMNS];
+        for (column, value) in row.iter_mut().skip(1).enumerate() {
+            let values: Vec<f64> = others[index].iter().map(|run| run[column]).collect();
+            *value = middle(&values);
+        }
+        row
+    }))
+}
+
+fn print_table(rivals: &[Rival; 2], table: &[(Workload, [[f64; COLUMNS]; 2])]) {
+    println!(
+        "\nJava's client with acks=all, idempotent, one request in flight. Latencies in ms, and"
+    );
+    println!("CPU of all brokers, at {RATE:.0} records/s, or at half of the highest rate of");
+    println!("{} if that is less.\n", rivals[0].name);
+    let row = |name: &str, [peak, p50, p99, p999, e50, e99, e999, cpu]: [&str; COLUMNS]| {
+        println!("{name:<22}{peak:>10}{p50:>9}{p99:>8}{p999:>8}{e50:>9}{e99:>8}{e999:>8}{cpu:>8}");
+    };
+    row("", ["highest", "publish", "", "", "end-end", "", "", "CPU"]);
+    row("", ["records/s", "p50", "p99", "p99.9", "p50", "p99", "p99.9", "s/GB"]);
+    for (workload, rows) in table {
+        println!("{}", workload.name());
+        for (rival, figures) in rivals.iter().zip(rows) {
+            let shown = figures.map(figure);
+            row(&format!("  {}", rival.name), shown.each_ref().map(String::as_str));
+        }
+    }
+}
+
+/// The JVM of producer and consumer: see `e2e/clients/java/Workload.java`.
+struct Client {
+    process: Child,
+    input: ChildStdin,
+    output: Lines<BufReader<ChildStdout>>,
+    runs: u32,
+}
+
+impl Client {
+    fn start() -> Result<Self> {
+        let mut java = system::java()?;
+        java.arg("-Xmx1g")
+            .arg(barnabas_testkit::repository().join("e2e/clients/java/Workload.java"));
+        let mut process = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let input = process.stdin.take().context("no pipe to the client")?;
+        let output = process.stdout.take().context("no pipe from the client")?;
+        Ok(Self { process, input, output: BufReader::new(output).lines(), runs: 0 })
+    }
+
+    /// One run on a new topic, at a rate of records a second, or as fast as it goes (0). Returns
+    /// the seconds of CPU of all brokers, too.
+    fn run(
+        &mut self,
+        cluster: &Cluster,
+        workload: Workload,
+        rate: f64,
+        times: Times,
+    ) -> Result<(Seen, f64)> {
+        self.runs += 1;
+        let topic = format!("workload-{}", self.runs);
+        cluster.create_with(&topic, workload.partitions, workload.replicas, &[])?;
+        let Times { warm_up, measure } = times;
+        let ms = |time: Duration| time.as_millis();
+        writeln!(
+            self.input,
+            "{} {topic} {} {rate:.0} {} {}",
+            cluster.bootstrap().join(","),
+            workload.record_bytes,
+            ms(warm_up),
+            ms(measure)
+        )
+        .context("the client has ended")?;
+        self.expect("begin")?;
+        let before = cluster.cpu_seconds()?;
+        self.expect("end")?;
+        let cpu = cluster.cpu_seconds()? - before;
+        let seen: Seen = serde_json::from_str(&self.line()?)?;
+        // What it has written would be written to the disk while others are measured.
+        cluster.ask(|connection| connection.delete_topic(&topic))?;
+        Ok((seen, cpu))
+    }
+
+    fn expect(&mut self, what: &str) -> Result<()> {
+        let line = self.line()?;
+        ensure!(line == what, "the client says {line} instead of {what}");
+        Ok(())
+    }
+
+    fn line(&mut self) -> Result<String> {
+        Ok(self.output.next().context("the client has ended")??)
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ended = self.process.kill();
+        let _ended = self.process.wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_workload_says_what_it_is() {
+        let names: Vec<String> = Workload::all().into_iter().map(Workload::name).collect();
+        assert_eq!(names.len(), 12);
+        assert_eq!(names.first().map(String::as_str), Some("1 KB, 1 partition, 1 replica"));
+        assert_eq!(names.last().map(String::as_str), Some("100 B, 100 partitions, 3 replicas"));
+        assert!(CHOSEN.iter().all(|chosen| names.contains(&chosen.name())));
+    }
+
+    #[test]
+    fn what_the_client_prints_is_understood() -> Result<()> {
+        let line = r#"{"records_per_second":9.5,"publish_ms":[1,2,3.0],"end_to_end_ms":[4,5,6]}"#;
+        let seen: Seen = serde_json::from_str(line)?;
+        assert!((seen.records_per_second - 9.5).abs() < f64::EPSILON);
+        assert!((seen.publish_ms[2] + seen.end_to_end_ms[0] - 7.0).abs() < f64::EPSILON);
+        Ok(())
+    }
+}

@@ -1,0 +1,41 @@
+//! Alerts that real faults raise in brokers without Kubernetes. The scenario `show-metrics` raises
+//! most of the others.
+
+mod clients;
+mod disks;
+mod election;
+mod handlers;
+mod kubelet;
+mod lag;
+mod metadata;
+mod quotas;
+mod way;
+
+use std::path::Path;
+use std::thread;
+
+use barnabas_testkit::error::Failure;
+use barnabas_testkit::results::Tally;
+
+/// Each fault has its own brokers, and a Prometheus with the chart's alerts.
+pub fn run(broker: &Path) -> Tally {
+    thread::scope(|scope| {
+        // It only waits, so it can do that beside the others.
+        let behind = scope.spawn(|| lag::run(broker));
+        let mut tally = one_after_the_other(broker);
+        tally.check("a group that falls behind, beside the others", || {
+            behind.join().map_err(|_| Failure::new("its thread panicked"))?
+        });
+        tally
+    })
+}
+
+fn one_after_the_other(broker: &Path) -> Tally {
+    let mut tally = Tally::default();
+    tally.check("disks that are full or unreadable, and crashes", || disks::run(broker));
+    tally.check("abandoned transactions, and an exceeded quota", || clients::run(broker));
+    tally.check("a leader that lacks records", || election::run(broker));
+    tally.check("a broker without a way to the controllers", || metadata::run(broker));
+    tally.check("more requests than a broker can process", || handlers::run(broker));
+    tally
+}

@@ -1,0 +1,65 @@
+//! Producers that begin transactions and end, and a client that wants far more than its quota.
+
+use std::iter;
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::prometheus::{Prometheus, Target};
+
+use super::quotas;
+
+const TOPIC: &str = "orders";
+/// One coordinator for all transactions.
+const PROPERTIES: &[&str] =
+    &["transaction.state.log.num.partitions=1", "transaction.state.log.min.isr=1"];
+
+const TIMED_OUT: &str = "kafka_server_transaction_coordinator_metrics_transaction_timeout_count";
+/// More than the alert bears.
+const TRANSACTIONS: usize = 15;
+const TRANSACTION_TIMEOUT_MS: i32 = 500;
+
+const THROTTLED: &str = "kafka_server_request_throttle_time_ms_total";
+/// A record for which a client with a quota has to wait a few seconds, and one for which it has to
+/// wait a quarter of an hour, bytes.
+const RECORDS: [usize; 2] = [20_000, 900_000];
+/// How long it may take until the quota holds and Prometheus sees that.
+const LIMITED_MAX: Duration = Duration::from_secs(30);
+
+/// Both alerts look back for so long that nobody waits here for their end.
+pub(super) fn run(binary: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let broker = Broker::start(binary, folder.path(), PROPERTIES)?;
+    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
+    let prometheus = Prometheus::of_alerts(&[target])?;
+    let mut client = Connection::open(&broker.bootstrap())?;
+    client.create_topic(TOPIC, 1, &[])?;
+
+    // Prometheus sees no increase where a series begins with the fault.
+    prometheus.until_shown(&format!("{TIMED_OUT} == 0"))?;
+    for number in 0..TRANSACTIONS {
+        client.begin_transaction(&format!("abandoned-{number}"), TOPIC, TRANSACTION_TIMEOUT_MS)?;
+    }
+    prometheus.until_raised("KafkaTransactionsTimeOut")?;
+
+    quotas::limit(&mut client, iter::once(None))?;
+    let [short, long] = RECORDS;
+    until("a client has to wait", LIMITED_MAX, || {
+        send(&broker, short)?;
+        thread::sleep(Duration::from_secs(1));
+        Ok(prometheus.ask(THROTTLED)?.is_empty().then(|| "nobody had to".to_owned()))
+    })?;
+    send(&broker, long)?;
+    prometheus.until_raised("KafkaClientsThrottled")
+}
+
+/// Sends a record over a connection of its own: the broker reads nothing more from one that has to
+/// wait.
+fn send(broker: &Broker, bytes: usize) -> Result<()> {
+    let record = kafka::batch(kafka::now_ms(), [vec![0; bytes].as_slice()]);
+    Connection::open(&broker.bootstrap())?.produce(TOPIC, 0, record).map(|_| ())
+}

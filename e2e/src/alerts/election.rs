@@ -1,0 +1,51 @@
+//! The only replica in sync goes, and the other one leads although it may lack records.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use barnabas_testkit::cluster::{Cluster, Node, Plan};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::system::System;
+
+const TOPIC: &str = "careless";
+/// With more replicas to be in sync, the one that was stopped would be known to have everything.
+const CONFIGS: [(&str, &str); 2] =
+    [("unclean.leader.election.enable", "true"), ("min.insync.replicas", "1")];
+const ELECTIONS: &str = "kafka_controller_controllerstats_uncleanleaderelections_total";
+/// How long a broker may be missed, and another one elected.
+const ELECTED_MAX: Duration = Duration::from_secs(60);
+
+/// The third broker has no replica: with it, the controllers keep their majority.
+pub(super) fn run(binary: &Path) -> Result<()> {
+    let system = System::Barnabas(binary.to_owned());
+    let mut cluster = Cluster::start(&Plan::three(&system))?;
+    cluster.create_with(TOPIC, 1, 2, &CONFIGS)?;
+    let targets = cluster.nodes().iter().map(target).collect::<Result<Vec<_>>>()?;
+    let prometheus = Prometheus::of_alerts(&targets)?;
+    // Prometheus sees no increase where a series begins with the fault.
+    prometheus.until_shown(&format!("count({ELECTIONS} == 0) == 3"))?;
+
+    let partition = cluster.topic(TOPIC)?.into_iter().next().context("no partition")?;
+    let last = partition.leader;
+    let other = partition.replicas.into_iter().find(|id| *id != last).context("no follower")?;
+    cluster.node_mut(other)?.stop()?;
+    cluster.await_partitions(TOPIC, "one replica is in sync", ELECTED_MAX, |partition| {
+        partition.in_sync == [last]
+    })?;
+    cluster.node_mut(last)?.kill();
+    cluster.node_mut(other)?.resume();
+    cluster.await_partitions(TOPIC, "the other one leads", ELECTED_MAX, |partition| {
+        partition.leader == other
+    })?;
+    prometheus.until_raised("KafkaUncleanElection")
+}
+
+fn target(node: &Node) -> Result<Target> {
+    let settings = fs::read_to_string(node.properties())?;
+    let address = settings.lines().find_map(|line| line.strip_prefix("barnabas.http.listener="));
+    let address = address.context("a node that shows no metrics")?;
+    let pod = format!("three-{}", node.id());
+    Ok(Target::node(address.to_owned(), ["here", "three", &pod]))
+}

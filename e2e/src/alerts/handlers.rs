@@ -1,0 +1,78 @@
+//! Clients that ask for more than the only thread of a broker can do.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+
+use barnabas_testkit::broker::{self, Broker};
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use bytes::Bytes;
+
+const ALERT: &str = "KafkaHandlersBusy";
+const IDLE: &str = "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent";
+/// Has the broker run as on a machine with one processor.
+const ONE_THREAD: &str = "export TOKIO_WORKER_THREADS=1";
+const CLIENTS: usize = 4;
+/// Of each client. While it reads answers, requests of others wait at the broker.
+const CONNECTIONS: usize = 8;
+const DESCRIBE_CONFIGS_VERSION: i16 = 4;
+/// `ConfigResource.Type` of a broker.
+const BROKER: i8 = 4;
+
+/// The speed of the machine does not matter: a request costs the broker many times what it costs
+/// the client, and a thread that waits for a processor is not idle.
+pub(super) fn run(binary: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let program = broker::after_line(ONE_THREAD, binary, folder.path())?;
+    let broker = Broker::start(&program, folder.path(), &[])?;
+    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
+    let prometheus = Prometheus::of_alerts(&[target])?;
+    prometheus.until_shown(&format!("{IDLE} > 0.5"))?;
+
+    let (address, question) = (broker.bootstrap(), question()?);
+    let is_over = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let client = || ask(&address, &question, &is_over);
+        let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
+        let raised = prometheus.until_raised(ALERT);
+        is_over.store(true, Ordering::Relaxed);
+        for client in clients {
+            client.join().map_err(|_| Failure::new("a client panicked"))??;
+        }
+        raised
+    })?;
+    prometheus.until_ended(ALERT)
+}
+
+/// A request for which the broker describes all its configs, and answers with one.
+fn question() -> Result<Bytes> {
+    let resource = DescribeConfigsResource {
+        resource_type: BROKER,
+        resource_name: "1".to_owned(),
+        configuration_keys: Some(vec!["num.io.threads".to_owned()]),
+    };
+    let request = DescribeConfigsRequest {
+        resources: vec![resource],
+        include_synonyms: true,
+        include_documentation: true,
+    };
+    kafka::frame(&request, DESCRIBE_CONFIGS_VERSION)
+}
+
+/// Asks over all its connections at the same time, again and again.
+fn ask(address: &str, question: &[u8], is_over: &AtomicBool) -> Result<()> {
+    let connections = (0..CONNECTIONS).map(|_| Connection::open(address));
+    let mut connections = connections.collect::<Result<Vec<_>>>()?;
+    while !is_over.load(Ordering::Relaxed) {
+        for connection in &mut connections {
+            connection.send(question)?;
+        }
+        for connection in &mut connections {
+            connection.receive_bytes()?;
+        }
+    }
+    Ok(())
+}

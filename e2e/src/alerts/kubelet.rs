@@ -1,0 +1,67 @@
+//! What Kubernetes would report to Prometheus about the volume of a broker. The bytes are those of
+//! a real file system, which the kubelet asks in the same way.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::prometheus::Target;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
+
+/// The namespace of the broker.
+pub(super) const NAMESPACE: &str = "here";
+/// Named after the pod of the broker: by that, the alert knows whose it is.
+const CLAIM: &str = "data-alone-0";
+/// The answer ends with its connection.
+const HEAD: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\
+    Connection: close\r\n\r\n";
+
+/// Serves metrics in the place of a kubelet, until it is dropped.
+pub(super) struct Kubelet {
+    address: String,
+    _runtime: Runtime,
+}
+
+impl Kubelet {
+    /// Shows the volume that is mounted at this path.
+    pub(super) fn start(volume: &Path) -> Result<Self> {
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(1).enable_all().build()?;
+        let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0"))?;
+        let address = listener.local_addr()?.to_string();
+        let volume = volume.to_owned();
+        runtime.spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                // Prometheus repeats a scrape that fails.
+                tokio::spawn(answer(stream, volume.clone()));
+            }
+        });
+        Ok(Self { address, _runtime: runtime })
+    }
+
+    pub(super) fn target(&self) -> Target {
+        let (address, namespace) = (self.address.clone(), NAMESPACE.to_owned());
+        Target { address, namespace, ..Target::default() }
+    }
+}
+
+async fn answer(stream: TcpStream, volume: PathBuf) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    // A connection that ends with unread bytes is reset, and its answer is lost.
+    let mut request = String::new();
+    while stream.read_line(&mut request).await? > "\r\n".len() {}
+    let text = format!("{HEAD}{}", metrics(&volume)?);
+    stream.write_all(text.as_bytes()).await
+}
+
+fn metrics(volume: &Path) -> io::Result<String> {
+    let found = rustix::fs::statvfs(volume)?;
+    let (available, capacity) = (found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize);
+    let labels = format!("namespace=\"{NAMESPACE}\",persistentvolumeclaim=\"{CLAIM}\"");
+    Ok(format!(
+        "kubelet_volume_stats_available_bytes{{{labels}}} {available}\n\
+         kubelet_volume_stats_capacity_bytes{{{labels}}} {capacity}\n"
+    ))
+}

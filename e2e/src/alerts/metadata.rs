@@ -1,0 +1,48 @@
+//! A broker that gets no more metadata from the controllers, while Prometheus still reaches it.
+
+use std::path::Path;
+
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::ports;
+use barnabas_testkit::prometheus::{Prometheus, Target};
+
+use super::quotas;
+use super::way::Way;
+
+const ALERT: &str = "KafkaMetadataBehind";
+const END: &str = "kafka_server_raftmetrics_log_end_offset";
+/// More records than the alert bears.
+const QUOTAS: usize = 1_500;
+
+/// The first broker is the only controller. It advertises only the address of the [`Way`].
+pub(super) fn run(binary: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let [one, other, controller, entrance] = ports::free()?;
+    let way = Way::open(entrance, controller)?;
+    let voters = format!("controller.quorum.voters=1@127.0.0.1:{entrance}");
+    let at =
+        |controller| format!("PLAINTEXT://127.0.0.1:{one},CONTROLLER://127.0.0.1:{controller}");
+    let listeners = format!("listeners={}", at(controller));
+    let advertised = format!("advertised.listeners={}", at(entrance));
+    let properties = [voters.as_str(), &listeners, &advertised];
+    let first = Broker::start_on(one, binary, &folder.path().join("first"), &properties)?;
+    let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{other}");
+    let properties = ["node.id=2", "process.roles=broker", &voters, &listeners];
+    let second = Broker::start_on(other, binary, &folder.path().join("second"), &properties)?;
+    let target =
+        |broker: &Broker, pod| Target::node(broker.http().to_string(), ["here", "apart", pod]);
+    let prometheus =
+        Prometheus::of_alerts(&[target(&first, "apart-1"), target(&second, "apart-2")])?;
+    prometheus.until_shown(&format!("count({END} > 0) == 2"))?;
+
+    drop(way);
+    let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
+    quotas::limit(&mut Connection::open(&first.bootstrap())?, ids)?;
+    prometheus.until_raised(ALERT)?;
+    let _way = Way::open(entrance, controller)?;
+    // Without metrics of the second one, there would be no alert either.
+    prometheus.until_shown(&format!("count({END} > {QUOTAS}) == 2"))?;
+    prometheus.until_ended(ALERT)
+}

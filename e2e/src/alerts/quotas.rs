@@ -1,0 +1,31 @@
+//! Quotas of client ids.
+
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Connection;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::alter_client_quotas::{
+    AlterClientQuotasRequest, EntityData, EntryData, OpData,
+};
+
+const ALTER_QUOTAS_VERSION: i16 = 1;
+/// Bytes a second that a client may send.
+const RATE: f64 = 1_000.0;
+
+/// Limits the clients of these ids. `None` stands for all that have no quota of their own. Each
+/// quota is a record of the metadata.
+pub(super) fn limit(
+    connection: &mut Connection,
+    ids: impl Iterator<Item = Option<String>>,
+) -> Result<()> {
+    let entries = ids.map(|id| EntryData {
+        entity: vec![EntityData { entity_type: "client-id".to_owned(), entity_name: id }],
+        ops: vec![OpData { key: "producer_byte_rate".to_owned(), value: RATE, remove: false }],
+    });
+    let request = AlterClientQuotasRequest { entries: entries.collect(), validate_only: false };
+    for entry in connection.request(&request, ALTER_QUOTAS_VERSION)?.entries {
+        let code = entry.error_code;
+        ensure!(code == ErrorCode::NONE, "a quota is refused: {code:?}");
+    }
+    Ok(())
+}

@@ -1,0 +1,228 @@
+//! Which ACL decides where several are about one topic: both systems get the same ones, and have to
+//! let the same users do the same.
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::{Connection, PRODUCE_VERSION, batch, now_ms, produce_request};
+use barnabas_testkit::results::Tally;
+use barnabas_wire::Uuid;
+use barnabas_wire::api::create_acls::AclCreation;
+use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
+
+use super::permission::{Kind, Operation};
+use super::response::said;
+use super::server::{ADMIN, Server, Side};
+use super::transactional;
+use super::users::{NOBODY, add_acls};
+
+const METADATA_VERSION: i16 = 12;
+/// Where the users come from.
+const HERE: &str = "127.0.0.1";
+/// Where nobody comes from: an address of examples (RFC 5737).
+const ELSEWHERE: &str = "192.0.2.1";
+
+/// The answers that users get under one set of ACLs.
+#[derive(PartialEq, Eq)]
+pub(super) struct SetAnswers {
+    /// What the set is called.
+    set: &'static str,
+    said: String,
+}
+
+/// An ACL about the topic of its set, or about its transactional id.
+#[derive(Clone, Copy)]
+struct Acl {
+    permission: Permission,
+    operation: Operation,
+    resource: Resource,
+    is_for_all: bool,
+    host: &'static str,
+}
+
+/// `AclPermissionType`.
+#[derive(Clone, Copy)]
+enum Permission {
+    Deny = 2,
+    Allow = 3,
+}
+
+/// What an ACL names.
+#[derive(Clone, Copy)]
+enum Resource {
+    /// The topic, by the whole name.
+    Topic,
+    /// Topics, by the beginning of the name.
+    Prefix,
+    /// Topics, by a prefix that begins as the name does, and goes on.
+    LongerPrefix,
+    /// All topics, by `*`.
+    Everything,
+    /// The transactional id, which is called as the topic.
+    Id,
+}
+
+/// An ACL for the user of the set.
+const fn acl(permission: Permission, operation: Operation, resource: Resource) -> Acl {
+    Acl { permission, operation, resource, is_for_all: false, host: "*" }
+}
+
+impl Acl {
+    /// The same for `User:*`.
+    const fn for_all(self) -> Self {
+        Self { is_for_all: true, ..self }
+    }
+
+    /// The same for clients at one host.
+    const fn only_at(self, host: &'static str) -> Self {
+        Self { host, ..self }
+    }
+
+    fn creation(self, set: usize) -> AclCreation {
+        const LITERAL: i8 = 3;
+        const PREFIXED: i8 = 4;
+        let (resource_name, resource_pattern_type) = match self.resource {
+            Topic | Id => (topic(set), LITERAL),
+            Prefix => (prefix(set), PREFIXED),
+            LongerPrefix => (topic(set) + "-more", PREFIXED),
+            Everything => ("*".to_owned(), LITERAL),
+        };
+        let kind = if matches!(self.resource, Id) { Kind::TransactionalId } else { Kind::Topic };
+        let user = if self.is_for_all { "*".to_owned() } else { user(set) };
+        AclCreation {
+            resource_type: kind as i8,
+            resource_name,
+            resource_pattern_type,
+            principal: format!("User:{user}"),
+            host: self.host.to_owned(),
+            operation: self.operation as i8,
+            permission_type: self.permission as i8,
+        }
+    }
+}
+
+use Operation::{All, Describe, Read, Write};
+use Permission::{Allow, Deny};
+use Resource::{Everything, Id, LongerPrefix, Prefix, Topic};
+
+/// Sets of ACLs. Each has a topic, a transactional id and a user of its own.
+const SETS: &[(&str, &[Acl])] = &[
+    ("deny one operation", &[acl(Allow, All, Topic), acl(Deny, Write, Topic)]),
+    ("deny what is implied", &[acl(Allow, Write, Topic), acl(Deny, Describe, Topic)]),
+    ("allow a prefix", &[acl(Allow, Write, Prefix)]),
+    ("deny a prefix", &[acl(Allow, All, Topic), acl(Deny, Write, Prefix)]),
+    ("deny a longer prefix", &[acl(Allow, Write, Prefix), acl(Deny, Write, LongerPrefix)]),
+    ("allow all topics", &[acl(Allow, Write, Everything)]),
+    ("deny all topics", &[acl(Allow, All, Topic), acl(Deny, Read, Everything)]),
+    ("allow a host", &[acl(Allow, Write, Topic).only_at(HERE)]),
+    ("allow another host", &[acl(Allow, Write, Topic).only_at(ELSEWHERE)]),
+    ("deny a host", &[acl(Allow, Write, Topic), acl(Deny, Write, Topic).only_at(HERE)]),
+    ("deny another host", &[acl(Allow, Write, Topic), acl(Deny, Write, Topic).only_at(ELSEWHERE)]),
+    ("deny one of all users", &[acl(Allow, Write, Topic).for_all(), acl(Deny, Write, Topic)]),
+    ("deny all users", &[acl(Allow, Write, Topic), acl(Deny, Write, Topic).for_all()]),
+    ("deny, and allow nobody", &[acl(Deny, Write, Topic)]),
+    ("allow only other topics", &[acl(Allow, Write, LongerPrefix)]),
+    ("allow an id to its owner", &[acl(Allow, Write, Topic).for_all(), acl(Allow, Write, Id)]),
+];
+
+/// The users of all sets.
+pub(super) fn users() -> impl Iterator<Item = String> {
+    (0..SETS.len()).map(user)
+}
+
+fn user(set: usize) -> String {
+    format!("set{set}")
+}
+
+/// No other topic begins like this.
+fn prefix(set: usize) -> String {
+    format!("set{set}.")
+}
+
+fn topic(set: usize) -> String {
+    prefix(set) + "topic"
+}
+
+/// Creates topics and ACLs; returns the answers to the user of each set and to somebody else.
+pub(super) fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
+    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    for set in 0..SETS.len() {
+        admin.create_topic(&topic(set), 1, &[])?;
+        // Waits for the leader.
+        admin.produce(&topic(set), 0, batch(now_ms(), [&b"a record"[..]]))?;
+    }
+    // An ACL for all topics leaves none without any, so those sets have to wait for the others.
+    let (last, first): (Vec<_>, Vec<_>) = SETS
+        .iter()
+        .enumerate()
+        .partition(|(_, (_, acls))| acls.iter().any(|acl| matches!(acl.resource, Everything)));
+    let mut answers = Vec::new();
+    for sets in [first, last] {
+        let mut creations = Vec::new();
+        for (set, (_, acls)) in &sets {
+            creations.extend(acls.iter().map(|acl| acl.creation(*set)));
+        }
+        add_acls(server, creations)?;
+        for (set, (name, _)) in sets {
+            answers.push(SetAnswers { set: name, said: ask_about(server, set)? });
+        }
+    }
+    Ok(answers)
+}
+
+fn ask_about(server: &Server, set: usize) -> Result<String> {
+    let own = ask_as(server, &user(set), &topic(set))?;
+    let others = ask_as(server, NOBODY, &topic(set))?;
+    Ok(format!("its user: {own}; somebody else: {others}"))
+}
+
+fn ask_as(server: &Server, user: &str, topic: &str) -> Result<String> {
+    let mut connection = server.connect(Side::Broker, Some(user))?;
+    let described = describe(&mut connection, topic)?;
+    let produced = produce(&mut connection, topic)?;
+    let in_transaction = produce_in_transaction(&mut connection, topic)?;
+    Ok(format!("{described} {produced} in a transaction: {in_transaction}"))
+}
+
+/// The answer lists every operation that is allowed.
+fn describe(connection: &mut Connection, topic: &str) -> Result<String> {
+    let topic =
+        MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
+    let request = MetadataRequest {
+        topics: Some(vec![topic]),
+        allow_auto_topic_creation: false,
+        include_topic_authorized_operations: true,
+        ..MetadataRequest::default()
+    };
+    Ok(said(&connection.request(&request, METADATA_VERSION)?))
+}
+
+fn produce(connection: &mut Connection, topic: &str) -> Result<String> {
+    let request = produce_request(topic, 0, batch(now_ms(), [&b"x"[..]]));
+    Ok(said(&connection.request(&request, PRODUCE_VERSION)?))
+}
+
+/// With the transactional id of the set.
+fn produce_in_transaction(connection: &mut Connection, topic: &str) -> Result<String> {
+    let request = transactional::produce([(topic.to_owned(), Uuid::ZERO)], Some(topic));
+    Ok(said(&connection.request(&request, PRODUCE_VERSION)?))
+}
+
+/// Compares the answers for each set, and prints those that differ, or all. `what` distinguishes
+/// these answers from others about the same sets.
+pub(super) fn compare(
+    what: &str,
+    theirs: &[SetAnswers],
+    ours: &[SetAnswers],
+    print: bool,
+) -> Tally {
+    let mut tally = Tally::default();
+    for (theirs, ours) in theirs.iter().zip(ours) {
+        let (set, is_equal) = (theirs.set, theirs == ours);
+        let (theirs, ours) = (&theirs.said, &ours.said);
+        let answers = format!("{what} ({set})\n  Apache Kafka  {theirs}\n  Barnabas      {ours}");
+        if print || !is_equal {
+            println!("{answers}");
+        }
+        tally.add(if is_equal { Tally::ONE } else { Tally::failure(&answers) });
+    }
+    tally
+}

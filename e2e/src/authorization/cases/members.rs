@@ -1,0 +1,111 @@
+//! Members of groups, which read topics: who may see the group may not see all of its topics.
+
+use std::time::Duration;
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::Result;
+use barnabas_wire::api::consumer_group_describe::ConsumerGroupDescribeRequest;
+use barnabas_wire::api::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use barnabas_wire::api::share_group_heartbeat::ShareGroupHeartbeatRequest;
+use barnabas_wire::api::streams_group_heartbeat::{
+    StreamsGroupHeartbeatRequest, Subtopology, Topology,
+};
+use barnabas_wire::{ErrorCode, Request};
+
+use crate::authorization::case::{Row, row};
+use crate::authorization::permission::{Kind, Operation, Right};
+use crate::authorization::resources::{GROUP, TOPIC, both};
+use crate::authorization::server::{ADMIN, Server, Side};
+
+/// No member of any group.
+const MEMBER: &str = "nobody";
+/// A group with a member that reads [`TOPIC`].
+const READING: &str = "reading";
+/// How long it may take until the member has its partition.
+const ASSIGNED_MAX: Duration = Duration::from_secs(30);
+
+pub(super) fn rows() -> Vec<Row> {
+    use Kind::{Group, Topic};
+    use Operation::{Describe, Read};
+    const BEAT: [(&[Right], &str); 2] = [
+        (&[(Read, Group)], "for topics, without them"),
+        (&[(Read, Group), (Describe, Topic)], "for topics"),
+    ];
+    let mut rows = Vec::new();
+    for (rights, what) in BEAT {
+        rows.extend([
+            row(rights, |_| ConsumerGroupHeartbeatRequest {
+                group_id: GROUP.to_owned(),
+                member_id: MEMBER.to_owned(),
+                member_epoch: 1,
+                subscribed_topic_names: Some(both().into()),
+                ..ConsumerGroupHeartbeatRequest::default()
+            })
+            .called(what),
+            row(rights, |_| ShareGroupHeartbeatRequest {
+                group_id: GROUP.to_owned(),
+                member_id: MEMBER.to_owned(),
+                member_epoch: 1,
+                subscribed_topic_names: Some(both().into()),
+                ..ShareGroupHeartbeatRequest::default()
+            })
+            .called(what),
+            row(rights, |_| StreamsGroupHeartbeatRequest {
+                group_id: GROUP.to_owned(),
+                member_id: MEMBER.to_owned(),
+                member_epoch: 1,
+                topology: Some(topology()),
+                ..StreamsGroupHeartbeatRequest::default()
+            })
+            .called(what),
+        ]);
+    }
+    rows.extend([
+        row(&[(Describe, Group)], |_| describe())
+            .called("with a member, without its topic")
+            .after(read),
+        row(&[(Describe, Group), (Describe, Topic)], |_| describe()).called("with a member"),
+    ]);
+    rows
+}
+
+/// Only a member that joins may send a topology. No member joins here.
+fn topology() -> Topology {
+    let reads = Subtopology {
+        subtopology_id: "0".to_owned(),
+        source_topics: both().into(),
+        ..Subtopology::default()
+    };
+    Topology { subtopologies: vec![reads], ..Topology::default() }
+}
+
+fn describe() -> ConsumerGroupDescribeRequest {
+    ConsumerGroupDescribeRequest {
+        group_ids: vec![READING.to_owned()],
+        include_authorized_operations: true,
+    }
+}
+
+/// Has a member of [`READING`] read [`TOPIC`].
+fn read(server: &Server) -> Result<()> {
+    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let version = ConsumerGroupHeartbeatRequest::KEY.latest_stable_version();
+    // A full heartbeat is answered with the whole assignment.
+    let mut heartbeat = ConsumerGroupHeartbeatRequest {
+        group_id: READING.to_owned(),
+        member_id: "reader".to_owned(),
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_names: Some(vec![TOPIC.to_owned()]),
+        topic_partitions: Some(Vec::new()),
+        ..ConsumerGroupHeartbeatRequest::default()
+    };
+    until(&format!("a member of {READING} reads {TOPIC}"), ASSIGNED_MAX, || {
+        let answer = admin.request(&heartbeat, version)?;
+        if answer.error_code == ErrorCode::NONE {
+            heartbeat.member_epoch = answer.member_epoch;
+        }
+        let assigned = answer.assignment.as_ref().map_or(0, |it| it.topic_partitions.len());
+        Ok((assigned == 0).then(|| format!("{answer:?}")))
+    })?;
+    Ok(())
+}

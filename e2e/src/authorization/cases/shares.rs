@@ -1,0 +1,123 @@
+//! Share groups.
+
+use std::time::Duration;
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::Result;
+use barnabas_wire::api::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition,
+    AlterShareGroupOffsetsRequestTopic,
+};
+use barnabas_wire::api::delete_share_group_offsets::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic,
+};
+use barnabas_wire::api::delete_share_group_state::{self, DeleteShareGroupStateRequest};
+use barnabas_wire::api::initialize_share_group_state::{self, InitializeShareGroupStateRequest};
+use barnabas_wire::api::read_share_group_state::{self, ReadShareGroupStateRequest};
+use barnabas_wire::api::read_share_group_state_summary::{self, ReadShareGroupStateSummaryRequest};
+use barnabas_wire::api::share_acknowledge::ShareAcknowledgeRequest;
+use barnabas_wire::api::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
+use barnabas_wire::api::write_share_group_state::{self, WriteShareGroupStateRequest};
+use barnabas_wire::{ErrorCode, Request};
+
+use crate::authorization::case::{Row, row};
+use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::resources::{GROUP, Place, TOPIC, both};
+use crate::authorization::server::{ADMIN, Server, Side};
+
+/// No member of any group.
+const MEMBER: &str = "nobody";
+/// A share group with offsets in [`TOPIC`], which the last rows delete.
+const SHARING: &str = "sharing";
+/// Where the offsets of share groups are, with as many partitions as it has by default.
+const STATE: (&str, i32) = ("__share_group_state", 50);
+/// How long it may take until [`SHARING`] has offsets.
+const OFFSETS_MAX: Duration = Duration::from_secs(30);
+
+pub(super) fn rows() -> Vec<Row> {
+    use Kind::{Cluster, Group, Topic};
+    use Operation::{ClusterAction, Delete, Read};
+    vec![
+        row(&[(Read, Group)], fetch).called("without the topic"),
+        row(&[(Read, Group), (Read, Topic)], fetch),
+        row(&[(Read, Group)], |_| ShareAcknowledgeRequest {
+            group_id: Some(GROUP.to_owned()),
+            member_id: Some(MEMBER.to_owned()),
+            ..ShareAcknowledgeRequest::default()
+        }),
+        row(&[(ClusterAction, Cluster)], |place| {
+            use initialize_share_group_state::{InitializeStateData, PartitionData};
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![InitializeStateData { topic_id: place.topic, partitions }];
+            InitializeShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
+        }),
+        row(&[(ClusterAction, Cluster)], |place| {
+            use read_share_group_state::{PartitionData, ReadStateData};
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![ReadStateData { topic_id: place.topic, partitions }];
+            ReadShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
+        }),
+        row(&[(ClusterAction, Cluster)], |place| {
+            use write_share_group_state::{PartitionData, WriteStateData};
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![WriteStateData { topic_id: place.topic, partitions }];
+            WriteShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
+        }),
+        row(&[(ClusterAction, Cluster)], |place| {
+            use delete_share_group_state::{DeleteStateData, PartitionData};
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![DeleteStateData { topic_id: place.topic, partitions }];
+            DeleteShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
+        }),
+        row(&[(ClusterAction, Cluster)], |place| {
+            use read_share_group_state_summary::{PartitionData, ReadStateSummaryData};
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![ReadStateSummaryData { topic_id: place.topic, partitions }];
+            ReadShareGroupStateSummaryRequest { group_id: GROUP.to_owned(), topics }
+        }),
+        row(&[(Delete, Group), (Read, Topic)], |_| delete_offsets())
+            .called("of a share group")
+            .after(give_offsets),
+        row(&[(Delete, Group)], |_| delete_offsets()).called("of a share group, without the topic"),
+    ]
+}
+
+fn delete_offsets() -> DeleteShareGroupOffsetsRequest {
+    let topic = |topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name };
+    DeleteShareGroupOffsetsRequest {
+        group_id: SHARING.to_owned(),
+        topics: both().map(topic).into(),
+    }
+}
+
+/// Makes [`SHARING`]. Apache Kafka would want three brokers for the topic with its offsets.
+fn give_offsets(server: &Server) -> Result<()> {
+    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    admin.create_topic(STATE.0, STATE.1, &[])?;
+    let topic = AlterShareGroupOffsetsRequestTopic {
+        topic_name: TOPIC.to_owned(),
+        partitions: vec![AlterShareGroupOffsetsRequestPartition::default()],
+    };
+    let request =
+        AlterShareGroupOffsetsRequest { group_id: SHARING.to_owned(), topics: vec![topic] };
+    let version = AlterShareGroupOffsetsRequest::KEY.latest_stable_version();
+    until(&format!("{SHARING} gets offsets"), OFFSETS_MAX, || {
+        let answer = admin.request(&request, version)?;
+        let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        let codes = partitions.map(|partition| partition.error_code);
+        Ok(codes.ne([ErrorCode::NONE]).then(|| format!("{answer:?}")))
+    })?;
+    Ok(())
+}
+
+/// Begins a session and asks for no records: what an answer holds depends on nothing else. Apache
+/// Kafka's authorizer fails when it is asked about a topic that does not exist.
+fn fetch(place: &Place) -> ShareFetchRequest {
+    let partitions = vec![FetchPartition::default()];
+    ShareFetchRequest {
+        group_id: Some(GROUP.to_owned()),
+        member_id: Some(MEMBER.to_owned()),
+        topics: vec![FetchTopic { topic_id: place.topic, partitions }],
+        ..ShareFetchRequest::default()
+    }
+}

@@ -1,0 +1,143 @@
+//! Topics and their partitions. Those that are deleted come last.
+
+use barnabas_wire::api::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
+use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use barnabas_wire::api::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
+use barnabas_wire::api::elect_leaders::{ElectLeadersRequest, TopicPartitions};
+use barnabas_wire::api::list_partition_reassignments::ListPartitionReassignmentsRequest;
+use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
+
+use crate::authorization::case::{Row, row};
+use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::resources::{ABSENT, DOOMED, both};
+
+/// The last version that returns the operations allowed on the cluster.
+const METADATA_OF_CLUSTER: i16 = 10;
+/// The last version that names topics only.
+const DELETE_BY_NAME: i16 = 5;
+
+pub(super) fn rows() -> Vec<Row> {
+    use Kind::{Cluster, Topic};
+    use Operation::{Alter, Create, Delete, Describe};
+    let mut rows = metadata();
+    rows.extend([
+        row(&[(Describe, Topic)], |_| pages(&both())),
+        row(&[(Describe, Topic)], |_| pages(&[])).called("all"),
+        row(&[(Create, Topic)], |_| creation()),
+        row(&[(Create, Cluster)], |_| creation()).called("of the cluster"),
+        row(&[(Alter, Topic)], |_| CreatePartitionsRequest {
+            topics: both()
+                .map(|name| CreatePartitionsTopic { name, count: 2, assignments: None })
+                .into(),
+            timeout_ms: 10_000,
+            validate_only: true,
+        }),
+        row(&[(Alter, Cluster)], |_| ElectLeadersRequest {
+            topic_partitions: Some(
+                both().map(|topic| TopicPartitions { topic, partitions: vec![0] }).into(),
+            ),
+            timeout_ms: 10_000,
+            ..ElectLeadersRequest::default()
+        }),
+        row(&[(Alter, Cluster)], |_| AlterPartitionReassignmentsRequest {
+            topics: both().map(cancellation).into(),
+            timeout_ms: 10_000,
+            ..AlterPartitionReassignmentsRequest::default()
+        }),
+        row(&[(Describe, Cluster)], |_| ListPartitionReassignmentsRequest {
+            topics: None,
+            timeout_ms: 10_000,
+        }),
+        row(&[(Delete, Topic)], |_| DeleteTopicsRequest {
+            topic_names: vec![DOOMED[0].to_owned(), ABSENT.to_owned()],
+            timeout_ms: 10_000,
+            ..DeleteTopicsRequest::default()
+        })
+        .at(DELETE_BY_NAME),
+        row(&[(Delete, Topic)], |place| DeleteTopicsRequest {
+            topics: vec![DeleteTopicState { name: None, topic_id: place.doomed }],
+            timeout_ms: 10_000,
+            ..DeleteTopicsRequest::default()
+        })
+        .called("by id"),
+    ]);
+    rows.extend(creating());
+    rows
+}
+
+fn metadata() -> Vec<Row> {
+    use Kind::{Cluster, Topic};
+    use Operation::Describe;
+    vec![
+        row(&[(Describe, Topic)], |_| ask(Some(both().map(|name| named(&name)).into()))),
+        row(&[(Describe, Topic)], |_| ask(None)).called("all"),
+        row(&[(Describe, Cluster)], |_| MetadataRequest {
+            include_cluster_authorized_operations: true,
+            ..ask(Some(Vec::new()))
+        })
+        .at(METADATA_OF_CLUSTER),
+        row(&[(Describe, Topic)], |place| {
+            let known = MetadataRequestTopic { topic_id: place.topic, name: None };
+            ask(Some(vec![known]))
+        })
+        .called("by id"),
+    ]
+}
+
+/// Apache Kafka answers before the topics are there: nothing that lists topics may follow.
+fn creating() -> Vec<Row> {
+    use Kind::{Cluster, Topic};
+    use Operation::{Create, Describe};
+    vec![
+        row(&[(Describe, Topic), (Create, Topic)], |_| create("made-2")).called("that creates"),
+        row(&[(Describe, Topic), (Create, Cluster)], |_| create("made-3"))
+            .called("that creates in the cluster"),
+    ]
+}
+
+fn named(name: &str) -> MetadataRequestTopic {
+    MetadataRequestTopic { name: Some(name.to_owned()), ..MetadataRequestTopic::default() }
+}
+
+fn ask(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataRequest {
+    MetadataRequest {
+        topics,
+        allow_auto_topic_creation: false,
+        include_topic_authorized_operations: true,
+        ..MetadataRequest::default()
+    }
+}
+
+fn create(name: &str) -> MetadataRequest {
+    MetadataRequest { allow_auto_topic_creation: true, ..ask(Some(vec![named(name)])) }
+}
+
+fn pages(names: &[String]) -> DescribeTopicPartitionsRequest {
+    DescribeTopicPartitionsRequest {
+        topics: names.iter().map(|name| TopicRequest { name: name.clone() }).collect(),
+        response_partition_limit: 1_000,
+        ..DescribeTopicPartitionsRequest::default()
+    }
+}
+
+fn creation() -> CreateTopicsRequest {
+    let topic = |name| CreatableTopic {
+        name,
+        num_partitions: 1,
+        replication_factor: 1,
+        ..CreatableTopic::default()
+    };
+    CreateTopicsRequest {
+        topics: both().map(topic).into(),
+        timeout_ms: 10_000,
+        validate_only: true,
+    }
+}
+
+fn cancellation(name: String) -> ReassignableTopic {
+    ReassignableTopic { name, partitions: vec![ReassignablePartition::default()] }
+}

@@ -1,0 +1,200 @@
+//! Transactions. Nobody coordinates a transactional id until the last rows, which have
+//! `__transaction_state` created.
+
+use std::time::Duration;
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::PRODUCE_VERSION;
+use barnabas_wire::api::add_offsets_to_txn::AddOffsetsToTxnRequest;
+use barnabas_wire::api::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+};
+use barnabas_wire::api::describe_transactions::DescribeTransactionsRequest;
+use barnabas_wire::api::end_txn::EndTxnRequest;
+use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
+use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
+use barnabas_wire::api::list_transactions::ListTransactionsRequest;
+use barnabas_wire::api::produce::ProduceRequest;
+use barnabas_wire::api::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+};
+use barnabas_wire::{ErrorCode, Request};
+
+use crate::authorization::case::{Row, row};
+use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::resources::{GROUP, Place, TOPIC, both};
+use crate::authorization::server::{ADMIN, Server, Side};
+use crate::authorization::transactional;
+
+const ID: &str = "payments";
+/// What the last rows find and list.
+const COORDINATED: &str = "orders";
+/// How long it may take until somebody coordinates it.
+const COORDINATED_MAX: Duration = Duration::from_secs(30);
+/// The type of a transactional id in FindCoordinator.
+const TRANSACTION: i8 = 1;
+/// The last version of AddPartitionsToTxn that clients send.
+const OF_CLIENTS: i16 = 3;
+/// A version of InitProducerId that both systems serve.
+const INIT_VERSION: i16 = 4;
+
+pub(super) fn rows() -> Vec<Row> {
+    let mut rows = records();
+    rows.extend(steps());
+    rows.extend(coordinated());
+    rows
+}
+
+/// The right to the topic is not enough: the id may be somebody else's.
+fn records() -> Vec<Row> {
+    use Kind::{Topic, TransactionalId};
+    use Operation::Write;
+    vec![
+        row(&[(Write, TransactionalId)], |place| produce(place, Some(ID)))
+            .called("in a transaction, without the topic"),
+        row(&[(Write, TransactionalId), (Write, Topic)], |place| produce(place, Some(ID)))
+            .called("in a transaction"),
+        row(&[(Write, TransactionalId), (Write, Topic)], |place| produce(place, Some(ID)))
+            .at(PRODUCE_VERSION)
+            .called("in a transaction"),
+        row(&[], |place| produce(place, None)).called("in a transaction, without an id"),
+    ]
+}
+
+/// What a producer asks for, from the beginning of a transaction to its end.
+fn steps() -> Vec<Row> {
+    use Kind::{Cluster, Group, Topic, TransactionalId};
+    use Operation::{ClusterAction, Describe, Read, Write};
+    vec![
+        row(&[(Write, TransactionalId)], |_| InitProducerIdRequest {
+            transactional_id: Some(ID.to_owned()),
+            transaction_timeout_ms: 1_000,
+            ..InitProducerIdRequest::default()
+        })
+        .called("of a transactional producer"),
+        row(&[(Write, TransactionalId)], |_| partitions())
+            .at(OF_CLIENTS)
+            .called("without the topic"),
+        row(&[(Write, TransactionalId), (Write, Topic)], |_| partitions()).at(OF_CLIENTS),
+        row(&[(ClusterAction, Cluster)], |_| AddPartitionsToTxnRequest {
+            transactions: vec![AddPartitionsToTxnTransaction {
+                transactional_id: ID.to_owned(),
+                topics: both().map(partition).into(),
+                ..AddPartitionsToTxnTransaction::default()
+            }],
+            ..AddPartitionsToTxnRequest::default()
+        }),
+        row(&[(Write, TransactionalId)], |_| offsets()).called("without the group"),
+        row(&[(Write, TransactionalId), (Read, Group)], |_| offsets()),
+        row(&[(Write, TransactionalId)], |_| EndTxnRequest {
+            transactional_id: ID.to_owned(),
+            ..EndTxnRequest::default()
+        }),
+        row(&[(Write, TransactionalId), (Read, Topic)], |_| commit()).called("without the group"),
+        row(&[(Write, TransactionalId), (Read, Group)], |_| commit()).called("without the topic"),
+        row(&[(Write, TransactionalId), (Read, Group), (Read, Topic)], |_| commit()),
+        row(&[(Describe, TransactionalId)], |_| DescribeTransactionsRequest {
+            transactional_ids: vec![ID.to_owned()],
+        }),
+    ]
+}
+
+/// Requests that ask about [`COORDINATED`].
+fn coordinated() -> Vec<Row> {
+    use Kind::{Topic, TransactionalId};
+    use Operation::Describe;
+    vec![
+        row(&[(Describe, TransactionalId)], |_| coordinators())
+            .called("of transactions")
+            .after(coordinate),
+        row(&[(Describe, TransactionalId)], |_| describe())
+            .called("that is open, without its topic")
+            .after(begin),
+        row(&[(Describe, TransactionalId), (Describe, Topic)], |_| describe())
+            .called("that is open"),
+        row(&[(Describe, TransactionalId)], |_| ListTransactionsRequest::default()),
+    ]
+}
+
+fn produce(place: &Place, transactional_id: Option<&str>) -> ProduceRequest {
+    let topics = both().map(|name| {
+        let id = place.id(&name);
+        (name, id)
+    });
+    transactional::produce(topics, transactional_id)
+}
+
+fn describe() -> DescribeTransactionsRequest {
+    DescribeTransactionsRequest { transactional_ids: vec![COORDINATED.to_owned()] }
+}
+
+fn coordinators() -> FindCoordinatorRequest {
+    FindCoordinatorRequest {
+        key_type: TRANSACTION,
+        coordinator_keys: vec![COORDINATED.to_owned(), "other".to_owned()],
+        ..FindCoordinatorRequest::default()
+    }
+}
+
+/// Has the cluster coordinate [`COORDINATED`]. To ask for a coordinator is what creates the topic.
+fn coordinate(server: &Server) -> Result<()> {
+    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    until(&format!("somebody coordinates {COORDINATED}"), COORDINATED_MAX, || {
+        admin.request(&coordinators(), FindCoordinatorRequest::KEY.latest_stable_version())?;
+        let code = admin.request(&producer(), INIT_VERSION)?.error_code;
+        Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))
+    })?;
+    Ok(())
+}
+
+/// Opens a transaction of [`COORDINATED`] in [`TOPIC`].
+fn begin(server: &Server) -> Result<()> {
+    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    until(&format!("{COORDINATED} has a transaction"), COORDINATED_MAX, || {
+        let begun = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
+        Ok(begun.err().map(|error| error.to_string()))
+    })?;
+    Ok(())
+}
+
+fn producer() -> InitProducerIdRequest {
+    InitProducerIdRequest {
+        transactional_id: Some(COORDINATED.to_owned()),
+        transaction_timeout_ms: 60_000,
+        ..InitProducerIdRequest::default()
+    }
+}
+
+fn partition(name: String) -> AddPartitionsToTxnTopic {
+    AddPartitionsToTxnTopic { name, partitions: vec![0] }
+}
+
+fn partitions() -> AddPartitionsToTxnRequest {
+    AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: ID.to_owned(),
+        v3_and_below_topics: both().map(partition).into(),
+        ..AddPartitionsToTxnRequest::default()
+    }
+}
+
+fn offsets() -> AddOffsetsToTxnRequest {
+    AddOffsetsToTxnRequest {
+        transactional_id: ID.to_owned(),
+        group_id: GROUP.to_owned(),
+        ..AddOffsetsToTxnRequest::default()
+    }
+}
+
+fn commit() -> TxnOffsetCommitRequest {
+    let topic = |name| TxnOffsetCommitRequestTopic {
+        name,
+        partitions: vec![TxnOffsetCommitRequestPartition::default()],
+    };
+    TxnOffsetCommitRequest {
+        transactional_id: ID.to_owned(),
+        group_id: GROUP.to_owned(),
+        topics: both().map(topic).into(),
+        ..TxnOffsetCommitRequest::default()
+    }
+}

@@ -1,0 +1,165 @@
+//! A node with access control, run by either system with the same settings.
+
+use std::fs::{self, File};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_testkit::clients::security::AUTHORIZER;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::system::{self, System};
+use barnabas_testkit::{fail, ports, process};
+use tempfile::TempDir;
+
+/// The user that may do everything: the node itself is one, too.
+pub(super) const ADMIN: &str = "admin";
+/// The cluster id that both systems are given.
+pub(super) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+
+/// Of all users.
+const PASSWORD: &str = "a-password";
+const PATIENCE: Duration = Duration::from_secs(120);
+/// No answer takes as long, unless there is none.
+const ANSWER_MAX: Duration = Duration::from_secs(20);
+const HEAP: &str = "-Xmx512m";
+
+/// Whom a listener serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Side {
+    /// Clients and brokers.
+    Broker,
+    /// Controllers.
+    Controller,
+}
+
+/// The node, which ends with its owner.
+pub(super) struct Server {
+    child: Child,
+    folder: TempDir,
+    /// With SASL and without, for clients and for controllers.
+    ports: [u16; 4],
+}
+
+impl Server {
+    /// Starts a node that knows these users, and waits until it accepts connections. `more` are
+    /// lines that its properties have beside those of all nodes.
+    pub(super) fn start(system: &System, users: &[String], more: &str) -> Result<Self> {
+        let folder = TempDir::with_prefix("barnabas-rights-")?;
+        let ports = ports::free()?;
+        let mut content = properties(folder.path(), ports, users) + more;
+        if system.is_ours() {
+            let [http] = ports::free()?;
+            content.push_str(&format!("barnabas.http.listener=127.0.0.1:{http}\n"));
+        }
+        let file = folder.path().join("server.properties");
+        fs::write(&file, content)?;
+        let mut command = command(system, &file)?;
+        let log = File::create(folder.path().join("log"))?;
+        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        let child = command.spawn().context(system.name())?;
+        let mut server = Self { child, folder, ports };
+        let deadline = Instant::now() + PATIENCE;
+        while server.ports.iter().any(|port| TcpStream::connect(("127.0.0.1", *port)).is_err()) {
+            let ended = server.child.try_wait()?;
+            if ended.is_some() || Instant::now() > deadline {
+                fail!("{} does not accept connections:\n{}", system.name(), server.log());
+            }
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        Ok(server)
+    }
+
+    /// A connection of a user, or of nobody.
+    pub(super) fn connect(&self, side: Side, user: Option<&str>) -> Result<Connection> {
+        let [users, open, controllers, open_controllers] = self.ports;
+        let port = match (side, user) {
+            (Side::Broker, Some(_)) => users,
+            (Side::Broker, None) => open,
+            (Side::Controller, Some(_)) => controllers,
+            (Side::Controller, None) => open_controllers,
+        };
+        let mut connection = Connection::open(&format!("127.0.0.1:{port}"))?;
+        connection.answer_within(ANSWER_MAX)?;
+        if let Some(user) = user {
+            let (mechanism, password) = (Mechanism::Plain, Secret::new(PASSWORD));
+            connection.log_in(&Login { mechanism, user: user.to_owned(), password })?;
+        }
+        Ok(connection)
+    }
+
+    /// What it printed last.
+    pub(super) fn log(&self) -> String {
+        let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
+        let last: Vec<&str> = log.lines().rev().take(15).collect();
+        last.into_iter().rev().collect::<Vec<_>>().join("\n")
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ended = self.child.kill();
+        let _ended = self.child.wait();
+    }
+}
+
+fn properties(folder: &Path, ports: [u16; 4], users: &[String]) -> String {
+    let [broker, open, controller, open_controller] = ports;
+    let known = users.iter().map(|user| format!(" user_{user}=\"{PASSWORD}\"")).collect::<String>();
+    let login = format!(
+        "org.apache.kafka.common.security.plain.PlainLoginModule required \
+         username=\"{ADMIN}\" password=\"{PASSWORD}\" user_{ADMIN}=\"{PASSWORD}\"{known};"
+    );
+    format!(
+        "process.roles=broker,controller
+node.id=1
+listeners=USERS://127.0.0.1:{broker},OPEN://127.0.0.1:{open},\
+CONTROLLER://127.0.0.1:{controller},OPENCONTROLLER://127.0.0.1:{open_controller}
+advertised.listeners=USERS://127.0.0.1:{broker},OPEN://127.0.0.1:{open}
+listener.security.protocol.map=USERS:SASL_PLAINTEXT,OPEN:PLAINTEXT,\
+CONTROLLER:SASL_PLAINTEXT,OPENCONTROLLER:PLAINTEXT
+inter.broker.listener.name=USERS
+controller.listener.names=CONTROLLER,OPENCONTROLLER
+controller.quorum.voters=1@127.0.0.1:{controller}
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+sasl.mechanism.controller.protocol=PLAIN
+listener.name.users.plain.sasl.jaas.config={login}
+listener.name.controller.plain.sasl.jaas.config={login}
+authorizer.class.name={AUTHORIZER}
+super.users=User:{ADMIN}
+delegation.token.secret.key=a-secret
+log.dirs={}
+offsets.topic.replication.factor=1
+offsets.topic.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+transaction.state.log.num.partitions=1
+group.initial.rebalance.delay.ms=0
+auto.create.topics.enable=true
+",
+        folder.join("data").display()
+    )
+}
+
+fn command(system: &System, file: &Path) -> Result<Command> {
+    match system {
+        System::Barnabas(binary) => {
+            let mut command = Command::new(binary);
+            command.args(["run", "--config"]).arg(file).args(["--cluster-id", CLUSTER_ID]);
+            Ok(command)
+        }
+        System::Apache => {
+            let mut format = system::java()?;
+            format.args([HEAP, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
+            format.args(["-t", CLUSTER_ID, "-c"]).arg(file);
+            process::output(&mut format)?;
+            let mut command = system::java()?;
+            command.args([HEAP, "-XX:TieredStopAtLevel=1", "kafka.Kafka"]).arg(file);
+            Ok(command)
+        }
+    }
+}

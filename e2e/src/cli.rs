@@ -1,0 +1,406 @@
+//! The command line `barnabas`: each command as a person types it, against our brokers and those of
+//! Apache Kafka.
+
+mod authentication;
+mod client_config;
+mod copy;
+mod doc_examples;
+mod dry_runs;
+mod input;
+mod members;
+mod output_formats;
+mod report;
+mod shares;
+
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::clients::security::AUTHORIZER;
+use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::{self, Running};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::system::System;
+use barnabas_testkit::{ensure, ports};
+use serde_json::{Value, json};
+
+/// Everybody is ANONYMOUS, and may do everything. The first group does not wait for 50 partitions.
+const PROPERTIES: &[(&str, &str)] = &[
+    ("offsets.topic.num.partitions", "3"),
+    ("authorizer.class.name", AUTHORIZER),
+    ("super.users", "User:ANONYMOUS"),
+];
+type Check = fn(&Person<'_>) -> Result<()>;
+
+const CHECKS: &[(&str, Check)] = &[
+    ("version", version),
+    ("topic", topics),
+    ("status", status),
+    ("produce, consume", records),
+    ("group", groups),
+    ("group reset, with a member", members::keep_their_place),
+    ("group, of members that share", shares::lags),
+    ("config", configs),
+    ("acl", acls),
+    ("user", users),
+    ("--output yaml", output_formats::yaml),
+    ("create --yaml", output_formats::manifests),
+    ("--watch", output_formats::watch),
+    ("user config", output_formats::settings),
+    ("completion", output_formats::names),
+    ("bench", bench),
+    ("forward", forward),
+    ("topic copy", copy::copies),
+    ("report", report::gathers),
+    ("--dry-run", dry_runs::change_nothing),
+    ("why, restart, drain, uncordon", for_kubernetes),
+    ("docs/cli.md", doc_examples::examples),
+    ("produce, with BOMs and CRLF", input::variants),
+    ("produce --json, tombstones and numbers", input::json),
+    ("produce, with a bad line", input::bad_line),
+    ("--properties, in other encodings", input::properties),
+];
+/// How long a change may take until it shows, however busy the machine.
+const SHOWN_MAX: Duration = Duration::from_secs(60);
+/// How many starts are measured, while each takes longer than it may.
+const STARTS_MAX: usize = 500;
+/// How many starts of a program that does nothing show how fast the machine is.
+const STARTS_OF_NOTHING: usize = 40;
+/// How many times as long as the shortest of these a start may take where they are slow.
+const TIMES_NOTHING: u32 = 20;
+
+/// Somebody at a terminal.
+struct Person<'a> {
+    program: &'a Path,
+    bootstrap: String,
+}
+
+/// Runs all commands against both.
+pub fn run(program: &Path, broker: &Path) -> Tally {
+    let mut tally = Tally::default();
+    tally.check("README.md", || doc_examples::begin(program, broker));
+    tally.check("user config, taken by clients", || client_config::are_taken(program, broker));
+    tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
+    for system in [System::Barnabas(broker.to_owned()), System::Apache] {
+        let start = || Cluster::start(&Plan::three(&system).with(PROPERTIES));
+        let started = tally.check(&format!("start of {}", system.name()), start);
+        let Some(cluster) = started else { continue };
+        let person = Person { program, bootstrap: cluster.bootstrap().join(",") };
+        for (name, check) in CHECKS {
+            tally.check(&format!("{name} against {}", system.name()), || check(&person));
+        }
+    }
+    tally
+}
+
+/// Starts the program until one start is short enough, for those before may have waited for the
+/// machine. Returns the shortest. A slow machine has a longer limit: there, a program that does
+/// nothing takes longer, too.
+///
+/// # Errors
+/// When a program cannot be run, or no start is short enough.
+pub fn start_within(limit: Duration, program: &Path) -> Result<Duration> {
+    let nothing = shortest_start(Path::new("true"), STARTS_OF_NOTHING, Duration::ZERO)?;
+    let limit = limit.max(nothing * TIMES_NOTHING);
+    let shortest = shortest_start(program, STARTS_MAX, limit)?;
+    ensure!(
+        shortest <= limit,
+        "of {STARTS_MAX} starts, the shortest took {shortest:.1?}: the limit is {limit:.1?}"
+    );
+    Ok(shortest)
+}
+
+/// The shortest of so many starts. The first one that is short enough is the last.
+fn shortest_start(program: &Path, times: usize, enough: Duration) -> Result<Duration> {
+    let mut shortest = Duration::MAX;
+    for _ in 0..times {
+        let begun = Instant::now();
+        process::output(Command::new(program).arg("--version"))?;
+        shortest = shortest.min(begun.elapsed());
+        if shortest <= enough {
+            break;
+        }
+    }
+    Ok(shortest)
+}
+
+impl Person<'_> {
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(self.program);
+        command.args(["--bootstrap", &self.bootstrap]).args(line.split(' '));
+        command
+    }
+
+    fn types(&self, line: &str) -> Result<String> {
+        process::output(&mut self.command(line))
+    }
+
+    fn pipes(&self, line: &str, input: &str) -> Result<String> {
+        process::output_with_input(&mut self.command(line), input.as_bytes())
+    }
+
+    fn json(&self, line: &str) -> Result<Value> {
+        let text = self.types(&format!("{line} --output json"))?;
+        serde_json::from_str(&text).context(line)
+    }
+
+    fn exit_code(&self, line: &str) -> Result<Option<i32>> {
+        let mut command = self.command(line);
+        let status = command.stdin(Stdio::null()).output().context(line)?.status;
+        Ok(status.code())
+    }
+}
+
+/// Names in the first column.
+fn names(table: &Value) -> Vec<&str> {
+    table.as_array().into_iter().flatten().filter_map(|row| row["name"].as_str()).collect()
+}
+
+/// No broker is asked: where this person looks for one, nobody listens.
+fn version(person: &Person<'_>) -> Result<()> {
+    let [port] = ports::free()?;
+    let alone = Person { program: person.program, bootstrap: format!("127.0.0.1:{port}") };
+    let text = alone.types("version")?;
+    let option = alone.types("--version")?;
+    ensure!(text == option, "{text:?} is not what --version prints: {option:?}");
+    let found = alone.json("version")?;
+    let version = found[0]["version"].as_str().unwrap_or_default();
+    ensure!(text == format!("barnabas {version}\n"), "{found} is not in {text:?}");
+    Ok(())
+}
+
+fn topics(person: &Person<'_>) -> Result<()> {
+    let create = "topic create orders --partitions 3 --replicas 3 --set retention.ms=3600000";
+    person.types(&format!("{create} --dry-run"))?;
+    ensure!(names(&person.json("topic list")?).is_empty(), "a dry run created a topic");
+    person.types(create)?;
+    ensure!(names(&person.json("topic list")?) == ["orders"], "the topic is not listed");
+    person
+        .types("topic alter orders --partitions 4 --unset retention.ms --set segment.ms=60000")?;
+    until("the change is there", SHOWN_MAX, || {
+        let found = person.json("topic describe orders")?;
+        let partitions = found["partitions"].as_array().map(Vec::len);
+        let config = json!([{"topic": "orders", "config": "segment.ms", "value": "60000"}]);
+        let is_there = partitions == Some(4) && found["configs"] == config;
+        Ok((!is_there).then(|| found.to_string()))
+    })?;
+    ensure!(person.exit_code("topic create orders")? == Some(1), "a topic was created twice");
+    ensure!(person.exit_code("topic describe missing")? == Some(3), "a missing topic was found");
+    ensure!(person.exit_code("topic create a --partitions many")? == Some(2), "many is a number");
+    person.types("status --wait 60")?;
+    person.types("topic create other")?;
+    person.types("topic delete other")?;
+    until("the topic is gone", SHOWN_MAX, || {
+        let left = person.json("topic list")?;
+        Ok((names(&left) != ["orders"]).then(|| left.to_string()))
+    })?;
+    Ok(())
+}
+
+/// Brokers report how full their disks are, and who votes.
+fn status(person: &Person<'_>) -> Result<()> {
+    until("all of it is known", SHOWN_MAX, || {
+        let found = person.json("status")?;
+        let all = |table: &str| found[table].as_array().cloned().unwrap_or_default();
+        let (brokers, voters) = (all("brokers"), all("quorum"));
+        let leaders = voters.iter().filter(|voter| voter["role"] == "leader").count();
+        let reports_disk = |broker: &Value| {
+            broker["freeGib"].is_number() && broker["freePercent"].as_i64() <= Some(100)
+        };
+        let is_known = brokers.len() == 3 && brokers.iter().all(reports_disk) && leaders == 1;
+        Ok((!is_known).then(|| found.to_string()))
+    })?;
+    Ok(())
+}
+
+fn records(person: &Person<'_>) -> Result<()> {
+    person.types("topic create records --partitions 2")?;
+    person.pipes("produce records -K : -H source=test -z zstd", "a:one\nb:two\na:three\n")?;
+    person.pipes("produce records --json", "{\"key\": \"c\", \"value\": {\"x\": 4}}\n")?;
+    let mut found: Vec<String> =
+        person.types("consume records -e -f %k=%s%h\\n")?.lines().map(str::to_owned).collect();
+    found.sort();
+    let expected = ["a=onesource=test", "a=threesource=test", "b=twosource=test", "c={\"x\":4}"];
+    ensure!(found == expected, "read {found:?}");
+    let found = person.types("consume records -e --grep three --output json")?;
+    let record: Value = serde_json::from_str(&found).context("one record")?;
+    ensure!(record["key"] == "a" && record["headers"][0]["name"] == "source", "read {record}");
+    let last = person.types("consume records -e -o -1 --max 1")?;
+    ensure!(last.lines().count() == 1, "read {last:?}");
+    ensure!(person.types("consume records -e -o @-1h")?.lines().count() == 4, "an hour is short");
+    person.types("topic trim records --to end --dry-run")?;
+    for beyond in ["5", "@2999-01-01"] {
+        let code = person.exit_code(&format!("topic trim records --to {beyond}"))?;
+        ensure!(code == Some(1), "trimming to {beyond} ends with {code:?}");
+    }
+    let one = person.json("topic trim records --partition 0 --to start")?;
+    ensure!(one.as_array().map(Vec::len) == Some(1), "trimmed {one}");
+    ensure!(person.types("consume records -e")?.lines().count() == 4, "records were deleted");
+    person.types("topic trim records --to end")?;
+    ensure!(person.types("consume records -e")?.is_empty(), "deleted records are still there");
+    Ok(())
+}
+
+fn groups(person: &Person<'_>) -> Result<()> {
+    person.types("topic create read --partitions 1")?;
+    let begun = Instant::now();
+    person.pipes("produce read", "a\nb\nc\n")?;
+    person.types("group reset readers --topic read --to 1")?;
+    ensure!(names(&person.json("group list")?).contains(&"readers"), "the group is not listed");
+    let moved = person.json("group reset readers --to end --dry-run")?;
+    let expected = json!([{"topic": "read", "partition": 0, "before": 1, "after": 3}]);
+    ensure!(moved == expected, "would move {moved}");
+    let found = person.json("group describe readers")?;
+    ensure!(found["groups"][0]["lag"] == 2, "the lag is not 2: {found}");
+    ages(person, begun)?;
+    let first = person.json("top groups --seconds 1 --max 1")?;
+    let expected = json!([{"name": "readers", "state": "Empty", "lag": 2, "perSecond": 0}]);
+    ensure!(first == expected, "furthest behind is {first}");
+    let found = person.json("status --wait 60")?;
+    let expected = json!({"group": "readers", "state": "Empty", "lag": 2});
+    ensure!(found["groups"][0] == expected, "furthest behind is, by the status, {found}");
+    until("the bytes of the topic are known", SHOWN_MAX, || {
+        let topics = person.json("top topics --seconds 1")?;
+        let found = topics.as_array().into_iter().flatten().find(|topic| topic["name"] == "read");
+        let is_known = found
+            .is_some_and(|topic| topic["bytes"].as_i64() > Some(0) && topic["bytesPerSecond"] == 0);
+        Ok((!is_known).then(|| topics.to_string()))
+    })?;
+    person.types("topic trim read --to 2")?;
+    ages(person, begun)?;
+    person.types("group reset readers --to end")?;
+    let found = person.json("group describe readers")?;
+    ensure!(found["groups"][0]["lagSeconds"] == 0, "nothing is left, but not for 0 s: {found}");
+    let code = person.exit_code("topic delete read __consumer_offsets")?;
+    ensure!(code == Some(2), "deleting the offsets of all groups ends with {code:?}");
+    person.types("topic delete read __consumer_offsets --internal --dry-run")?;
+    person.types("group delete readers")?;
+    ensure!(person.exit_code("group describe readers")? == Some(3), "the group is still there");
+    Ok(())
+}
+
+/// The records that the group has not read get older, but not older than their topic. That their
+/// first ones were deleted does not matter.
+fn ages(person: &Person<'_>, begun: Instant) -> Result<()> {
+    until("the records are 2 s old", SHOWN_MAX, || {
+        let found = person.json("group describe readers")?;
+        let age = found["groups"][0]["lagSeconds"].as_u64();
+        let is_old = age.is_some_and(|age| (2..=begun.elapsed().as_secs()).contains(&age));
+        let is_same = found["offsets"][0]["lagSeconds"].as_u64() == age;
+        Ok((!is_old || !is_same).then(|| found.to_string()))
+    })?;
+    Ok(())
+}
+
+fn configs(person: &Person<'_>) -> Result<()> {
+    person.types("config alter broker default --set log.retention.ms=7200000")?;
+    until("the brokers have it", SHOWN_MAX, || {
+        let found = person.json("config describe broker default")?;
+        let has_it = found.as_array().is_some_and(|all| {
+            all.iter().any(|it| it["name"] == "log.retention.ms" && it["value"] == "7200000")
+        });
+        Ok((!has_it).then(|| found.to_string()))
+    })?;
+    let wrong = "config alter broker default --set log.retention.ms=long --dry-run";
+    ensure!(person.exit_code(wrong)? == Some(1), "a retention of `long` would be taken");
+    Ok(())
+}
+
+fn acls(person: &Person<'_>) -> Result<()> {
+    let rule = "alice --on topic:orders-* --operation read,write";
+    person.types(&format!("acl create {rule}"))?;
+    until("the rules are there", SHOWN_MAX, || {
+        let found = person.json("acl list alice --on topic:orders-eu")?;
+        let resources = found.as_array().into_iter().flatten();
+        let count = resources.filter(|it| it["resource"] == "topic:orders-*").count();
+        Ok((count != 2).then(|| found.to_string()))
+    })?;
+    person.types(&format!("acl delete {rule}"))?;
+    until("the rules are gone", SHOWN_MAX, || {
+        let found = person.json("acl list alice")?;
+        Ok((found != json!([])).then(|| found.to_string()))
+    })?;
+    Ok(())
+}
+
+fn users(person: &Person<'_>) -> Result<()> {
+    let settings = person.types("user create bob --mechanism scram-sha-256")?;
+    ensure!(settings.contains("sasl.mechanism=SCRAM-SHA-256"), "printed {settings:?}");
+    let brokers = format!("bootstrap.servers={}\n", person.bootstrap);
+    ensure!(settings.contains(&brokers), "printed {settings:?}");
+    until("the user is there", SHOWN_MAX, || {
+        let found = person.json("user list")?;
+        let expected = json!([{"name": "bob", "mechanisms": ["SCRAM-SHA-256"]}]);
+        Ok((found != expected).then(|| found.to_string()))
+    })?;
+    person.types("user password bob --mechanism scram-sha-512")?;
+    until("the old password is gone", SHOWN_MAX, || {
+        let found = person.json("user list")?;
+        let expected = json!([{"name": "bob", "mechanisms": ["SCRAM-SHA-512"]}]);
+        Ok((found != expected).then(|| found.to_string()))
+    })?;
+    person.types("user delete bob")?;
+    until("the user is gone", SHOWN_MAX, || {
+        let found = person.json("user list")?;
+        Ok((found != json!([])).then(|| found.to_string()))
+    })?;
+    Ok(())
+}
+
+/// Each benchmark counts what it sent, and leaves nothing behind but records in a topic of ours.
+fn bench(person: &Person<'_>) -> Result<()> {
+    let run = |line: &str| person.json(&format!("bench {line}")).map(|mut all| all[0].take());
+    person.types("topic create measured --partitions 3")?;
+    let found = run("produce measured --records 2000 --size 100")?;
+    ensure!(found["records"] == 2000 && found["p50Ms"].is_number(), "produce: {found}");
+    let found = run("consume measured")?;
+    ensure!(found["records"] == 2000 && found["p50Ms"].is_null(), "consume: {found}");
+    let found = run("e2e --records 300 --partitions 2 --acks 1")?;
+    ensure!(found["records"] == 300 && found["maxMs"].is_number(), "e2e: {found}");
+    let found = run("consume --records 500")?;
+    ensure!(found["records"] == 500, "consume without a topic: {found}");
+    ensure!(person.exit_code("bench produce missing")? == Some(3), "a missing topic was found");
+    until("their topics are gone", SHOWN_MAX, || {
+        let topics = person.json("topic list")?.to_string();
+        Ok(topics.contains("barnabas-bench").then_some(topics))
+    })?;
+    Ok(())
+}
+
+/// Through the ports, a client reaches the leader of each partition and the coordinator.
+fn forward(person: &Person<'_>) -> Result<()> {
+    let [port] = ports::free()?;
+    let mut command = person.command(&format!("forward --port {port}"));
+    let _forward = Running(command.stdout(Stdio::null()).spawn().context("forward")?);
+    until("the port is open", SHOWN_MAX, || {
+        Ok(TcpStream::connect(("127.0.0.1", port)).err().map(|error| error.to_string()))
+    })?;
+    let client = Person { program: person.program, bootstrap: format!("127.0.0.1:{port}") };
+    client.types("topic create forwarded --partitions 6")?;
+    let lines = "a:1\nb:2\nc:3\nd:4\ne:5\nf:6\ng:7\n";
+    client.pipes("produce forwarded -K :", lines)?;
+    let read = client.types("consume forwarded -e")?;
+    ensure!(read.lines().count() == 7, "read {read:?}");
+    client.types("group reset forwarded --topic forwarded --to start")?;
+    Ok(())
+}
+
+/// They are for clusters in Kubernetes: see the scenario `look-after-a-cluster`.
+fn for_kubernetes(person: &Person<'_>) -> Result<()> {
+    for line in ["why", "why topic", "restart 1", "restart", "drain 1", "uncordon 1"] {
+        ensure!(person.exit_code(line)? == Some(2), "`{line}` is for a cluster without Kubernetes");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_machine_may_take_longer_to_start_a_program() {
+        assert!(start_within(Duration::ZERO, Path::new("true")).is_ok());
+    }
+}

@@ -1,0 +1,62 @@
+//! `--dry-run` of the changes that the other checks only make.
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use serde_json::json;
+
+use super::{Person, SHOWN_MAX, names};
+
+/// What is there before.
+const REAL: [&str; 4] = [
+    "topic create rehearsed --partitions 1 --set retention.ms=3600000",
+    "group reset rehearsers --topic rehearsed --to start",
+    "acl create carol --on topic:rehearsed --operation read",
+    "user create carol --mechanism scram-sha-256",
+];
+/// No two of them undo each other.
+const DRY: [&str; 9] = [
+    "topic alter rehearsed --partitions 2 --set retention.ms=7200000",
+    "config alter topic rehearsed --set segment.ms=60000",
+    "acl create carol --on topic:rehearsed --operation write,describe",
+    "acl delete carol --on topic:rehearsed --operation read",
+    "user create dave",
+    "user password carol --mechanism scram-sha-512",
+    "user delete carol",
+    "group delete rehearsers",
+    "topic delete rehearsed",
+];
+
+/// Each succeeds, and all stays as it was.
+pub(super) fn change_nothing(person: &Person<'_>) -> Result<()> {
+    for line in REAL {
+        person.types(line)?;
+    }
+    let printed = person.pipes("produce rehearsed --dry-run", "never sent\n")?;
+    ensure!(printed.contains("would be sent"), "a dry run says {printed:?}");
+    for line in DRY {
+        // The broker that is asked may not know yet what the line is about.
+        until(line, SHOWN_MAX, || person.types(&format!("{line} --dry-run")).map(|_| None))?;
+    }
+    // A broker that has this topic has all changes that were made before.
+    person.types("topic create after-the-rehearsal")?;
+    until("all is as before", SHOWN_MAX, || compare_with_before(person).map(|()| None)).map(|_| ())
+}
+
+fn compare_with_before(person: &Person<'_>) -> Result<()> {
+    let topic = person.json("topic describe rehearsed")?;
+    let configs = json!([{"topic": "rehearsed", "config": "retention.ms", "value": "3600000"}]);
+    let partitions = topic["partitions"].as_array().map(Vec::len);
+    ensure!(partitions == Some(1) && topic["configs"] == configs, "the topic is {topic}");
+    let read = person.types("consume rehearsed --exit")?;
+    ensure!(read.is_empty(), "the topic has {read:?}");
+    let groups = person.json("group list")?;
+    ensure!(names(&groups).contains(&"rehearsers"), "the groups are {groups}");
+    let rules = person.json("acl list carol")?;
+    ensure!(rules.as_array().map(Vec::len) == Some(1), "the rules are {rules}");
+    let users = person.json("user list")?;
+    let carol = json!({"name": "carol", "mechanisms": ["SCRAM-SHA-256"]});
+    let has_carol = users.as_array().is_some_and(|all| all.contains(&carol));
+    ensure!(has_carol && !names(&users).contains(&"dave"), "the users are {users}");
+    Ok(())
+}

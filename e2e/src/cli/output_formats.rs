@@ -1,0 +1,130 @@
+//! The forms in which commands print what they found.
+
+use std::io::{Read, Write};
+use std::process::{Command, Stdio};
+
+use barnabas_crds::{KafkaTopic, KafkaUser};
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::{self, Running, signal_process};
+use rustix::process::Signal;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::{Person, SHOWN_MAX};
+
+/// Read by somebody else's parser, YAML says the same as JSON.
+pub(super) fn yaml(person: &Person<'_>) -> Result<()> {
+    person.types("topic create yaml --partitions 2 --set retention.ms=3600000")?;
+    for line in ["topic describe yaml", "config describe topic yaml --all"] {
+        let text = person.types(&format!("{line} --output yaml"))?;
+        let found: Value = serde_yaml::from_str(&text).context(line)?;
+        let expected = person.json(line)?;
+        ensure!(found == expected, "{line}: {found} is not {expected}");
+    }
+    person.pipes("produce yaml -p 0", "no\n1e3\n- a: b #c\n\u{1b}[2J\u{feff}\"\\é\n\n")?;
+    let text = person.types("consume yaml -e --output yaml")?;
+    let found: Vec<Value> = serde_yaml::from_str(&text).context("records")?;
+    let lines = person.types("consume yaml -e --output json")?;
+    let expected: Vec<Value> = lines
+        .lines()
+        .map(serde_json::from_str)
+        .collect::<std::result::Result<_, _>>()
+        .context("lines")?;
+    ensure!(found.len() == 5 && found == expected, "{found:?} is not {expected:?}");
+    person.types("topic delete yaml")?;
+    Ok(())
+}
+
+/// The operator's types take what is printed, and nothing is created.
+pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
+    let print = |line: &str| {
+        let mut command = Command::new(person.program);
+        process::output(command.args(["-c", "events"]).args(line.split(' ')).arg("--yaml"))
+    };
+    let text = print("topic create Orders_EU --partitions 3 --set retention.ms=3600000")?;
+    let topic: KafkaTopic = serde_yaml::from_str(&text).context(&text)?;
+    ensure!(topic.topic_name() == "Orders_EU", "the topic is {}", topic.topic_name());
+    let name = topic.metadata.name.unwrap_or_default();
+    ensure!(name.starts_with("orders-eu-"), "the resource is {name}");
+    ensure!(topic.spec.partitions == Some(3) && topic.spec.config.len() == 1, "printed {text}");
+    let text = print("user create shop")?;
+    let user: KafkaUser = serde_yaml::from_str(&text).context(&text)?;
+    ensure!(user.user_name() == "shop", "the user is {}", user.user_name());
+    let topics = person.json("topic list")?;
+    ensure!(!topics.to_string().contains("Orders_EU"), "a topic was created: {topics}");
+    Ok(())
+}
+
+/// What is printed for Java is a file for this program.
+pub(super) fn settings(person: &Person<'_>) -> Result<()> {
+    let folder = TempDir::with_prefix("barnabas-settings-")?;
+    let file = folder.path().join("client.properties");
+    std::fs::write(&file, person.types("user config")?)?;
+    let mut command = Command::new(person.program);
+    process::output(command.arg("--properties").arg(&file).args(["topic", "list"]))?;
+    let script = person.types("user config --for kafkajs")?;
+    let first = person.bootstrap.split(',').next().unwrap_or_default();
+    ensure!(script.contains(&format!("\"{first}\"")), "{first} is not in {script}");
+    ensure!(person.exit_code("user config alice")? == Some(3), "it knows somebody's password");
+    Ok(())
+}
+
+/// A shell gets the topics and groups of the cluster that the words before name.
+pub(super) fn names(person: &Person<'_>) -> Result<()> {
+    person.types("topic create completed --partitions 1")?;
+    person.types("group reset completers --topic completed --to start")?;
+    let lines = [("topic describe compl", "completed"), ("group delete compl", "completers")];
+    for (line, name) in lines {
+        // Without an answer in a second, there is nothing to complete.
+        until(line, SHOWN_MAX, || {
+            let mut command = Command::new(person.program);
+            command.args(["complete", "--", "--bootstrap", &person.bootstrap]);
+            let found = process::output(command.args(line.split(' ')))?;
+            Ok((found.trim() != name).then_some(found))
+        })?;
+    }
+    Ok(())
+}
+
+/// On a terminal, and in a pipe.
+pub(super) fn watch(person: &Person<'_>) -> Result<()> {
+    let (program, bootstrap) = (person.program.display(), &person.bootstrap);
+    // A shell that stays would get Ctrl-C, too, and some fail then.
+    let line = format!("exec '{program}' -b {bootstrap} status --watch");
+    let mut terminal = Command::new("script");
+    terminal.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
+    terminal.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut running = Running(terminal.spawn().context("script")?);
+    let mut keyboard = running.0.stdin.take().context("no keyboard")?;
+    let mut screen = running.0.stdout.take().context("no screen")?;
+    read_twice(&mut screen, "BROKER")?;
+    // Ctrl-C.
+    keyboard.write_all(b"\x03").context("keyboard")?;
+    let mut rest = Vec::new();
+    screen.read_to_end(&mut rest).context("screen")?;
+    let rest = String::from_utf8_lossy(&rest);
+    ensure!(rest.contains("\x1b[?1049l"), "the terminal is not restored: {rest:?}");
+    ensure!(running.0.wait()?.success(), "Ctrl-C is taken for a failure");
+
+    let mut command = person.command("status --watch --output json");
+    let mut running = Running(command.stdout(Stdio::piped()).spawn().context("status")?);
+    let mut pipe = running.0.stdout.take().context("no pipe")?;
+    let text = read_twice(&mut pipe, "underReplicated")?;
+    ensure!(!text.contains('\x1b'), "a pipe gets what is for terminals: {text:?}");
+    signal_process(running.0.id(), Signal::INT);
+    ensure!(running.0.wait()?.success(), "an interruption is taken for a failure");
+    Ok(())
+}
+
+/// Reads until a text was there twice.
+fn read_twice(from: &mut impl Read, text: &str) -> Result<String> {
+    let (mut seen, mut buffer) = (String::new(), [0; 4096]);
+    while seen.matches(text).count() < 2 {
+        let size = from.read(&mut buffer).context("the output")?;
+        ensure!(size > 0, "it ended by itself: {seen:?}");
+        seen.push_str(&String::from_utf8_lossy(&buffer[..size]));
+    }
+    Ok(seen)
+}

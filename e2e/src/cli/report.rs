@@ -1,0 +1,34 @@
+//! `barnabas report`.
+
+use std::process::Command;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::{ensure, process};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::{Person, names};
+
+/// Without Kubernetes, the archive has all that Kafka says.
+pub(super) fn gathers(person: &Person<'_>) -> Result<()> {
+    person.types("topic create reported --partitions 2")?;
+    let folder = TempDir::with_prefix("barnabas-report-")?;
+    let path = folder.path().join("report.tar.gz");
+    let line = format!("report -o {}", path.display());
+    let list = person.json(&line)?;
+    let files = names(&list);
+    for part in ["kafka/brokers.json", "kafka/topics.json", "kafka/groups.json"] {
+        ensure!(files.contains(&part), "{part} is not in {list}");
+    }
+    let missing = list.as_array().into_iter().flatten().find(|file| file["bytes"].is_null());
+    ensure!(missing.is_none(), "left out: {missing:?}");
+    let mut tar = Command::new("tar");
+    tar.arg("-xzOf").arg(&path).arg("barnabas-report/kafka/topics.json");
+    let topics: Value = serde_json::from_str(&process::output(&mut tar)?).context("topics")?;
+    let partitions = topics["partitions"].as_array().into_iter().flatten();
+    let count = partitions.filter(|partition| partition["topic"] == "reported").count();
+    ensure!(count == 2, "of the topic, the report has {count} partitions");
+    ensure!(person.exit_code(&line)? == Some(2), "a report replaced another file");
+    ensure!(person.exit_code("top tenants")? == Some(2), "brokers know no tenants");
+    Ok(())
+}

@@ -1,0 +1,221 @@
+//! The client matrix: unmodified clients of the field, each of which produces, consumes in a group,
+//! commits, seeks and administers against one broker. Then each produces and consumes once more for
+//! every way to authenticate, against a broker with security. Their programs are in `e2e/clients/`.
+
+mod metrics;
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::clients;
+use barnabas_testkit::clients::security::{Security, Way};
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::{ensure, process};
+
+/// How long one client may take.
+const CLIENT_MAX: Duration = Duration::from_secs(1_800);
+
+/// What lets groups rebalance soon: members hear of it with their heartbeats.
+const QUICK: &[&str] = &[
+    "group.initial.rebalance.delay.ms=0",
+    "group.consumer.assignment.interval.ms=0",
+    "group.consumer.min.heartbeat.interval.ms=200",
+    "group.consumer.heartbeat.interval.ms=200",
+];
+
+/// A client: its name, how its program is made ready to be run, and what it cannot do.
+struct Client {
+    name: &'static str,
+    prepare: fn(&Path) -> Result<Command>,
+    lacks: &'static [Way],
+}
+
+const CLIENTS: &[Client] = &[
+    // It has no option for a token.
+    Client { name: "kcat", prepare: clients::kcat, lacks: &[Way::OauthBearer] },
+    // The tools of `SECURITY` do that.
+    Client { name: "java", prepare: clients::java, lacks: &Way::ALL },
+    Client { name: "confluent-kafka", prepare: clients::confluent_kafka, lacks: &[] },
+    Client { name: "aiokafka", prepare: clients::aiokafka, lacks: &[] },
+    Client { name: "kafkajs", prepare: clients::kafkajs, lacks: &[] },
+    Client { name: "sarama", prepare: clients::sarama, lacks: &[] },
+    Client { name: "segmentio", prepare: clients::segmentio, lacks: &[] },
+    Client { name: "rdkafka", prepare: clients::rdkafka, lacks: &[] },
+];
+
+/// The client that also comes with a certificate of an unknown authority.
+const IMPOSTOR: &str = "kcat";
+
+/// What Apache Kafka's tools are called that admit the users of the others, and so run always.
+const SECURITY: &str = "java security";
+
+/// Where the clients find a broker.
+pub enum Target<'a> {
+    /// A broker process is started from this binary, with a fresh folder.
+    Binary(&'a Path),
+    /// A broker that is already there.
+    Bootstrap(&'a str),
+}
+
+/// What the clients are called.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    CLIENTS.iter().map(|client| client.name)
+}
+
+/// Runs the clients whose name contains one of `only`, or all if it is empty, and prints a verdict
+/// for each. Only a broker that is started here has security.
+///
+/// # Errors
+/// When the broker with security does not start, or no client has such a name.
+pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
+    let with_own_broker: &[&str] = match target {
+        Target::Binary(_) => &[metrics::NAME, SECURITY],
+        Target::Bootstrap(_) => &[],
+    };
+    let mut known = names().chain(with_own_broker.iter().copied());
+    let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
+    ensure!(known.any(is_chosen), "no client has such a name");
+    let folder = tempfile::tempdir()?;
+    let matrix = Matrix {
+        sources: barnabas_testkit::repository().join("e2e/clients"),
+        target,
+        secured: match target {
+            Target::Binary(binary) => Some(Secured::start(binary, &folder.path().join("secured"))?),
+            Target::Bootstrap(_) => None,
+        },
+    };
+    let mut tally = Tally::default();
+    if let Some(secured) = &matrix.secured {
+        let folder = folder.path().join("administrator");
+        tally.check(SECURITY, || secured.administer(&matrix.sources, &folder));
+    }
+    if let Target::Binary(binary) = target
+        && is_chosen(metrics::NAME)
+    {
+        let folder = folder.path().join("metrics");
+        tally.check(metrics::NAME, || metrics::run(&matrix.sources, binary, &folder));
+    }
+    for client in CLIENTS.iter().filter(|client| is_chosen(client.name)) {
+        let folder = folder.path().join(client.name);
+        tally.check(client.name, || matrix.one(client, &folder));
+    }
+    if let Some(secured) = matrix.secured {
+        tally.check("no secrets in the log", || secured.end());
+    }
+    Ok(tally)
+}
+
+struct Matrix<'a> {
+    sources: PathBuf,
+    target: &'a Target<'a>,
+    secured: Option<Secured>,
+}
+
+impl Matrix<'_> {
+    /// A broker of its own for each client, so that none builds on what another left behind. Only
+    /// the broker with security is there for all.
+    fn one(&self, client: &Client, folder: &Path) -> Result<()> {
+        let mut command = (client.prepare)(&self.sources).context("preparing")?;
+        let mut broker = None;
+        match self.target {
+            Target::Binary(binary) => {
+                let started = Broker::start(binary, folder, QUICK)?;
+                command.arg(started.bootstrap());
+                broker = Some(started);
+            }
+            Target::Bootstrap(address) => {
+                command.arg(address);
+            }
+        }
+        if let Some(secured) = &self.secured {
+            let ways = Way::ALL.into_iter().filter(|way| !client.lacks.contains(way));
+            command.args(secured.security.files(&ways.collect::<Vec<_>>())?);
+            if client.name == IMPOSTOR {
+                command.arg(secured.security.impostor_file()?);
+            }
+        }
+        let printed = bounded(&mut command, folder)?;
+        if let Some(mut broker) = broker {
+            broker.terminate()?;
+        }
+        show_last_line(&printed);
+        Ok(())
+    }
+}
+
+/// A broker that asks everybody who they are.
+struct Secured {
+    security: Security,
+    broker: Broker,
+}
+
+impl Secured {
+    fn start(binary: &Path, folder: &Path) -> Result<Self> {
+        let security = Security::create(&folder.join("clients"))?;
+        let mut properties = security.properties();
+        properties.push("group.initial.rebalance.delay.ms=0".to_owned());
+        let properties: Vec<&str> = properties.iter().map(String::as_str).collect();
+        let broker = Broker::start_on(security.plaintext, binary, folder, &properties)?;
+        Ok(Self { security, broker })
+    }
+
+    /// Lets the users in that clients are, and tries Apache Kafka's own tools.
+    fn administer(&self, sources: &Path, folder: &Path) -> Result<()> {
+        let mut command = clients::java_security(sources).context("preparing")?;
+        command.arg(self.security.admin_file()?).args(self.security.files(&Way::ALL)?);
+        show_last_line(&bounded(&mut command, folder)?);
+        Ok(())
+    }
+
+    fn end(mut self) -> Result<()> {
+        self.broker.terminate()?;
+        let lines = security::check_log(&self.broker.log())?;
+        println!("    {lines} lines");
+        Ok(())
+    }
+}
+
+/// The last line of a client says how many steps it took.
+fn show_last_line(printed: &str) {
+    println!("    {}", printed.lines().last().unwrap_or_default());
+}
+
+/// The output of a program that is killed when it takes too long.
+fn bounded(command: &mut Command, folder: &Path) -> Result<String> {
+    std::fs::create_dir_all(folder)?;
+    let output = folder.join("client.log");
+    let file = std::fs::File::create(&output)?;
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(file.try_clone()?)
+        .stderr(file)
+        .spawn()
+        .context(command.get_program().to_string_lossy())?;
+    let deadline = Instant::now() + CLIENT_MAX;
+    let status = loop {
+        if let Some(status) = child.try_wait()? {
+            break Some(status);
+        }
+        if Instant::now() > deadline {
+            process::signal_process(child.id(), rustix::process::Signal::KILL);
+            child.wait()?;
+            break None;
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    };
+    let printed = std::fs::read_to_string(&output)?;
+    match status {
+        Some(status) if status.success() => Ok(printed),
+        Some(status) => Err(Failure::new(format!("{status}\n{}", failures(&printed)))),
+        None => Err(Failure::new(format!("no end after {CLIENT_MAX:?}\n{printed}"))),
+    }
+}
+
+/// The output without the steps that went well.
+fn failures(printed: &str) -> String {
+    let lines: Vec<&str> = printed.lines().filter(|line| !line.starts_with("ok ")).collect();
+    lines.join("\n")
+}

@@ -1,0 +1,99 @@
+//! Metrics of a producer of Apache Kafka (KIP-714), which the broker has to pass on to a collector.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::clients;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::process::Running;
+use barnabas_testkit::{ensure, fail};
+
+/// What the check is called.
+pub(super) const NAME: &str = "java metrics";
+
+/// How long the first metrics may take: a JVM starts slowly.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// How the names of the metrics begin that producers are asked for.
+const ASKED_FOR: &str = "org.apache.kafka.producer.";
+/// What the broker says of the client beside them.
+const LABELS: [&str; 4] = ["client_software_name", "apache-kafka-java", "client_id", "producer-1"];
+
+/// Starts a broker, a producer and a collector, and waits until metrics have come all the way.
+pub(super) fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
+    let collector = TcpListener::bind("127.0.0.1:0")?;
+    collector.set_nonblocking(true)?;
+    let endpoint = format!("barnabas.telemetry.otlp.endpoint=http://{}", collector.local_addr()?);
+    let mut broker = Broker::start(binary, folder, &[endpoint.as_str()])?;
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    for (name, value) in [("interval.ms", "200"), ("metrics", ASKED_FOR)] {
+        connection.set_client_metrics_config("producers", name, value)?;
+    }
+    let log = folder.join("producer.log");
+    let mut producer = start_producer(sources, &broker.bootstrap(), &log)?;
+    let metrics = await_metrics(&collector, &mut producer).map_err(|error| {
+        let printed = fs::read_to_string(&log).unwrap_or_default();
+        Failure::new(format!("{error}\n{printed}"))
+    })?;
+    drop((producer, collector));
+    broker.terminate()?;
+    println!("    {} metrics", metrics.matches(ASKED_FOR).count());
+    Ok(())
+}
+
+/// Sends records until it is killed.
+fn start_producer(sources: &Path, bootstrap: &str, log: &Path) -> Result<Running> {
+    let mut java = clients::jvm(sources, "org.apache.kafka.tools.VerifiableProducer")?;
+    java.args(["--bootstrap-server", bootstrap, "--topic", "measured", "--throughput", "10"])
+        .env("JAVA_TOOL_OPTIONS", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(File::create(log)?);
+    Ok(Running(java.spawn().context("java")?))
+}
+
+/// The first request with metrics and labels, as text where it is text.
+fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<String> {
+    let begun = Instant::now();
+    let mut last = String::new();
+    while begun.elapsed() < PATIENCE {
+        match collector.accept() {
+            Ok((stream, _)) => last = take(&stream)?,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            Err(error) => return Err(error.into()),
+        }
+        if last.contains(ASKED_FOR) && LABELS.iter().all(|label| last.contains(label)) {
+            return Ok(last);
+        }
+        let ended = producer.0.try_wait()?;
+        ensure!(ended.is_none(), "the producer has ended: {ended:?}");
+    }
+    fail!("the collector has no metrics of the producer after {PATIENCE:?}, but: {last:?}")
+}
+
+/// Reads a request as a collector does, and answers that it is taken.
+fn take(mut stream: &TcpStream) -> Result<String> {
+    stream.set_read_timeout(Some(PATIENCE))?;
+    let mut reader = BufReader::new(stream);
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        ensure!(reader.read_line(&mut head)? > 0, "the request ends within its head: {head:?}");
+    }
+    ensure!(head.starts_with("POST /v1/metrics HTTP/1.1\r\n"), "no metrics, but: {head}");
+    let head = head.to_ascii_lowercase();
+    ensure!(head.contains("content-type: application/x-protobuf\r\n"), "another type: {head}");
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length:"));
+    let length: u64 = length.context("a request without a length")?.trim().parse()?;
+    let mut body = Vec::new();
+    reader.take(length).read_to_end(&mut body)?;
+    ensure!(body.len() as u64 == length, "{} of {length} bytes have come", body.len());
+    stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")?;
+    Ok(String::from_utf8_lossy(&body).into_owned())
+}

@@ -1,0 +1,102 @@
+//! Clients that connect, ask once and go, all the time: whoever is refused is noticed.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use barnabas_client::{Credentials, PeerAddress, Probe, SaslDialer};
+use barnabas_runtime::network::{Dialer, TcpDialer};
+use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_testkit::cluster::{Certificates, Node};
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
+
+use super::{MECHANISM, User};
+
+/// Between two connections: they must not be what the brokers work for.
+const PAUSE: Duration = Duration::from_millis(20);
+const ANSWER_MAX: Duration = Duration::from_secs(30);
+
+/// How a client connects to a cluster with TLS and passwords.
+pub(super) struct Access {
+    connector: Arc<TlsConnector>,
+    /// With a password.
+    pub to_brokers: Arc<dyn Dialer>,
+    /// With its certificate.
+    to_controllers: Arc<dyn Dialer>,
+}
+
+impl Access {
+    /// Reads the certificate of a user.
+    pub(super) fn new(certificates: &Certificates, user: &User) -> Result<Self> {
+        let path = |path: PathBuf| Some(path.display().to_string());
+        let settings = TlsSettings::read(|name| match name {
+            "ssl.keystore.location" => path(certificates.key_store(user.name)),
+            "ssl.truststore.location" => path(certificates.trust_store()),
+            "ssl.endpoint.identification.algorithm" => Some("https".to_owned()),
+            _ => None,
+        });
+        let connector = Arc::new(TlsConnector::new(settings?)?);
+        let to_controllers: Arc<dyn Dialer> =
+            Arc::new(TlsDialer::new(Arc::new(TcpDialer), Arc::clone(&connector)));
+        let login = Login {
+            mechanism: Mechanism::Scram(MECHANISM),
+            user: user.name.to_owned(),
+            password: Secret::new(user.password),
+        };
+        let credentials = Credentials::Fixed(login);
+        let to_brokers = SaslDialer::over(Arc::clone(&to_controllers), Some(&credentials));
+        Ok(Self { connector, to_brokers, to_controllers })
+    }
+}
+
+/// Does some work while one connection after the other is made to every listener. How many.
+///
+/// # Errors
+/// When the work fails, or one connection.
+pub(super) fn while_connecting(
+    nodes: &[Node],
+    access: &Access,
+    work: impl FnOnce() -> Result<()>,
+) -> Result<u32> {
+    let mut listeners = Vec::new();
+    for node in nodes {
+        for (address, dialer) in
+            [(node.address(), &access.to_brokers), (node.controller(), &access.to_controllers)]
+        {
+            let Some(address) = address else { continue };
+            let (host, port) = address.rsplit_once(':').context(&address)?;
+            let port = port.parse().context(&address)?;
+            listeners.push((PeerAddress { id: node.id(), host: host.to_owned(), port }, dialer));
+        }
+    }
+    let is_over = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let connecting = scope.spawn(|| connect(&listeners, &access.connector, &is_over));
+        let worked = work();
+        is_over.store(true, Ordering::Relaxed);
+        let connected = connecting.join().map_err(|_| Failure::new("the clients panicked"))?;
+        worked.and(connected)
+    })
+}
+
+fn connect(
+    listeners: &[(PeerAddress, &Arc<dyn Dialer>)],
+    connector: &TlsConnector,
+    is_over: &AtomicBool,
+) -> Result<u32> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut count = 0;
+    for (address, dialer) in listeners.iter().cycle() {
+        if is_over.load(Ordering::Relaxed) {
+            break;
+        }
+        connector.update(None)?;
+        let opened = runtime.block_on(Probe::open(dialer.as_ref(), address, ANSWER_MAX));
+        opened.context(format!("connection {count}, to {address}"))?;
+        count += 1;
+        std::thread::sleep(PAUSE);
+    }
+    Ok(count)
+}

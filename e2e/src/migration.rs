@@ -1,0 +1,151 @@
+//! A node's directory changes hands: Apache Kafka fills it, Barnabas goes on with it, and Apache
+//! Kafka takes it back. Clients must see the same each time, but for what they change themselves.
+
+mod old_records;
+mod outputs;
+mod server;
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::system::System;
+use barnabas_testkit::{clients, ensure, fail, progress};
+
+use self::server::{Running, Server};
+
+/// How long a client may take for one of its commands. One waits for the end of a transaction.
+const CLIENT_MAX: Duration = Duration::from_secs(1_800);
+/// The longest timeout of a transaction whose end is waited for.
+const TIMEOUT_MAX: Duration = Duration::from_secs(900);
+/// How many lines are shown that one dump has and the other has not.
+const LINES_SHOWN: usize = 20;
+
+/// Moves a directory from Apache Kafka to the broker of this binary and back.
+///
+/// # Errors
+/// When something is lost or changed on the way, or a broker does not start.
+pub fn run(binary: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let ours = System::Barnabas(binary.to_owned());
+    let server = Server::format(folder.path())?;
+
+    let mut kafka = server.start(&System::Apache)?;
+    progress::step("Apache Kafka: topics, transactions, offsets", || client(&server, &["fill"]))?;
+    kafka.terminate()?;
+    old_records::put(&server, "old-0")?;
+    let mut kafka = server.start(&System::Apache)?;
+    let before = leave_open(&server, &mut kafka)?;
+
+    let mut barnabas = server.start(&ours)?;
+    compare("taken over from Apache Kafka", &before, &dump(&server)?)?;
+    aborted(&settle(&server, &ours)?, 1)?;
+    progress::step("Barnabas: more of everything", || client(&server, &["add"]))?;
+    let before = leave_open(&server, &mut barnabas)?;
+
+    let mut kafka = server.start(&System::Apache)?;
+    compare("taken back by Apache Kafka", &before, &dump(&server)?)?;
+    progress::step("Apache Kafka: more of everything", || client(&server, &["add"]))?;
+    let what = "Apache Kafka: the open transactions end";
+    aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
+    let before = dump(&server)?;
+    kafka.terminate()?;
+
+    let mut barnabas = server.start(&ours)?;
+    compare("taken over once more", &before, &dump(&server)?)?;
+    barnabas.terminate()
+}
+
+/// Stops the node with two open transactions, and returns what clients saw before they began.
+fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
+    let begun = Instant::now();
+    let seen = dump(server)?;
+    // One of them is to expire on the next node. To stop this node takes less time than a dump.
+    let timeout = (begun.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
+    client(server, &["open", &timeout.as_millis().to_string()])?;
+    node.terminate()?;
+    Ok(seen)
+}
+
+/// Waits until the transactions that were left open have ended, and returns what is left of them.
+/// Meanwhile, the tools are compared on a node of their own.
+fn settle(server: &Server, ours: &System) -> Result<String> {
+    println!("  Barnabas: the open transactions end; meanwhile, on another node:");
+    let (tools, settled) = std::thread::scope(|scope| {
+        let tools = scope.spawn(|| outputs::run(ours));
+        let settled = client(server, &["settled"]);
+        (tools.join(), settled)
+    });
+    tools.map_err(|_| Failure::new("the comparison of the tools has panicked"))??;
+    settled
+}
+
+/// Checks what remains after transactions were left open so many times: the records behind them.
+fn aborted(settled: &str, times: usize) -> Result<()> {
+    let behind = settled.matches("behind it").count();
+    ensure!(behind == times, "a record behind a transaction is lost:\n{settled}");
+    ensure!(!settled.contains("of the open"), "an open transaction was committed:\n{settled}");
+    ensure!(settled.contains("left-open 5\n"), "an offset of it was committed:\n{settled}");
+    Ok(())
+}
+
+/// What clients see.
+fn dump(server: &Server) -> Result<String> {
+    let dump = client(server, &["dump"])?;
+    ensure!(dump.lines().count() > 1_000, "hardly anything was printed:\n{dump}");
+    Ok(dump)
+}
+
+/// Runs `Takeover.java` and returns what it printed.
+fn client(server: &Server, arguments: &[&str]) -> Result<String> {
+    let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Takeover")?;
+    java.arg(arguments[0]).arg(server.bootstrap()).args(&arguments[1..]);
+    bounded(&mut java, &server.folder().join("client")).map_err(|error| {
+        Failure::new(format!("Takeover.java {}: {error}{}", arguments.join(" "), server.tail()))
+    })
+}
+
+/// The output of a program that is killed when it takes too long.
+fn bounded(command: &mut Command, output: &Path) -> Result<String> {
+    let errors = output.with_extension("errors");
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(std::fs::File::create(output)?)
+        .stderr(std::fs::File::create(&errors)?)
+        .spawn()?;
+    let deadline = Instant::now() + CLIENT_MAX;
+    let status = loop {
+        match child.try_wait()? {
+            Some(status) => break Some(status),
+            None if Instant::now() > deadline => {
+                child.kill()?;
+                child.wait()?;
+                break None;
+            }
+            None => std::thread::sleep(Duration::from_millis(20)),
+        }
+    };
+    if status.is_some_and(|status| status.success()) {
+        return Ok(std::fs::read_to_string(output)?);
+    }
+    let errors = std::fs::read_to_string(errors)?;
+    match status {
+        Some(status) => Err(Failure::new(format!("{status}\n{errors}"))),
+        None => Err(Failure::new(format!("no end after {CLIENT_MAX:?}\n{errors}"))),
+    }
+}
+
+fn compare(what: &str, before: &str, after: &str) -> Result<()> {
+    if before == after {
+        println!("ok    {what}: {} lines are equal", after.lines().count());
+        return Ok(());
+    }
+    let only = |of: &str, other: &str| -> String {
+        let other: std::collections::HashSet<&str> = other.lines().collect();
+        let lines = of.lines().filter(|line| !other.contains(line));
+        lines.take(LINES_SHOWN).fold(String::new(), |text, line| format!("{text}\n  {line}"))
+    };
+    let (lost, added) = (only(before, after), only(after, before));
+    fail!("{what}: clients see something else\nbefore:{lost}\nafter:{added}")
+}

@@ -1,0 +1,28 @@
+//! Records from before Kafka 0.11, which nobody writes any more.
+
+use std::fs;
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::{process, system};
+
+use super::server::Server;
+
+const SEGMENT: &str = "00000000000000000000.log";
+/// Writes records of the formats 0, 1 and 2, plain and compressed.
+const WRITER: &str = "broker/crates/io/storage/tests/oracle/MessageOracle.java";
+
+/// Puts them into the empty log of a partition, `topic-0`, of a node that does not run.
+pub(super) fn put(server: &Server, partition: &str) -> Result<()> {
+    let folder = server.partition(partition)?;
+    // Whoever opens the log next makes its indexes again. Leader epochs came with the next format:
+    // the first one begins behind these records.
+    let index = |extension| folder.join(SEGMENT).with_extension(extension);
+    for file in [index("index"), index("timeindex"), folder.join("leader-epoch-checkpoint")] {
+        if file.exists() {
+            fs::remove_file(file)?;
+        }
+    }
+    let mut java = system::java()?;
+    java.arg("-XX:TieredStopAtLevel=1").arg(barnabas_testkit::repository().join(WRITER));
+    process::output(java.arg("write").arg(folder.join(SEGMENT))).map(|_| ())
+}

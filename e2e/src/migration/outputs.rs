@@ -1,0 +1,44 @@
+//! What Apache Kafka's tools print of groups and transactions, and of what they change there: the
+//! same, whoever has the directories.
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::system::System;
+use barnabas_testkit::{clients, ensure, progress};
+
+use super::server::Server;
+use super::{bounded, compare};
+
+/// Begins the row of the transaction that hangs.
+const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0: hanging 0 ";
+
+/// Compares what the tools print while Apache Kafka runs the node with what they print while this
+/// system does. Each gets the same directories.
+pub(super) fn run(ours: &System) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let server = Server::format(folder.path())?;
+    let mut kafka = server.start(&System::Apache)?;
+    progress::step("Apache Kafka: groups and transactions", || tools(&server, "fill"))?;
+    kafka.terminate()?;
+    server.save()?;
+    let theirs = show(&server, &System::Apache)?;
+    ensure!(theirs.lines().count() > 100, "hardly anything was printed:\n{theirs}");
+    ensure!(theirs.contains(HANGING), "no transaction hangs:\n{theirs}");
+    server.restore()?;
+    compare("tools (before: with Apache Kafka)", &theirs, &show(&server, ours)?)
+}
+
+fn show(server: &Server, system: &System) -> Result<String> {
+    let mut running = server.start(system)?;
+    let what = format!("{}: tools for groups and transactions", system.name());
+    let printed = progress::step(&what, || tools(server, "show"))?;
+    running.terminate()?;
+    Ok(printed)
+}
+
+/// Runs `Outputs.java` and returns what it printed.
+fn tools(server: &Server, command: &str) -> Result<String> {
+    let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Outputs")?;
+    java.args([command, &server.bootstrap()]);
+    let printed = bounded(&mut java, &server.folder().join("client"));
+    printed.context(format!("Outputs.java {command}{}", server.tail()))
+}

@@ -1,0 +1,174 @@
+//! A node with two log directories, run by either system with the same settings.
+
+use std::fs::{self, File};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::system::{self, System};
+use barnabas_testkit::{ensure, fail, ports, process};
+use rustix::process::Signal;
+
+/// How long a node may take until it accepts connections, and until it has ended.
+const PATIENCE: Duration = Duration::from_secs(120);
+const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+const LOG_LINES_SHOWN: usize = 15;
+/// Where the node keeps its data.
+const DIRECTORIES: [&str; 2] = ["first", "second"];
+/// Where a copy of them may be.
+const SAVED: &str = "saved";
+
+/// Folder and settings of the node.
+pub(super) struct Server {
+    folder: PathBuf,
+    port: u16,
+}
+
+/// Its process. Ends with its owner.
+pub(super) struct Running {
+    system: System,
+    child: Option<Child>,
+    log: PathBuf,
+}
+
+impl Server {
+    /// Writes the settings, and has Apache Kafka format the directories.
+    pub(super) fn format(folder: &Path) -> Result<Self> {
+        let [port, controller] = ports::free()?;
+        let [first, second] = DIRECTORIES.map(|name| folder.join(name));
+        let lines = [
+            "process.roles=broker,controller".to_owned(),
+            "node.id=1".to_owned(),
+            format!("controller.quorum.voters=1@127.0.0.1:{controller}"),
+            "controller.listener.names=CONTROLLER".to_owned(),
+            format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}"),
+            format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}"),
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned(),
+            format!("log.dirs={},{}", first.display(), second.display()),
+            "offsets.topic.replication.factor=1".to_owned(),
+            "offsets.topic.num.partitions=5".to_owned(),
+            "transaction.state.log.replication.factor=1".to_owned(),
+            "transaction.state.log.min.isr=1".to_owned(),
+            "transaction.max.timeout.ms=86400000".to_owned(),
+            "transaction.state.log.num.partitions=5".to_owned(),
+            "share.coordinator.state.topic.replication.factor=1".to_owned(),
+            "share.coordinator.state.topic.min.isr=1".to_owned(),
+            "share.coordinator.state.topic.num.partitions=5".to_owned(),
+            "group.initial.rebalance.delay.ms=0".to_owned(),
+            "log.retention.check.interval.ms=300".to_owned(),
+            "log.cleaner.backoff.ms=100".to_owned(),
+        ];
+        let server = Self { folder: folder.to_owned(), port };
+        fs::write(server.properties(), lines.join("\n") + "\n")?;
+        let mut format = system::java()?;
+        format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
+        format.args(["-t", CLUSTER_ID, "-c"]).arg(server.properties());
+        process::output(&mut format)?;
+        Ok(server)
+    }
+
+    /// Starts the node and waits until it accepts connections.
+    pub(super) fn start(&self, system: &System) -> Result<Running> {
+        let mut command = system.broker(&self.folder)?;
+        // Nothing here is measured, and no JVM lives long enough to gain from its best compiler.
+        command.env("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1");
+        let log = File::options().create(true).append(true).open(self.log())?;
+        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        let child = Some(command.spawn().context(system.name())?);
+        let mut running = Running { system: system.clone(), child, log: self.log() };
+        let deadline = Instant::now() + PATIENCE;
+        while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
+            let ended = running.child.as_mut().map(Child::try_wait).transpose()?.flatten();
+            if let Some(status) = ended {
+                fail!("{} ended with {status}{}", system.name(), self.tail());
+            }
+            ensure!(Instant::now() < deadline, "{} is not there{}", system.name(), self.tail());
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        Ok(running)
+    }
+
+    /// Copies the directories of the node, which does not run.
+    pub(super) fn save(&self) -> Result<()> {
+        let saved = self.folder.join(SAVED);
+        fs::create_dir(&saved)?;
+        let directories = DIRECTORIES.map(|name| self.folder.join(name));
+        process::output(Command::new("cp").arg("-a").args(directories).arg(saved)).map(|_| ())
+    }
+
+    /// Puts the copy in the place of what became of the directories.
+    pub(super) fn restore(&self) -> Result<()> {
+        for name in DIRECTORIES {
+            fs::remove_dir_all(self.folder.join(name))?;
+            fs::rename(self.folder.join(SAVED).join(name), self.folder.join(name))?;
+        }
+        Ok(())
+    }
+
+    /// Where clients connect to.
+    pub(super) fn bootstrap(&self) -> String {
+        format!("127.0.0.1:{}", self.port)
+    }
+
+    /// Where the log of a partition is, `topic-0`.
+    pub(super) fn partition(&self, name: &str) -> Result<PathBuf> {
+        let mut folders = DIRECTORIES.iter().map(|it| self.folder.join(it).join(name));
+        folders.find(|folder| folder.exists()).context(format!("there is no {name}"))
+    }
+
+    /// Where everything is.
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// The end of the log of whoever ran it last.
+    pub(super) fn tail(&self) -> String {
+        tail(&self.log())
+    }
+
+    fn properties(&self) -> PathBuf {
+        self.folder.join("server.properties")
+    }
+
+    fn log(&self) -> PathBuf {
+        self.folder.join("log")
+    }
+}
+
+impl Running {
+    /// SIGTERM, and waits for the end.
+    pub(super) fn terminate(&mut self) -> Result<()> {
+        let Some(mut child) = self.child.take() else { return Ok(()) };
+        process::signal_process(child.id(), Signal::TERM);
+        let deadline = Instant::now() + PATIENCE;
+        while Instant::now() < deadline {
+            if let Some(status) = child.try_wait()? {
+                // The JVM reports the signal (128 + 15) even when it shut down cleanly.
+                let is_clean = status.success() || status.code() == Some(143);
+                ensure!(is_clean, "{}: {status}{}", self.system.name(), tail(&self.log));
+                return Ok(());
+            }
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        self.child = Some(child);
+        Err(Failure::new(format!("{} ignores SIGTERM", self.system.name())))
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if let Some(child) = &mut self.child {
+            // It may have ended by itself in the meantime: that is what is wanted.
+            let _ended = child.kill();
+            let _ended = child.wait();
+        }
+    }
+}
+
+fn tail(log: &Path) -> String {
+    let text = fs::read_to_string(log).unwrap_or_default();
+    let lines: Vec<&str> = text.lines().rev().take(LOG_LINES_SHOWN).collect();
+    lines.iter().rev().fold(String::new(), |text, line| format!("{text}\n  {line}"))
+}

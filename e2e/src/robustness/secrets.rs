@@ -1,0 +1,238 @@
+//! Gives a broker passwords and tokens, and looks for them in all that it answers or writes.
+
+mod tokens;
+
+use std::fs;
+use std::num::NonZeroU32;
+use std::path::Path;
+
+use barnabas_security::sasl::{Mechanism, ScramMechanism};
+use barnabas_testkit::broker::Broker;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::security_config::{ADMIN, Secured};
+use barnabas_wire::api::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
+};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use barnabas_wire::api::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
+use barnabas_wire::api::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use barnabas_wire::{ErrorCode, SecretBytes};
+
+use tokens::Tokens;
+
+/// Of a user of PLAIN, in the configuration and from the client.
+const PLAIN: &str = "canary-plain-81c2";
+/// Of a user of SCRAM.
+const SCRAM: &str = "canary-scram-5d07";
+/// What a client tries that does not know better.
+const WRONG: &str = "canary-wrong-e94a";
+/// Of the key, in the configuration.
+const KEY: &str = "canary-key-37bf";
+/// The same, set while the broker runs.
+const NEW_KEY: &str = "canary-newkey-0a6e";
+/// What a change is refused with.
+const REFUSED: &str = "canary-refused-c1d8";
+/// In a file that a client names as a key store.
+const FILE: &str = "canary-file-92ee";
+const ALL: [&str; 9] =
+    [PLAIN, SCRAM, WRONG, KEY, NEW_KEY, REFUSED, FILE, tokens::KEY, tokens::CLIENT_SECRET];
+
+const SHA_512: ScramMechanism = ScramMechanism::Sha512;
+const STEPS: NonZeroU32 = NonZeroU32::new(4096).unwrap();
+const PROTOCOL: &str = "SASL_SSL";
+/// `ConfigResource.Type` of a broker.
+const BROKER: i8 = 4;
+/// A line of the configuration that cannot be used, with a password.
+const UNUSABLE: [&str; 3] = [
+    "listener.name.plaintext.plain.sasl.jaas.config=a.B required password=canary-refused-c1d8 x;",
+    "ssl.keystore.key=canary-refused-c1d8",
+    "ssl.key.pasword=canary-refused-c1d8",
+];
+
+/// Gives a broker passwords in every way, right and wrong ones.
+pub(super) fn run(binary: &Path, tally: &mut Tally) {
+    tally.check("no password is shown", || play(binary));
+    tally.check("no password is shown by a broker that cannot start", || start_in_vain(binary));
+}
+
+fn play(binary: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let secured = Secured::create(folder.path(), PLAIN)?;
+    let tokens = Tokens::create(folder.path())?;
+    let mut lines = secured.lines(PROTOCOL);
+    lines.extend(tokens.lines());
+    lines.push(format!("ssl.key.password={KEY}"));
+    let mut broker = Broker::start_at_trace(binary, folder.path(), &lines)?;
+    let address = broker.bootstrap();
+    let salted = SHA_512.salted_password(SCRAM, b"salt", STEPS);
+    let file = folder.path().join("private.txt");
+    fs::write(&file, FILE)?;
+    let mut heard = talk(&secured, &address, &salted)?;
+    // Neither can be used: the one is no key store, the other comes without a certificate.
+    for (name, value) in [("location", &*file.display().to_string()), ("key", NEW_KEY)] {
+        heard += &set_in_vain(&secured, &address, name, value)?;
+    }
+    let (refusals, hmac) = tokens.show(&secured, &address)?;
+    heard += &refusals;
+    let of_tokens = tokens.secrets(&hmac);
+    let of_tokens: Vec<&str> = of_tokens.iter().map(String::as_str).collect();
+    let all = [ALL.as_slice(), of_tokens.as_slice()].concat();
+    look("an answer", heard.as_bytes(), &all)?;
+    look("the metrics", &broker.metrics()?, &all)?;
+    // What is in the metadata is read again.
+    broker.terminate()?;
+    broker.restart()?;
+    Connection::open_by(&address, &alice(&secured, SCRAM))?.brokers()?;
+    broker.terminate()?;
+    let log = fs::read(folder.path().join("broker.log"))?;
+    let is_trace = String::from_utf8_lossy(&log).contains("TRACE");
+    ensure!(is_trace, "the broker does not log at trace");
+    look("the log", &log, &all)?;
+    let shown = format!("{salted:?}");
+    look("the log", &log, &[shown.trim_matches(['[', ']'])])?;
+    // The key's password is in the metadata as it was set, as in Apache Kafka: nodes need it.
+    search(&broker.data(), &|content, path| {
+        let what = path.display().to_string();
+        ensure!(!holds(content, &salted), "{what} has a salted password");
+        ensure!(!holds(content, &hmac), "{what} has the HMAC of a token");
+        look(&what, content, &[PLAIN, SCRAM, WRONG, KEY, REFUSED, FILE])?;
+        look(&what, content, &[tokens::KEY, tokens::CLIENT_SECRET])?;
+        look(&what, content, &of_tokens)
+    })
+}
+
+/// All that a broker answers to clients who send it passwords.
+fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
+    let mut heard = String::new();
+    let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+    let credential = ScramCredentialUpsertion {
+        name: "alice".to_owned(),
+        mechanism: SHA_512.id(),
+        iterations: i32::try_from(STEPS.get())?,
+        salt: SecretBytes(b"salt".as_slice().into()),
+        salted_password: SecretBytes(salted.to_vec().into()),
+    };
+    let mut too_few = credential.clone();
+    too_few.iterations = 1;
+    for upsertion in [too_few, credential] {
+        let upsertions = vec![upsertion];
+        let request = AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions };
+        heard += &format!("{:?}\n", admin.request(&request, 0)?);
+    }
+    heard += &format!("{:?}\n", admin.request(&DescribeUserScramCredentialsRequest::default(), 0)?);
+    Connection::open_by(address, &alice(secured, SCRAM))?.brokers()?;
+    for mechanism in [Mechanism::Plain, Mechanism::Scram(SHA_512)] {
+        // A password in the place of the name is a mistake that people make.
+        for (user, password) in [(ADMIN, WRONG), ("alice", WRONG), (WRONG, SCRAM)] {
+            heard += &refusal(address, &secured.access(PROTOCOL, mechanism, user, password))?;
+        }
+    }
+    for (name, value, is_taken) in [
+        ("listener.name.plaintext.ssl.key.password", NEW_KEY, true),
+        ("sasl.jaas.config", REFUSED, false),
+        ("ssl.key.pasword", REFUSED, false),
+    ] {
+        let response = admin.request(&alter(name, Some(value)), 1)?;
+        let is_done = response.responses.iter().all(|it| it.error_code == ErrorCode::NONE);
+        ensure!(is_done == is_taken, "{name} is set: {is_done}; {response:?}");
+        heard += &format!("{response:?}\n");
+    }
+    let resource = DescribeConfigsResource {
+        resource_type: BROKER,
+        resource_name: "1".to_owned(),
+        configuration_keys: None,
+    };
+    let request = DescribeConfigsRequest {
+        resources: vec![resource],
+        include_synonyms: true,
+        include_documentation: true,
+    };
+    let configs = format!("{:?}", admin.request(&request, 4)?);
+    ensure!(configs.contains("ssl.key.password"), "the configs are not described: {configs}");
+    Ok(heard + &configs)
+}
+
+/// The error that a client gets whose login must be refused.
+fn refusal(address: &str, access: &Access) -> Result<String> {
+    match Connection::open_by(address, access) {
+        Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),
+        Err(refusal) => Ok(format!("{refusal}\n")),
+    }
+}
+
+/// Sets a config of the key store, and deletes it again.
+fn set_in_vain(secured: &Secured, address: &str, name: &str, value: &str) -> Result<String> {
+    let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+    let name = format!("listener.name.plaintext.ssl.keystore.{name}");
+    let mut heard = String::new();
+    for value in [Some(value), None] {
+        heard += &format!("{:?}\n", admin.request(&alter(&name, value), 1)?);
+        // New connections go on as before.
+        Connection::open_by(address, &secured.admin(PROTOCOL))?.brokers()?;
+    }
+    Ok(heard)
+}
+
+fn alice(secured: &Secured, password: &str) -> Access {
+    secured.access(PROTOCOL, Mechanism::Scram(SHA_512), "alice", password)
+}
+
+/// Sets a config of the broker, or deletes it.
+fn alter(name: &str, value: Option<&str>) -> IncrementalAlterConfigsRequest {
+    let config = AlterableConfig {
+        name: name.to_owned(),
+        config_operation: i8::from(value.is_none()),
+        value: value.map(str::to_owned),
+    };
+    let resource = AlterConfigsResource {
+        resource_type: BROKER,
+        resource_name: "1".to_owned(),
+        configs: vec![config],
+    };
+    IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false }
+}
+
+fn start_in_vain(binary: &Path) -> Result<()> {
+    for line in UNUSABLE {
+        let folder = tempfile::tempdir()?;
+        let mut lines = Secured::create(folder.path(), PLAIN)?.lines(PROTOCOL);
+        lines.push(line.to_owned());
+        let Err(failure) = Broker::start_at_trace(binary, folder.path(), &lines) else {
+            return Err(Failure::new(format!("a broker starts with {line}")));
+        };
+        look("the failure", failure.to_string().as_bytes(), &ALL)?;
+        look("the log", &fs::read(folder.path().join("broker.log"))?, &ALL)?;
+    }
+    Ok(())
+}
+
+/// Fails if one of the secrets is in there.
+fn look(what: &str, content: &[u8], secrets: &[&str]) -> Result<()> {
+    let text = String::from_utf8_lossy(content);
+    for secret in secrets {
+        ensure!(!text.contains(secret), "{what} has {secret}");
+    }
+    Ok(())
+}
+
+fn holds(content: &[u8], part: &[u8]) -> bool {
+    content.windows(part.len()).any(|window| window == part)
+}
+
+/// Visits every file below a folder.
+fn search(folder: &Path, visit: &dyn Fn(&[u8], &Path) -> Result<()>) -> Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            search(&path, visit)?;
+        } else {
+            visit(&fs::read(&path)?, &path)?;
+        }
+    }
+    Ok(())
+}

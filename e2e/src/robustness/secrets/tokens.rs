@@ -1,0 +1,92 @@
+//! Tokens that a broker is sent: those of OAUTHBEARER, and delegation tokens.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use barnabas_security::sasl::Mechanism;
+use barnabas_testkit::clients::token::{self, Issuer};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::security_config::Secured;
+use barnabas_wire::api::create_delegation_token::CreateDelegationTokenRequest;
+use barnabas_wire::api::renew_delegation_token::RenewDelegationTokenRequest;
+use barnabas_wire::{ErrorCode, SecretBytes};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+
+use super::{PROTOCOL, refusal};
+
+/// What the HMACs of delegation tokens are made with.
+pub(super) const KEY: &str = "canary-tokens-4fb3";
+/// With which a node would ask an OAuth server for its own token.
+pub(super) const CLIENT_SECRET: &str = "canary-client-b27d";
+/// Lets the broker choose a time.
+const DEFAULT: i64 = -1;
+
+/// Tokens of OAUTHBEARER.
+pub(super) struct Tokens {
+    /// The file with the keys of the issuer whom the broker trusts.
+    keys: PathBuf,
+    valid: String,
+    /// Of another issuer: it may be valid elsewhere.
+    foreign: String,
+}
+
+impl Tokens {
+    pub(super) fn create(folder: &Path) -> Result<Self> {
+        let (issuer, other) = (Issuer::new()?, Issuer::new()?);
+        let keys = folder.join("keys.json");
+        fs::write(&keys, issuer.keys())?;
+        Ok(Self { keys, valid: issuer.token("bob")?, foreign: other.token("bob")? })
+    }
+
+    /// What the broker needs besides the lines of [`Secured`].
+    pub(super) fn lines(&self) -> Vec<String> {
+        let mechanisms = "PLAIN,SCRAM-SHA-512,OAUTHBEARER";
+        let mut lines = vec![
+            format!("listener.name.plaintext.sasl.enabled.mechanisms={mechanisms}"),
+            format!("delegation.token.secret.key={KEY}"),
+            format!("sasl.oauthbearer.client.credentials.client.secret={CLIENT_SECRET}"),
+        ];
+        lines.extend(token::properties("plaintext", &self.keys));
+        lines
+    }
+
+    /// Logs in with each, and has a delegation token made and renewed. Returns the errors of the
+    /// refused logins, and the HMAC.
+    pub(super) fn show(&self, secured: &Secured, address: &str) -> Result<(String, Bytes)> {
+        let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
+        Connection::open_by(address, &by(&self.valid))?.brokers()?;
+        let mut heard = refusal(address, &by(&self.foreign))?;
+        let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+        let request = CreateDelegationTokenRequest {
+            owner_principal_type: None,
+            owner_principal_name: None,
+            renewers: Vec::new(),
+            max_lifetime_ms: DEFAULT,
+        };
+        let made = admin.request(&request, 3)?;
+        ensure!(made.error_code == ErrorCode::NONE, "no delegation token: {made:?}");
+        let request =
+            RenewDelegationTokenRequest { hmac: made.hmac.clone(), renew_period_ms: DEFAULT };
+        let renewed = admin.request(&request, 2)?;
+        ensure!(renewed.error_code == ErrorCode::NONE, "the token is not renewed: {renewed:?}");
+        let SecretBytes(hmac) = made.hmac;
+        // Delegation tokens are for SCRAM: with PLAIN, the HMAC itself is sent.
+        let password = STANDARD.encode(&hmac);
+        let mistake = secured.access(PROTOCOL, Mechanism::Plain, &made.token_id, &password);
+        heard += &refusal(address, &mistake)?;
+        Ok((heard, hmac))
+    }
+
+    /// The parts of the tokens, and the HMAC as clients and as programs write it.
+    pub(super) fn secrets(&self, hmac: &Bytes) -> Vec<String> {
+        let parts = [&self.valid, &self.foreign].into_iter().flat_map(|token| token.split('.'));
+        let mut secrets: Vec<String> = parts.map(str::to_owned).collect();
+        let bytes = hmac.to_vec();
+        secrets.extend([STANDARD.encode(hmac), format!("{hmac:?}"), format!("{bytes:?}")]);
+        secrets
+    }
+}

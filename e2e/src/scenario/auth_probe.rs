@@ -1,0 +1,90 @@
+//! Clients of KafkaUsers that connect to each broker again and again, with one attempt each time:
+//! clients that people use try again by themselves, and hide a refusal.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
+
+use barnabas_runtime::Unpoisoned;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::user_secret::UserFiles;
+
+use crate::scenario::brokers::Broker;
+
+/// The clients of a KafkaUser.
+pub(super) struct Clients {
+    host: String,
+    port: String,
+    newest: Mutex<Access>,
+}
+
+impl Clients {
+    /// Clients that have this Secret.
+    ///
+    /// # Errors
+    /// When it lacks something.
+    pub(super) fn new(files: &UserFiles) -> Result<Self> {
+        let servers = files.text("bootstrap.servers")?;
+        let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
+        let newest = Mutex::new(files.access()?);
+        Ok(Self { host: host.to_owned(), port: port.to_owned(), newest })
+    }
+
+    /// Gives them another Secret, for their next attempts.
+    ///
+    /// # Errors
+    /// When it lacks something.
+    pub(super) fn take(&self, files: &UserFiles) -> Result<()> {
+        *self.newest.lock().unpoisoned() = files.access()?;
+        Ok(())
+    }
+
+    /// Connects to a broker and asks it something: a refused certificate shows itself only then.
+    fn connect(&self, broker: &Broker) -> Result<()> {
+        let access = self.newest.lock().unpoisoned().clone();
+        let address = format!("{}:{}", broker.address, self.port);
+        Connection::open_to(&address, &self.host, &access)?.brokers().map(|_| ())
+    }
+}
+
+/// Has clients connect to each of the brokers, with this pause in between, until `work` is done.
+/// Answers with how often they did.
+///
+/// # Errors
+/// When one of them was refused, or `work` fails.
+pub(super) fn during(
+    work: impl FnOnce() -> Result<()>,
+    (brokers, all, pause): (&[Broker], &[Clients], Duration),
+) -> Result<usize> {
+    let is_over = AtomicBool::new(false);
+    let connect = |clients: &Clients, broker: &Broker| -> Result<usize> {
+        let mut count = 0;
+        // The last attempt begins after the work has ended.
+        loop {
+            let is_last = is_over.load(Ordering::Acquire);
+            clients
+                .connect(broker)
+                .context(format!("attempt {count} at port {} of {}", clients.port, broker.pod))?;
+            count += 1;
+            if is_last {
+                return Ok(count);
+            }
+            thread::sleep(pause);
+        }
+    };
+    thread::scope(|scope| {
+        let connect = &connect;
+        let pairs = all.iter().flat_map(|clients| brokers.iter().map(move |it| (clients, it)));
+        let threads: Vec<_> =
+            pairs.map(|(clients, it)| scope.spawn(move || connect(clients, it))).collect();
+        let worked = work();
+        is_over.store(true, Ordering::Release);
+        let mut count = 0;
+        for thread in threads {
+            count += thread.join().map_err(|_| Failure::new("a client has panicked"))??;
+        }
+        worked.map(|()| count)
+    })
+}

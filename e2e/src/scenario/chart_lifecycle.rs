@@ -1,0 +1,195 @@
+//! The chart upgrades without touching the brokers, and its removal leaves them running and topics
+//! that can be deleted.
+
+use barnabas_testkit::deployment;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::prometheus::Prometheus;
+use barnabas_testkit::{ensure, repository};
+use serde_json::{Value, json};
+
+use crate::scenario::context::{READY_MAX, Stage, scram_cluster, topic_of};
+use crate::scenario::operator;
+
+/// The operator under the name of a later version.
+const NEXT: &str = "localhost/barnabas/operator:next";
+/// The alert that says that no operator acts.
+const DOWN: &str = "KafkaOperatorDown";
+/// The alert that says that the operator tries the same again and again.
+const FAILS: &str = "KafkaOperatorFails";
+/// What the operator may do.
+const ROLE: &str = "clusterrole/barnabas-operator";
+/// A resource of this role: by it the operator says how topics stand.
+const STATUS: &str = "kafkatopics/status";
+
+/// What the plain manifests were rendered with.
+const RENDER: &[&str] = &[
+    "template",
+    "barnabas-operator",
+    "charts/barnabas-operator",
+    "--namespace",
+    deployment::SYSTEM,
+    "--set",
+    "crds.enabled=false",
+    // They would be applied at once.
+    "--no-hooks",
+    // Built from source, helm takes a Kubernetes for granted that is too old for the chart.
+    "--kube-version=1.34",
+];
+
+/// An upgrade, a removal, and an installation that finds everything again.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    plain_manifests_are_the_chart(stage)?;
+    stage.cluster("lasting")?;
+    let before = stage.pod_uid("lasting")?;
+    // Another version of the operator; the brokers' image stays that of the chart.
+    stage.bed.tag(deployment::OPERATOR_IMAGE, NEXT)?;
+    deployment::install(&stage.kubernetes, &["image.tag=next"])?;
+    is_looked_after(stage, 10_000_000)?;
+    ensure!(stage.pod_uid("lasting")? == before, "the upgrade of the operator restarted a broker");
+
+    let more = "  partitions: 1\n  deletionPolicy: Delete\n";
+    stage.apply(&topic_of("lasting", "abandoned", more))?;
+    stage.ready("kafkatopic/abandoned")?;
+    let prometheus = watch_the_operator(stage)?;
+    take_a_right_from_the_operator(stage, &prometheus).context("an operator without a right")?;
+
+    deployment::uninstall(&stage.kubernetes)?;
+    ensure!(stage.pod_uid("lasting")? == before, "the removal of the operator touched a broker");
+    stage
+        .kubectl(&["delete", "kafkatopic", "abandoned", "--timeout=30s"])
+        .context("a KafkaTopic cannot be deleted without the operator")?;
+    let mut link = stage.connect("lasting")?;
+    ensure!(link.connection.partitions("abandoned")? == Some(1), "its topic went with it");
+    link.connection.create_topic("meanwhile", 1, &[])?;
+    a_namespace_goes_with_its_operator(stage).context("an operator beside its topics")?;
+    stage
+        .in_another("own", |own| stage.in_another("shop", |shop| with_tenant_namespaces(own, shop)))
+        .context("an operator with tenantNamespaces")?;
+    prometheus.until_raised(DOWN)?;
+
+    deployment::install(&stage.kubernetes, &[])?;
+    is_looked_after(stage, 20_000_000)?;
+    ensure!(stage.pod_uid("lasting")? == before, "the new operator restarted a broker");
+    // The new operator has another address: another Prometheus looks at it.
+    watch_the_operator(stage).map(drop)
+}
+
+/// A Prometheus that has seen the operator act, and does not miss it.
+fn watch_the_operator(stage: &Stage<'_>) -> Result<Prometheus> {
+    let prometheus = Prometheus::of_alerts(&operator::targets(stage)?)?;
+    prometheus.until_shown("barnabas_operator_leader == 1")?;
+    prometheus.until_ended(DOWN)?;
+    Ok(prometheus)
+}
+
+/// A topic changes, and the operator may not write its status until it has the right back. The
+/// alert looks back for a quarter of an hour: nobody waits here for its end.
+fn take_a_right_from_the_operator(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+    let all = stage.get(ROLE)?["rules"].clone();
+    let mut rest = all.clone();
+    for rule in rest.as_array_mut().into_iter().flatten() {
+        if let Some(resources) = rule["resources"].as_array_mut() {
+            resources.retain(|resource| resource != STATUS);
+        }
+    }
+    ensure!(rest != all, "the operator has no right to {STATUS}: {all}");
+    let change = |object: &str, patch: &Value| {
+        stage.kubectl(&["patch", object, "--type=merge", "-p", &patch.to_string()])
+    };
+    change(ROLE, &json!({"rules": rest}))?;
+    change("kafkatopic/abandoned", &json!({"spec": {"config": {"retention.ms": 3_600_000}}}))?;
+    prometheus.until_raised(FAILS)?;
+    change(ROLE, &json!({"rules": all}))?;
+    stage.topic_settled("abandoned", READY_MAX).map(|_| ())
+}
+
+/// A team has an operator of its own, rendered by a tool that knows no hooks, and upgrades it. What
+/// is for its removal was made with it and does nothing. The team deletes its whole namespace.
+fn a_namespace_goes_with_its_operator(stage: &Stage<'_>) -> Result<()> {
+    stage.in_another("team", an_operator_of_its_own)
+}
+
+fn an_operator_of_its_own(inner: &Stage<'_>) -> Result<()> {
+    let namespace = inner.namespace.as_str();
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let watched = format!("watchNamespaces={{{namespace}}}");
+    let render = ["template", "team", &chart, "--namespace", namespace, "--kube-version=1.34"];
+    let values = ["--set", "crds.enabled=false", "--set", &watched];
+    let rendered = |more: &[&str]| inner.kubernetes.helm(&[&render[..], &values, more].concat());
+    inner.apply(&rendered(&[])?)?;
+    inner.cluster("own")?;
+    inner.apply(&topic_of("own", "guarded", "  partitions: 1\n  deletionPolicy: Delete\n"))?;
+    inner.ready("kafkatopic/guarded")?;
+    inner.apply(&rendered(&["--set", "image.tag=next"])?).context("the upgrade")?;
+    inner.kubectl(&["rollout", "status", "deployment/team", "--timeout=60s"])?;
+    let topic = inner.get("kafkatopic/guarded")?;
+    ensure!(topic["metadata"]["finalizers"][0].is_string(), "the topic was released: {topic}");
+    Ok(())
+}
+
+/// An operator in `own` manages a topic and a user in `shop`, where it may not touch workloads.
+fn with_tenant_namespaces(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+    let (home, tenant) = (own.namespace.as_str(), shop.namespace.as_str());
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let values =
+        format!("crds.enabled=false,watchNamespaces={{{home}}},tenantNamespaces={{{tenant}}}");
+    own.kubernetes.helm(&["install", "small", &chart, "--namespace", home, "--set", &values])?;
+    let rules = shop.get("role/small")?["rules"].to_string();
+    for resource in ["statefulsets", "pods", "persistentvolumeclaims", "networkpolicies"] {
+        ensure!(!rules.contains(resource), "the Role in {tenant} covers {resource}");
+    }
+    own.apply(&scram_cluster("shared"))?;
+    own.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {{name: shop}}
+spec:
+  clusterRef: {{name: shared}}
+  namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {tenant}}}}}
+  topicPrefixes: [shop.]
+"
+    ))?;
+    shop.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTopic
+metadata: {{name: shop.orders}}
+spec:
+  clusterRef: {{name: shared, namespace: {home}}}
+  deletionPolicy: Delete
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {{name: app}}
+spec:
+  clusterRef: {{name: shared, namespace: {home}}}
+  authentication: {{type: scram-sha-512}}
+  acls: [{{topics: [shop.orders], operations: [Read]}}]
+"
+    ))?;
+    own.ready("kafkacluster/shared")?;
+    shop.ready("kafkatopic/shop.orders")?;
+    shop.ready("kafkauser/app")?;
+    shop.get("secret/app")?;
+    // The finalizers must be removed before the Role is deleted with the namespace.
+    shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
+}
+
+/// A change that restarts nobody reaches the cluster: the operator has seen all of it.
+fn is_looked_after(stage: &Stage<'_>, throttle: i64) -> Result<()> {
+    stage.change("lasting", &json!({"replicationThrottle": throttle}))?;
+    stage.settled("lasting", READY_MAX).map(|_| ())
+}
+
+/// `manifests/operator.yaml` is the chart with its defaults, below a namespace of its own.
+fn plain_manifests_are_the_chart(stage: &Stage<'_>) -> Result<()> {
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let mut arguments = RENDER.to_vec();
+    arguments[2] = &chart;
+    let rendered = stage.kubernetes.helm(&arguments)?;
+    let recorded = std::fs::read_to_string(repository().join("manifests/operator.yaml"))?;
+    ensure!(
+        recorded.trim_end().ends_with(rendered.trim()),
+        "manifests/operator.yaml differs from the chart: render it again, its head says how"
+    );
+    Ok(())
+}

@@ -1,0 +1,121 @@
+//! A broker is restarted, drained and uncordoned with the command line, under the load of a default
+//! client.
+
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Partition;
+use barnabas_testkit::{ensure, process};
+
+use crate::scenario::brokers::{Brokers, Patience, TOPIC};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+
+const CLUSTER: &str = "tended";
+/// One broker more than the topics have replicas.
+const POOLS: &str = "  - {name: control, roles: [controller], storage: {size: 1Gi}}
+  - {name: brokers, roles: [broker], replicas: 4, firstNodeId: 10, storage: {size: 1Gi}}
+";
+/// How long the operator may take, s: the machine is shared.
+const DONE_MAX: u32 = 300;
+
+/// Somebody with a kubeconfig.
+struct Person<'a> {
+    stage: &'a Stage<'a>,
+}
+
+impl Person<'_> {
+    fn command(&self, line: &str) -> Result<Command> {
+        let mut command = self.stage.barnabas()?;
+        command.args(line.split(' '));
+        Ok(command)
+    }
+
+    fn types(&self, line: &str) -> Result<String> {
+        process::output(&mut self.command(line)?)
+    }
+
+    fn exit_code(&self, line: &str) -> Result<Option<i32>> {
+        let output = self.command(line)?.stdin(Stdio::null()).output().context(line)?;
+        Ok(output.status.code())
+    }
+}
+
+/// The leader of a partition is restarted, emptied, and used again.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let person = Person { stage };
+    stage.apply(&cluster_of(CLUSTER, POOLS))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    brokers.create_topic("")?;
+    let well = person.types("why")?;
+    ensure!(well.contains("tended is ready"), "`why` says {well:?}");
+    ensure!(well.contains("Days left of its certificate"), "`why` says {well:?}");
+    ensure!(person.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic is well");
+
+    let mut load = brokers.load(Patience::Default)?;
+    let id = brokers.leader()?.id;
+    restart(&person, brokers, id)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("longest wait of a send {wait:.2} s"));
+    drain(&person, brokers, id)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("longest wait of a send {wait:.2} s"));
+    uncordon(&person, brokers, id)?;
+    brokers.judge(load)
+}
+
+/// Only the one that is named, and not by a dry run.
+fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+    let before = brokers.list()?;
+    person.types(&format!("restart {id} --dry-run"))?;
+    ensure!(person.exit_code("restart 99")? == Some(3), "node 99 was restarted");
+    ensure!(brokers.list()? == before, "a dry run restarted a broker");
+    let begun = Instant::now();
+    person.types(&format!("restart {id} --wait {DONE_MAX}"))?;
+    let took = begun.elapsed().as_secs_f64();
+    person.stage.say(&format!("a broker was restarted in {took:.1} s"));
+    brokers.whole(before.len())?;
+    let after = brokers.list()?;
+    let other = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
+    let other: Vec<i32> = other.map(|broker| broker.id).collect();
+    ensure!(other == [id], "broker {id} was to be restarted, these were: {other:?}");
+    Ok(())
+}
+
+/// It loses its replicas and gets no new ones, and its process goes on.
+fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+    let before = brokers.list()?;
+    person.types(&format!("drain {id} --dry-run"))?;
+    ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "a dry run began a drain");
+    let begun = Instant::now();
+    person.types(&format!("drain {id} --wait {DONE_MAX}"))?;
+    let took = begun.elapsed().as_secs_f64();
+    person.stage.say(&format!("a broker was drained in {took:.1} s"));
+    person.stage.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
+    person.stage.ready("kafkatopic/later")?;
+    for topic in [TOPIC, "later"] {
+        let partitions = brokers.topic(topic)?;
+        let is_kept = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
+        ensure!(partitions.iter().all(is_kept), "{topic} after the drain: {partitions:?}");
+    }
+    let hint = format!("drained brokers get no replicas: {id}");
+    for line in ["why", "status --wait 60"] {
+        let printed = person.types(line)?;
+        ensure!(printed.contains(&hint), "`{line}` says {printed:?}");
+    }
+    ensure!(brokers.list()? == before, "the drain restarted a broker");
+    Ok(())
+}
+
+/// A topic that needs all brokers can be made again.
+fn uncordon(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+    person.types(&format!("uncordon {id} --dry-run"))?;
+    person.types(&format!("uncordon {id}")).context("after a dry run")?;
+    ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
+    person.stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
+    person.stage.ready("kafkatopic/wide")?;
+    let wide = brokers.topic("wide")?;
+    ensure!(wide.iter().all(|it| it.replicas.contains(&id)), "it is not used again: {wide:?}");
+    person.stage.settled(CLUSTER, READY_MAX).map(|_| ())
+}

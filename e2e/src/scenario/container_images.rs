@@ -1,0 +1,108 @@
+//! The images without a KafkaCluster: the chart finds them in another registry, and the broker's
+//! runs as a container that has the variables of `apache/kafka`, or none.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use barnabas_testkit::deployment::{BROKER_IMAGE, OPERATOR_IMAGE};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::release::VERSION;
+use barnabas_testkit::{ensure, repository};
+use serde_json::{Value, json};
+
+use crate::scenario::context::Stage;
+
+/// Nothing is pulled from it.
+const REGISTRY: &str = "registry.example.com:5000/mirror";
+const TOPIC: &str = "greetings";
+const RECORD: &[u8] = b"hello from a container";
+
+/// First the chart, then the containers, one of them with the example for Docker Compose.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    the_chart_names_another_registry(stage)?;
+    let example = fs::read_to_string(repository().join("compose.yaml")).context("compose.yaml")?;
+    let example: Value = serde_yaml::from_str(&example)?;
+    let service = &example["services"]["kafka"];
+    ensure!(service["environment"]["KAFKA_LISTENERS"].is_string(), "the example has no variables");
+    for (name, service) in [("composed", service), ("bare", &Value::Null)] {
+        takes_a_record(stage, name, service).context(name)?;
+    }
+    Ok(())
+}
+
+/// Only if it is asked to, and an image that the values name stays where it is.
+fn the_chart_names_another_registry(stage: &Stage<'_>) -> Result<()> {
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let registry = format!("global.imageRegistry={REGISTRY}");
+    let render = ["template", "moved", &chart, "--kube-version=1.34", "--set", &registry];
+    let named = |more: &[&str]| -> Result<BTreeSet<String>> {
+        let values = ["--set", "crds.enabled=false"];
+        Ok(images(&stage.kubernetes.helm(&[&render[..], &values, more].concat())?))
+    };
+    let published = [BROKER_IMAGE, OPERATOR_IMAGE].map(str::to_owned);
+    let moved = published.clone().map(|it| it.replacen("localhost", REGISTRY, 1));
+    let found = named(&[])?;
+    ensure!(found == BTreeSet::from(published), "unasked, the chart names {found:?}");
+    let asked = ["--set", "image.useGlobalRegistry=true"];
+    let found = named(&asked)?;
+    ensure!(found == BTreeSet::from(moved), "the chart names {found:?}");
+
+    let own = ["--set", "brokerImage=own/broker:1", "--set", "image.repository=own/operator"];
+    let found = named(&[&asked[..], &own].concat())?;
+    let expected = ["own/broker:1".to_owned(), format!("own/operator:{VERSION}")];
+    ensure!(found == BTreeSet::from(expected), "the chart names {found:?}");
+    Ok(())
+}
+
+/// The images in the manifests of the operator.
+fn images(manifests: &str) -> BTreeSet<String> {
+    let lines = manifests.lines().map(str::trim);
+    let named = lines.filter_map(|line| {
+        line.strip_prefix("image: ").or_else(|| line.strip_prefix("- --broker-image="))
+    });
+    named.map(|image| image.trim_matches('"').to_owned()).collect()
+}
+
+/// Starts a service of a compose file as a pod, and sends it a record.
+fn takes_a_record(stage: &Stage<'_>, name: &str, service: &Value) -> Result<()> {
+    stage.apply(&pod(name, service).to_string())?;
+    let pod = format!("pod/{name}");
+    stage.ready(&pod)?;
+    let forward = stage.kubernetes.forward(&stage.namespace, &pod, 9092)?;
+    let mut connection = Connection::open(forward.address())?;
+    connection.create_topic(TOPIC, 1, &[])?;
+    let offset = connection.produce(TOPIC, 0, kafka::batch(kafka::now_ms(), [RECORD]))?;
+    let read = kafka::read_values(&mut connection, TOPIC, 0, offset, offset + 1)?;
+    ensure!(read == [RECORD], "read {read:?}");
+    Ok(())
+}
+
+/// It has no volume: the image's own folders have to take the data.
+fn pod(name: &str, service: &Value) -> Value {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let variables = service["environment"].as_object().into_iter().flatten();
+    let variables = variables.map(|(name, value)| json!({"name": name, "value": text(value)}));
+    json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": name},
+        "spec": {
+            "hostname": service["hostname"],
+            "securityContext": {
+                "runAsNonRoot": true,
+                "seccompProfile": {"type": "RuntimeDefault"},
+            },
+            "containers": [{
+                "name": "kafka",
+                "image": BROKER_IMAGE,
+                "env": variables.collect::<Vec<_>>(),
+                "readinessProbe": {"tcpSocket": {"port": 9092}, "periodSeconds": 1},
+                "securityContext": {
+                    "allowPrivilegeEscalation": false,
+                    "capabilities": {"drop": ["ALL"]},
+                },
+            }],
+        },
+    })
+}

@@ -1,0 +1,305 @@
+//! What a scenario has to work with: a namespace of its own, and what is often done in it.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::artifacts;
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::kubernetes::{Forward, Kubernetes, condition};
+use barnabas_testkit::test_cluster::Bed;
+use serde_json::Value;
+
+/// Images are present, but the machine is small, and other scenarios may take the operator away.
+pub(super) const READY_MAX: Duration = Duration::from_secs(120);
+
+/// What a scenario has to work with.
+pub(super) struct Stage<'a> {
+    /// The test bed.
+    pub bed: &'a Bed,
+    pub kubernetes: Kubernetes,
+    /// The namespace of the scenario.
+    pub namespace: String,
+    /// Whether other scenarios print at the same time.
+    pub is_shared: bool,
+}
+
+impl Stage<'_> {
+    /// The same in another namespace, which is not there yet.
+    pub(super) fn beside(&self, name: &str) -> Stage<'_> {
+        Stage {
+            bed: self.bed,
+            kubernetes: self.kubernetes.clone(),
+            namespace: format!("{}-{name}", self.namespace),
+            is_shared: self.is_shared,
+        }
+    }
+
+    /// Does something in another namespace, that of a team or an operator, which goes after it.
+    ///
+    /// # Errors
+    /// When that fails, or the namespace does not go.
+    pub(super) fn in_another(
+        &self,
+        name: &str,
+        work: impl FnOnce(&Stage<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let other = self.beside(name);
+        other.kubernetes.restricted_namespace(&other.namespace)?;
+        let outcome = work(&other);
+        let arguments = ["delete", "namespace", &other.namespace, "--timeout=120s"];
+        let deleted = other.kubernetes.kubectl(&arguments);
+        outcome.and(deleted.map(|_| ()))
+    }
+
+    /// Prints a line for the person at the terminal.
+    pub(super) fn say(&self, line: &str) {
+        if self.is_shared {
+            println!("    {}: {line}", self.namespace);
+        } else {
+            println!("    {line}");
+        }
+    }
+
+    /// Applies a manifest in the namespace of the scenario.
+    pub(super) fn apply(&self, manifest: &str) -> Result<()> {
+        self.kubernetes.apply(&self.namespace, manifest).map(|_| ())
+    }
+
+    /// Runs kubectl in the namespace of the scenario.
+    pub(super) fn kubectl(&self, arguments: &[&str]) -> Result<String> {
+        let mut all = vec!["-n", self.namespace.as_str()];
+        all.extend(arguments);
+        self.kubernetes.kubectl(&all)
+    }
+
+    /// The command line `barnabas`, for the namespace of the scenario.
+    pub(super) fn barnabas(&self) -> Result<Command> {
+        let mut command = Command::new(artifacts::command_line()?);
+        command.env("KUBECONFIG", self.bed.kubeconfig()).args(["-n", &self.namespace]);
+        Ok(command)
+    }
+
+    /// Applies the smallest cluster, waits until it is Ready, and says how long that took.
+    pub(super) fn cluster(&self, name: &str) -> Result<Duration> {
+        let begun = Instant::now();
+        self.apply(&cluster(name))?;
+        self.ready(&format!("kafkacluster/{name}"))?;
+        Ok(begun.elapsed())
+    }
+
+    /// Waits until an object is Ready.
+    pub(super) fn ready(&self, object: &str) -> Result<()> {
+        self.kubernetes.wait(&self.namespace, object, "Ready", READY_MAX)
+    }
+
+    /// An object as it is now.
+    pub(super) fn get(&self, object: &str) -> Result<Value> {
+        let found = self.kubernetes.get(&self.namespace, object)?;
+        found.ok_or_else(|| Failure::new(format!("there is no {object}")))
+    }
+
+    /// Changes the spec of a cluster by a JSON merge patch.
+    pub(super) fn change(&self, cluster: &str, spec: &Value) -> Result<()> {
+        let patch = serde_json::json!({ "spec": spec }).to_string();
+        self.kubectl(&["patch", "kafkacluster", cluster, "--type=merge", "-p", &patch]).map(|_| ())
+    }
+
+    /// Waits until a cluster is as its newest spec says, with nothing left to do.
+    pub(super) fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
+        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(took, _)| took)
+    }
+
+    /// The same, but returns the cluster as it was then.
+    pub(super) fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
+        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(_, object)| object)
+    }
+
+    /// The same of a topic.
+    pub(super) fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
+        self.settles(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
+    }
+
+    fn settles(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
+        let what = format!("{object} is as its spec says");
+        let mut settled = Value::Null;
+        let took =
+            self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
+                if is_settled(object) {
+                    settled = object.clone();
+                    return Ok(true);
+                }
+                Err(Failure::new(object["status"]["conditions"].to_string()))
+            })?;
+        Ok((took, settled))
+    }
+
+    /// Waits until a condition of a cluster is true for this reason, and returns its message.
+    pub(super) fn until_condition(
+        &self,
+        cluster: &str,
+        kind: &str,
+        reason: &str,
+        limit: Duration,
+    ) -> Result<String> {
+        let mut message = String::new();
+        let what = format!("{cluster} is {kind}: {reason}");
+        let object = format!("kafkacluster/{cluster}");
+        self.kubernetes.until_object(&self.namespace, &object, &what, limit, |object| {
+            let is_current =
+                object["status"]["observedGeneration"] == object["metadata"]["generation"];
+            let found = condition(object, kind)?;
+            if is_current && found["status"] == "True" && found["reason"] == reason {
+                found["message"].as_str().unwrap_or_default().clone_into(&mut message);
+                return Ok(true);
+            }
+            Err(Failure::new(object["status"]["conditions"].to_string()))
+        })?;
+        Ok(message)
+    }
+
+    /// Waits until an object says that it breaks this rule of a KafkaTenant.
+    pub(super) fn refused(&self, object: &str, rule: &str) -> Result<()> {
+        let is_refused = || {
+            let found = self.get(object)?;
+            Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
+        };
+        let what = format!("{object} is refused: {rule}");
+        self.kubernetes.until(&what, READY_MAX, is_refused).map(|_| ())
+    }
+
+    /// Has the kubelets write the files of a cluster's pods now. They do it for a pod that changes,
+    /// and otherwise up to a minute later.
+    pub(super) fn refresh_files(&self, cluster: &str) -> Result<()> {
+        let label = format!("kafka.barnabas.dev/cluster={cluster}");
+        let touched = format!("touched={}", kafka::now_ms());
+        self.kubectl(&["annotate", "pods", "-l", &label, &touched, "--overwrite"]).map(|_| ())
+    }
+
+    /// The only pod of a cluster.
+    pub(super) fn pod(&self, cluster: &str) -> Result<String> {
+        let label = format!("kafka.barnabas.dev/cluster={cluster}");
+        let names = self.kubectl(&["get", "pods", "-l", &label, "-o", "name"])?;
+        let mut names = names.split_whitespace();
+        match (names.next(), names.next()) {
+            (Some(name), None) => Ok(name.to_owned()),
+            _ => Err(Failure::new(format!("{cluster} has not exactly one pod"))),
+        }
+    }
+
+    /// Which pod that is.
+    pub(super) fn pod_uid(&self, cluster: &str) -> Result<String> {
+        self.uid(&self.pod(cluster)?)
+    }
+
+    /// Which object of this name there is: one that is made again has another uid.
+    pub(super) fn uid(&self, object: &str) -> Result<String> {
+        self.kubectl(&["get", object, "-o", "jsonpath={.metadata.uid}"])
+    }
+
+    /// Waits until there is another object of this name than the one with this uid.
+    pub(super) fn another(&self, object: &str, before: &str, limit: Duration) -> Result<()> {
+        let what = format!("there is another {object}");
+        let is_another = || Ok(self.uid(object)? != before);
+        self.kubernetes.until(&what, limit, is_another).map(|_| ())
+    }
+
+    /// Waits until the only broker of a cluster takes connections, and connects to it.
+    pub(super) fn connect(&self, cluster: &str) -> Result<Link> {
+        let begun = Instant::now();
+        loop {
+            let service = format!("service/{cluster}-bootstrap");
+            let link =
+                self.kubernetes.forward(&self.namespace, &service, 9092).and_then(|forward| {
+                    let mut connection = Connection::open(forward.address())?;
+                    connection.brokers()?;
+                    Ok(Link { connection, _forward: forward })
+                });
+            match link {
+                Ok(link) => return Ok(link),
+                Err(error) if begun.elapsed() > READY_MAX => return Err(error),
+                Err(_) => std::thread::sleep(Duration::from_millis(100)),
+            }
+        }
+    }
+}
+
+/// A connection to a broker in the cluster.
+pub(super) struct Link {
+    /// It.
+    pub connection: Connection,
+    _forward: Forward,
+}
+
+/// The smallest cluster.
+pub(super) fn cluster(name: &str) -> String {
+    cluster_of(name, "  - name: brokers\n    storage: {size: 1Gi}\n")
+}
+
+/// A cluster with these node pools, as indented lines.
+pub(super) fn cluster_of(name: &str, pools: &str) -> String {
+    cluster_with(name, "  - {name: clients, port: 9092}\n", pools)
+}
+
+/// The same with these listeners, as indented lines.
+pub(super) fn cluster_with(name: &str, listeners: &str, pools: &str) -> String {
+    format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {{name: {name}}}
+spec:
+  listeners:
+{listeners}  nodePools:
+{pools}"
+    )
+}
+
+/// A cluster with one broker and a listener with TLS and SCRAM.
+pub(super) fn scram_cluster(name: &str) -> String {
+    let listener =
+        "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+    cluster_with(name, listener, "  - {name: brokers, storage: {size: 1Gi}}\n")
+}
+
+/// A topic of a cluster, with more of its spec as indented lines.
+pub(super) fn topic_of(cluster: &str, name: &str, more: &str) -> String {
+    format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTopic
+metadata: {{name: {name}}}
+spec:
+  clusterRef: {{name: {cluster}}}
+{more}"
+    )
+}
+
+/// Whether an object is as its newest spec says and nothing is left to do, as kstatus sees it.
+fn is_settled(object: &Value) -> bool {
+    let is_current = object["status"]["observedGeneration"] == object["metadata"]["generation"];
+    let holds = |kind| condition(object, kind).is_ok_and(|found| found["status"] == "True");
+    is_current && holds("Ready") && !holds("Reconciling") && !holds("Stalled")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn what_is_worked_on_or_not_seen_yet_is_not_settled() {
+        let object = |observed: i64, conditions: &[&str]| {
+            let conditions: Vec<_> =
+                conditions.iter().map(|kind| json!({"type": kind, "status": "True"})).collect();
+            json!({
+                "metadata": {"generation": 2},
+                "status": {"observedGeneration": observed, "conditions": conditions},
+            })
+        };
+        assert!(is_settled(&object(2, &["Ready"])));
+        assert!(!is_settled(&object(1, &["Ready"])));
+        assert!(!is_settled(&object(2, &["Ready", "Reconciling"])));
+        assert!(!is_settled(&object(2, &["Ready", "Stalled"])));
+        assert!(!is_settled(&object(2, &[])));
+    }
+}

@@ -1,0 +1,232 @@
+//! The manual, as somebody follows it who has a Kubernetes: they create the samples, connect to
+//! them, and look after the brokers, by nothing but the commands that stand there.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::image::{Entry, Image};
+use barnabas_testkit::release::{self, samples};
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::user_secret::UserFiles;
+use barnabas_testkit::{artifacts, ensure, ports, repository};
+use tempfile::TempDir;
+
+use crate::docs::{Desk, Page, Reader};
+use crate::scenario::context::{READY_MAX, Stage};
+
+/// The cluster of the samples, and the broker that gets a new disk and is restarted.
+const CLUSTER: &str = "events";
+const BROKER: &str = "events-brokers-1";
+/// The manifest that the manual calls `cluster.yaml`, but for its node pools.
+const LISTENERS: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  listeners:
+  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
+";
+/// How long a restart may take: that of the active controller comes last, after all others.
+const ROLLED_MAX: Duration = Duration::from_secs(360);
+/// Records, as somebody types them.
+const TYPED: &str = "typed by hand";
+const LATER: &str = "sent later";
+
+/// A person, and what they have.
+struct Person<'a> {
+    stage: &'a Stage<'a>,
+    folder: &'a Path,
+    desk: Desk,
+    /// Where `forward` leads to the brokers.
+    port: u16,
+}
+
+/// Follows the pages for Kubernetes.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    // The first commands create it.
+    stage.kubernetes.kubectl(&["delete", "namespace", &stage.namespace])?;
+    let folder = TempDir::with_prefix("barnabas-manual-")?;
+    let person = Person::new(stage, folder.path())?;
+    let mut page = Page::open("docs/operator.md", Reader::Kubernetes)?;
+    page.run(&person.desk, "barnabas-samples")?;
+    person.installs_the_plugin()?;
+    person.forwards(&mut page)?;
+    person.uses_a_pod(&mut page)?;
+    person.administrates(&mut page)?;
+    person.replaces_a_disk(&mut page)?;
+    person.restarts_brokers(&mut page)?;
+    let shown = page.run(&person.desk, "get kafkacluster events")?;
+    ensure!(shown.contains("kind: KafkaCluster"), "shown is {shown}");
+    page.end()?;
+    person.looks_things_up()
+}
+
+impl<'a> Person<'a> {
+    fn new(stage: &'a Stage<'a>, folder: &'a Path) -> Result<Self> {
+        packages::ensure(&[("kcat", "kcat")])?;
+        let [port] = ports::free()?;
+        let (place, namespace) = (folder.display(), &stage.namespace);
+        let own = vec![
+            // First: the others lead to folders, too.
+            ("/tmp/", format!("{place}/")),
+            ("/user", format!("{place}/user")),
+            ("~/.cargo/bin", place.to_string()),
+            ("$SERVERS", format!("$(cat {place}/user/bootstrap.servers)")),
+            ("-n kafka", format!("-n {namespace}")),
+            ("namespace kafka", format!("namespace {namespace}")),
+            ("orders-app forward", format!("orders-app forward --port {port}")),
+            ("./kafka-console-producer.sh", format!("echo {TYPED} | ./kafka-console-producer.sh")),
+        ];
+        let desk = Desk::new(folder, own);
+        desk.install_for(stage.bed, "kubectl")?;
+        // The operator and the samples are there already.
+        desk.install("make", &Command::new("true"))?;
+        desk.install("kcat", &stage.bed.inside("kcat"))?;
+        desk.install_kafka_tools_in(stage.bed)?;
+        desk.link("barnabas", &artifacts::command_line()?)?;
+        desk.link("manifests", &repository().join("manifests"))?;
+        desk.write(&release::samples_file(), &samples::manifest()?)?;
+        Ok(Self { stage, folder, desk, port })
+    }
+
+    fn installs_the_plugin(&self) -> Result<()> {
+        let mut page = Page::open("docs/cli.md", Reader::Kubernetes)?;
+        let topics = page.run(&self.desk, "ln -s")?;
+        ensure!(topics.contains("orders"), "the topics are {topics:?}");
+        let settings = page.run(&self.desk, "user config")?;
+        ensure!(settings.contains("spring.kafka."), "the settings are {settings:?}");
+        page.end()
+    }
+
+    /// Two pages have this way to the brokers.
+    fn forwards(&self, page: &mut Page) -> Result<()> {
+        let list = format!("barnabas --bootstrap 127.0.0.1:{} topic list", self.port);
+        let forward = page.start(&self.desk, "--user orders-app forward")?;
+        forward.listens(self.port)?;
+        let topics = self.desk.run(&list)?;
+        ensure!(topics.contains("orders"), "forwarded, the topics are {topics:?}");
+        drop(forward);
+        let mut page = Page::open("docs/outside.md", Reader::Kubernetes)?;
+        page.start(&self.desk, "kubectl barnabas")?.prints(&self.port.to_string())?;
+        page.end()
+    }
+
+    /// The commands for the shell of a pod are typed here, with the files that the pod has.
+    fn uses_a_pod(&self, page: &mut Page) -> Result<()> {
+        self.loads_a_shell()?;
+        page.run(&self.desk, "manifests/client.yaml")?;
+        self.mounts("orders-app")?;
+        let mut readme = Page::open("README.md", Reader::Kubernetes)?;
+        let shown = readme.run(&self.desk, "make up")?;
+        ensure!(shown.contains("kafkauser.kafka.barnabas.dev/orders-app"), "shown is {shown}");
+        readme.start(&self.desk, "kafka-console-producer.sh")?.prints(TYPED)?;
+        readme.end()?;
+        let produce = "kubectl barnabas -n kafka --user orders-app produce orders";
+        self.desk.run(&format!("echo {LATER} | {produce}"))?;
+        page.start(&self.desk, "kafka-console-consumer.sh")?.prints(LATER)?;
+        let read = page.run(&self.desk, "kcat -F")?;
+        ensure!(read.contains(TYPED) && read.contains(LATER), "kcat reads {read:?}");
+        Ok(())
+    }
+
+    /// The image with Kafka's tools is on the internet. One with a shell takes its name.
+    fn loads_a_shell(&self) -> Result<()> {
+        let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
+        let mut lines = manifest.lines();
+        let name =
+            lines.find_map(|line| line.trim().strip_prefix("image: ")).context("no image")?;
+        let script = self.folder.join("shell");
+        fs::write(&script, "#!/bin/sh\nexec /bin/sh \"$@\"\n")?;
+        let busybox = PathBuf::from("/bin/busybox");
+        let files = [("bin/sh", &busybox), ("bin/sleep", &busybox), ("bin/bash", &script)];
+        let entry =
+            |(path, from): (&str, &PathBuf)| Entry { path: path.to_owned(), from: from.clone() };
+        let mut image = Image::busybox();
+        image.name = format!("docker.io/{name}");
+        image.entries = files.map(entry).into();
+        image.folders = vec!["opt/kafka/bin".to_owned()];
+        let archive = self.folder.join("image.tar");
+        image.write(&archive)?;
+        self.stage.bed.load_archive(&archive)
+    }
+
+    /// The Secret of a user, as a pod mounts it at `/user`.
+    fn mounts(&self, user: &str) -> Result<()> {
+        let folder = self.folder.join("user");
+        fs::create_dir_all(&folder)?;
+        UserFiles::write(&self.stage.get(&format!("secret/{user}"))?, &folder).map(|_| ())
+    }
+
+    /// Adds brokers, and moves replicas among them.
+    fn administrates(&self, page: &mut Page) -> Result<()> {
+        page.run(&self.desk, "metadata: {name: admin}")?;
+        self.mounts("admin")?;
+        let topics = page.run(&self.desk, "kafka-topics.sh")?;
+        ensure!(topics.contains("Topic: orders"), "the administrator sees {topics:?}");
+        self.lets_teams_in(page)?;
+        let pools = page.configuration("{name: more")?.to_owned();
+        self.desk.write("cluster.yaml", &format!("{LISTENERS}{pools}"))?;
+        page.run(&self.desk, "-f cluster.yaml")?;
+        page.run(&self.desk, "drain 2")?;
+        let moved = page.run(&self.desk, "kafka-reassign-partitions.sh")?;
+        ensure!(moved.contains("orders-0"), "moved is {moved:?}");
+        Ok(())
+    }
+
+    /// Owners get KafkaTenants, and whoever may edit the namespace gets KafkaUsers.
+    fn lets_teams_in(&self, page: &mut Page) -> Result<()> {
+        page.run(&self.desk, "create rolebinding")?;
+        let edit = "kubectl create rolebinding team -n kafka --group=TEAM --clusterrole=edit";
+        self.desk.run(edit)?;
+        for (group, resource) in [("GROUP", "kafkatenants"), ("TEAM", "kafkausers")] {
+            let person = format!("--as=somebody --as-group={group}");
+            self.desk.run(&format!("kubectl auth can-i create {resource} -n kafka {person}"))?;
+        }
+        let tenants = "kubectl auth can-i create kafkatenants -n kafka --as=somebody";
+        let refused = self.desk.run(&format!("{tenants} --as-group=TEAM || true"))?;
+        ensure!(refused.trim() == "no", "a team may decide over others: {refused}");
+        Ok(())
+    }
+
+    fn replaces_a_disk(&self, page: &mut Page) -> Result<()> {
+        self.stage.settled(CLUSTER, READY_MAX)?;
+        let disk = format!("pvc/data-{BROKER}");
+        let before = self.stage.uid(&disk)?;
+        let watch = page.start(&self.desk, "delete pvc")?;
+        self.stage.another(&disk, &before, READY_MAX)?;
+        self.stage.settled(CLUSTER, READY_MAX)?;
+        drop(watch);
+        Ok(())
+    }
+
+    fn restarts_brokers(&self, page: &mut Page) -> Result<()> {
+        let pod = format!("pod/{BROKER}");
+        for commands in ["restart 1", "rollout restart"] {
+            self.stage.ready(&pod)?;
+            let before = self.stage.uid(&pod)?;
+            page.run(&self.desk, commands)?;
+            self.stage.another(&pod, &before, ROLLED_MAX)?;
+        }
+        Ok(())
+    }
+
+    fn looks_things_up(&self) -> Result<()> {
+        let mut page = Page::open("docs/operator-reference.md", Reader::Kubernetes)?;
+        for commands in ["drain-2=true", "plaintext-nodes=true"] {
+            let printed = page.run(&self.desk, commands)?;
+            ensure!(printed.contains("annotated"), "{commands}: {printed:?}");
+        }
+        page.run(&self.desk, "get secret events-tls")?;
+        let authority = self.desk.run("cat ca.crt")?;
+        ensure!(authority.contains("BEGIN CERTIFICATE"), "the authority is {authority:?}");
+        page.run(&self.desk, "replace=true")?;
+        self.stage.kubernetes.until("clients know another authority", READY_MAX, || {
+            self.mounts("orders-app")?;
+            let known = fs::read_to_string(self.folder.join("user/ca.crt"))?;
+            Ok(known.matches("BEGIN CERTIFICATE").count() == 2)
+        })?;
+        page.end()
+    }
+}

@@ -1,0 +1,86 @@
+//! A cluster whose nodes talk plaintext, as in the first release, gets a listener for KafkaUsers,
+//! and with it mutual TLS among its nodes, under the load of a default client and without the
+//! operator for a while. Then the open listener goes.
+
+use std::process::Command;
+use std::time::Duration;
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::PLAINTEXT_NODES;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::{ensure, process};
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::json;
+
+use crate::scenario::brokers::{Brokers, Patience, THREE};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::operator;
+use crate::scenario::user::User;
+use crate::scenario::watch::{Pods, Watch, always_ready};
+
+const CLUSTER: &str = "opened";
+/// How often each node is restarted: all understand TLS, all speak it, nobody speaks anything else.
+const ROLLS: usize = 3;
+/// How long that may take, the time without an operator included.
+const ROLLED_MAX: Duration = Duration::from_secs(1_200);
+
+/// Three rolling updates under load, then one more.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
+    let open = cluster_of(CLUSTER, THREE).replace(&format!("{{name: {CLUSTER}}}"), &metadata);
+    stage.apply(&open)?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    brokers.create_topic("")?;
+
+    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
+    let mut load = brokers.load(Patience::Default)?;
+    load.mark()?;
+    let open = json!({"name": "clients", "port": 9092});
+    let secure = |name: &str, port: i32, type_: &str| {
+        let authentication = json!({"type": type_});
+        json!({"name": name, "port": port, "tls": true, "authentication": authentication})
+    };
+    let guarded = [secure("users", 9093, "scram-sha-512"), secure("partners", 9094, "tls")];
+    stage.change(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    operator::kill(stage)?;
+    let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
+    brokers.whole(3)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
+    brokers.judge(load)?;
+    Pods::of(&pods.finish()?).each_replaced(3, &(ROLLS..=ROLLS))?;
+    always_ready(&states.finish()?)?;
+
+    stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
+    stage.ready("kafkatopic/orders")?;
+    let users = [("by-password", "scram-sha-512"), ("by-certificate", "tls")];
+    let users = users.map(|(name, type_)| User::create(stage, (CLUSTER, name), type_, "orders"));
+    let users: Vec<User<'_>> = users.into_iter().collect::<Result<_>>()?;
+    java_opens_store(users.last().context("no user")?)?;
+    stage.change(CLUSTER, &json!({"listeners": guarded}))?;
+    stage.settled(CLUSTER, ROLLED_MAX)?;
+    for (user, count) in users.iter().zip(1..) {
+        user.send("orders", "a record\n")?;
+        let read = user.receive("orders")?.lines().count();
+        ensure!(read == count, "{read} records instead of {count}");
+    }
+    let address = brokers.list()?.first().context("no broker")?.address.clone();
+    ensure!(Connection::open(&format!("{address}:9092")).is_err(), "the open listener is there");
+    Ok(())
+}
+
+/// Java finds the key of a user with a certificate in its PKCS#12 store.
+fn java_opens_store(user: &User<'_>) -> Result<()> {
+    packages::ensure(&[("keytool", "openjdk-17-jdk-headless")])?;
+    let mut keytool = Command::new("keytool");
+    keytool.args(["-list", "-keystore"]).arg(user.files.path("user.p12"));
+    keytool.arg("-storepass:file").arg(user.files.path("p12.password"));
+    let listed = process::output(&mut keytool)?;
+    ensure!(listed.contains("PrivateKeyEntry"), "user.p12 has no key for Java: {listed}");
+    Ok(())
+}

@@ -1,0 +1,122 @@
+//! Clients outside of the pod network and in it.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::image::{Entry, Image};
+use barnabas_testkit::{artifacts, process, repository};
+use serde_json::{Value, json};
+
+use super::{BROKERS, TOPIC};
+use crate::scenario::context::Stage;
+use crate::scenario::user::User;
+
+const IMAGE: &str = "localhost/barnabas:1";
+/// The KafkaUser of `manifests/client.yaml`.
+const SAMPLE: &str = "orders-app";
+/// The command line as this user, up to the addresses of brokers.
+const BARNABAS: &str = "barnabas --properties /user --bootstrap";
+
+/// A client with the Secret of a KafkaUser.
+pub(super) trait Client {
+    /// Sends a record to each partition.
+    fn send(&self, servers: &str, record: &str) -> Result<()>;
+
+    /// The records of all partitions, each as a line.
+    fn read(&self, servers: &str) -> Result<String>;
+}
+
+/// kcat on the host.
+pub(super) struct Outside<'a> {
+    user: &'a User<'a>,
+    hosts: PathBuf,
+}
+
+impl<'a> Outside<'a> {
+    /// A client that connects as this user.
+    pub(super) fn new(stage: &Stage<'_>, user: &'a User<'a>) -> Result<Self> {
+        let (router, names) = (stage.bed.slot().host(), names().join(" "));
+        let hosts = user.files.path("hosts");
+        fs::write(&hosts, format!("127.0.0.1 localhost\n{router} {names}\n"))?;
+        Ok(Self { user, hosts })
+    }
+
+    fn kcat(&self, servers: &str) -> Result<Command> {
+        let script = r#"mount --bind "$0" /etc/hosts && exec kcat "$@""#;
+        let mut kcat = Command::new("unshare");
+        kcat.args(["--mount", "sh", "-c", script]).arg(&self.hosts);
+        kcat.arg("-F").arg(self.user.files.kcat()?);
+        kcat.args(["-X", &format!("bootstrap.servers={servers}"), "-t", TOPIC]);
+        Ok(kcat)
+    }
+}
+
+impl Client for Outside<'_> {
+    fn send(&self, servers: &str, record: &str) -> Result<()> {
+        let line = format!("{record}\n");
+        for partition in BROKERS.map(|id| id.to_string()) {
+            let mut kcat = self.kcat(servers)?;
+            process::output_with_input(kcat.args(["-P", "-p", &partition]), line.as_bytes())?;
+        }
+        Ok(())
+    }
+
+    fn read(&self, servers: &str) -> Result<String> {
+        process::output(self.kcat(servers)?.args(["-C", "-q", "-e"]))
+    }
+}
+
+/// The command line in the pod of `manifests/client.yaml`.
+pub(super) struct Pod<'a>(&'a Stage<'a>);
+
+impl<'a> Pod<'a> {
+    /// Loads an image with the command line and a shell, in the place of the one with Kafka's
+    /// tools, which is on the internet.
+    pub(super) fn load_image(stage: &Stage<'_>) -> Result<()> {
+        let mut image = Image::of_binary(IMAGE, &artifacts::command_line()?, "bin/barnabas");
+        for path in ["bin/sh", "bin/sleep"] {
+            image.entries.push(Entry { path: path.to_owned(), from: "/bin/busybox".into() });
+        }
+        // The pod starts there.
+        image.folders.push("opt/kafka/bin".to_owned());
+        let folder = tempfile::tempdir()?;
+        let archive = folder.path().join("image.tar");
+        image.write(&archive)?;
+        stage.bed.load_archive(&archive)
+    }
+
+    /// Starts the pod with the Secret of this user.
+    pub(super) fn start(stage: &'a Stage<'a>, user: &str) -> Result<Self> {
+        let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
+        let mut pod: Value = serde_yaml::from_str(&manifest.replace(SAMPLE, user))?;
+        let router = stage.bed.slot().host();
+        pod["spec"]["hostAliases"] = json!([{"ip": router, "hostnames": names()}]);
+        pod["spec"]["containers"][0]["image"] = json!(IMAGE);
+        stage.apply(&pod.to_string())?;
+        stage.ready("pod/client")?;
+        Ok(Self(stage))
+    }
+
+    fn run(&self, script: &str) -> Result<String> {
+        self.0.kubectl(&["exec", "client", "--", "sh", "-c", script])
+    }
+}
+
+impl Client for Pod<'_> {
+    fn send(&self, servers: &str, record: &str) -> Result<()> {
+        let produce = format!("{BARNABAS} {servers} produce {TOPIC}");
+        let send = |id: u8| format!("echo {record} | {produce} --partition {id}");
+        self.run(&BROKERS.map(send).join(" && ")).map(|_| ())
+    }
+
+    fn read(&self, servers: &str) -> Result<String> {
+        self.run(&format!("{BARNABAS} {servers} consume {TOPIC} --exit"))
+    }
+}
+
+/// What the DNS of a platform leads to the router.
+fn names() -> [String; 3] {
+    BROKERS.map(|id| format!("broker-{id}.kafka.example.com"))
+}

@@ -1,0 +1,57 @@
+//! The routers that a platform may have. They pass connections on as the operator's objects say.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use barnabas_testkit::error::{Context, Result};
+use serde_json::Value;
+
+use super::{BROKERS, CLUSTER};
+use crate::scenario::context::Stage;
+use crate::scenario::sni_router::Router;
+
+/// How long the router before may take to give up its port.
+const FREE_MAX: Duration = Duration::from_secs(5);
+
+/// A Gateway, which goes by TLSRoutes.
+pub(super) fn gateway(stage: &Stage<'_>) -> Result<Router> {
+    start(stage, "tlsroute", of_tls_route)
+}
+
+/// An Ingress controller that passes TLS through.
+pub(super) fn ingress_controller(stage: &Stage<'_>) -> Result<Router> {
+    start(stage, "ingress", of_ingress)
+}
+
+/// The name that clients ask for, the Service behind it, and its port.
+fn of_tls_route(spec: &Value) -> [&Value; 3] {
+    let backend = &spec["rules"][0]["backendRefs"][0];
+    [&spec["hostnames"][0], &backend["name"], &backend["port"]]
+}
+
+/// The same of an Ingress.
+fn of_ingress(spec: &Value) -> [&Value; 3] {
+    let rule = &spec["rules"][0];
+    let service = &rule["http"]["paths"][0]["backend"]["service"];
+    [&rule["host"], &service["name"], &service["port"]["number"]]
+}
+
+fn start(stage: &Stage<'_>, kind: &str, parts: fn(&Value) -> [&Value; 3]) -> Result<Router> {
+    let mut routes = BTreeMap::new();
+    for id in BROKERS {
+        let object = format!("{kind}/{CLUSTER}-{id}-world");
+        let route = stage.get(&object)?;
+        let [name, service, port] = parts(&route["spec"]);
+        let name = name.as_str().context(format!("{object} has no name of a host"))?;
+        let service = service.as_str().context(format!("{object} leads nowhere"))?;
+        let service = stage.get(&format!("service/{service}"))?;
+        let address = service["spec"]["clusterIP"].as_str().context("no address")?;
+        routes.insert(name.to_owned(), format!("{address}:{port}"));
+    }
+    let mut router = None;
+    stage.kubernetes.until("a router listens", FREE_MAX, || {
+        router = Some(Router::start(stage.bed.slot().host(), routes.clone())?);
+        Ok(true)
+    })?;
+    router.context("no router")
+}

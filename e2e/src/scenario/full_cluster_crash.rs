@@ -1,0 +1,51 @@
+//! All brokers are killed at the same moment, under the load of a default client, on a topic that
+//! is flushed before it acknowledges.
+
+use std::time::Instant;
+
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+
+use crate::scenario::brokers::{Broker, Brokers, Patience, THREE};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+
+const CLUSTER: &str = "outage";
+/// What runs in their pods.
+const BROKER: &str = "barnabas-broker";
+const ROUNDS: usize = 2;
+
+/// The second time, the kubelet waits for ten seconds and more before it starts them again
+/// (`CrashLoopBackOff`): that part of the longest wait is printed, for it is not the cluster's.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(&cluster_of(CLUSTER, THREE))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    brokers.create_topic("  config: {flush.messages: 1}\n")?;
+    let mut load = brokers.load(Patience::Default)?;
+    for round in 1..=ROUNDS {
+        load.mark()?;
+        let uids: Vec<String> = brokers.list()?.into_iter().map(|broker| broker.uid).collect();
+        let killed = stage.bed.processes_in_pods(BROKER, &uids)?;
+        let begun = Instant::now();
+        stage.bed.kill_in_pods(BROKER, &uids)?;
+        let started = stage.kubernetes.until("the kubelet starts them again", READY_MAX, || {
+            let running = stage.bed.processes_in_pods(BROKER, &uids)?;
+            Ok(running.iter().all(|pid| !killed.contains(pid)))
+        })?;
+        let started = started.as_secs_f64();
+        let wait = load.mark()?;
+        brokers.whole(3)?;
+        let back = begun.elapsed().as_secs_f64();
+        let wait = load.mark()?.max(wait).as_secs_f64();
+        stage.say(&format!(
+            "all brokers killed, {round}: started again after {started:.1} s, longest wait \
+             {wait:.2} s, in sync after {back:.1} s"
+        ));
+        for Broker { pod, .. } in brokers.list()? {
+            let path = "jsonpath={.status.containerStatuses[0].restartCount}";
+            let restarts = stage.kubectl(&["get", "pod", &pod, "-o", path])?;
+            ensure!(restarts.trim() == round.to_string(), "{pod} restarted {restarts} times");
+        }
+    }
+    brokers.judge(load)
+}

@@ -1,0 +1,141 @@
+//! The API server refuses bad manifests with a message that says what to do, and takes good ones.
+
+use std::fs;
+use std::path::PathBuf;
+
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::{ensure, fail, repository};
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind, Request};
+use kube::{Client, Resource};
+use serde_json::Value;
+use tokio::runtime::Runtime;
+
+use crate::scenario::context::Stage;
+
+/// Updates that are refused to protect disks (`crds/src/cluster/rules.rs`). The API server takes
+/// them if the operator was fast enough to say that a node has no disk yet. The tests of the
+/// definitions run without an operator, and have these refused.
+const FOR_DISKS: [&str; 4] = [
+    "pool-with-a-disk-removed.yaml",
+    "storage-class-added.yaml",
+    "storage-class-changed.yaml",
+    "storage-class-of-disks.yaml",
+];
+
+/// Manifests that would grant more if the API server dropped their unknown field, as it does for
+/// Helm.
+const WIDER_IF_PRUNED: [&str; 4] = [
+    "tenant-limit-misspelled.yaml",
+    "tenant-selector-misspelled.yaml",
+    "user-acl-pattern-type-prefix.yaml",
+    "user-acl-type-deny.yaml",
+];
+
+/// Each file of the corpus starts with the part of the message that it expects. A file with two
+/// documents is an update: the first is accepted, the second refused.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let creator = Creator::new(stage)?;
+    accept_good_ones(&creator)?;
+    let files = manifests("bad")?;
+    ensure!(files.len() >= 60, "the corpus has only {} manifests", files.len());
+    let mut accepted = Vec::new();
+    let mut unclear = Vec::new();
+    for file in &files {
+        let text = fs::read_to_string(file)?;
+        let (first, rest) = text.split_once('\n').context("an empty manifest")?;
+        let expected = first.strip_prefix("# rejected: ").context("no expected message")?;
+        let name = file.display().to_string();
+        let refusal = match rest.split_once("\n---\n") {
+            None => creator.refusal(rest).context(&name)?,
+            Some((before, after)) => update(stage, before, after).context(&name)?,
+        };
+        match refusal {
+            None => accepted.push(file),
+            Some(message) if !message.contains(expected) => {
+                unclear.push(format!("{name}: {message}"));
+            }
+            Some(_) => {}
+        }
+    }
+    stage.say(&format!("{} of {} refused at apply", files.len() - accepted.len(), files.len()));
+    ensure!(unclear.is_empty(), "refused with another message:\n{}", unclear.join("\n"));
+    accepted.retain(|file| !FOR_DISKS.iter().any(|name| file.ends_with(name)));
+    ensure!(accepted.is_empty(), "accepted: {accepted:#?}");
+    check_helm_validation(&Creator { validation: "Warn", ..creator })
+}
+
+fn check_helm_validation(creator: &Creator<'_>) -> Result<()> {
+    for name in WIDER_IF_PRUNED {
+        let text = fs::read_to_string(repository().join("crds/tests/bad").join(name))?;
+        ensure!(creator.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");
+    }
+    Ok(())
+}
+
+/// Only the first document of each file: the others are updates, some of which need a status.
+fn accept_good_ones(creator: &Creator<'_>) -> Result<()> {
+    let files = manifests("good")?;
+    ensure!(files.len() >= 20, "there are only {} good manifests", files.len());
+    for file in files {
+        let text = fs::read_to_string(&file)?;
+        let first = text.split("\n---\n").next().unwrap_or_default();
+        if let Some(refusal) = creator.refusal(first).context(file.display())? {
+            fail!("{} is refused: {refusal}", file.display());
+        }
+    }
+    Ok(())
+}
+
+/// The files of a folder of the corpus.
+fn manifests(folder: &str) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(repository().join("crds/tests").join(folder))?;
+    let files = entries.map(|entry| entry.map(|entry| entry.path()));
+    let mut files = files.collect::<std::io::Result<Vec<_>>>()?;
+    files.sort();
+    Ok(files)
+}
+
+/// Why `kubectl apply` refuses an update, if it does.
+fn update(stage: &Stage<'_>, before: &str, after: &str) -> Result<Option<String>> {
+    stage.apply(before)?;
+    let refusal = stage.apply(after).err().map(|error| error.to_string());
+    // The next update begins with an object of its own, perhaps of the same name.
+    let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers";
+    stage.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
+    Ok(refusal)
+}
+
+/// Asks whether objects can be created, by the request that `kubectl apply --dry-run=server` sends.
+/// A process for each manifest would take minutes.
+struct Creator<'a> {
+    runtime: Runtime,
+    client: Client,
+    namespace: &'a str,
+    /// `fieldValidation`: `Strict` as kubectl, or `Warn` as Helm.
+    validation: &'static str,
+}
+
+impl<'a> Creator<'a> {
+    fn new(stage: &'a Stage<'_>) -> Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let client = runtime.block_on(stage.kubernetes.client())?;
+        Ok(Self { runtime, client, namespace: &stage.namespace, validation: "Strict" })
+    }
+
+    /// Why the API server refuses an object, if it does.
+    fn refusal(&self, manifest: &str) -> Result<Option<String>> {
+        let object: Value = serde_yaml::from_str(manifest)?;
+        let kind = object["kind"].as_str().context("no kind")?;
+        let kind = GroupVersionKind::gvk("kafka.barnabas.dev", "v1alpha1", kind);
+        let path = DynamicObject::url_path(&ApiResource::from_gvk(&kind), Some(self.namespace));
+        let body = serde_json::to_vec(&object)?;
+        let mut request = Request::new(path.as_str()).create(&Default::default(), body)?;
+        let validation = self.validation;
+        *request.uri_mut() = format!("{path}?fieldValidation={validation}&dryRun=All").parse()?;
+        match self.runtime.block_on(self.client.request_text(request)) {
+            Ok(_) => Ok(None),
+            Err(kube::Error::Api(status)) => Ok(Some(status.message)),
+            Err(error) => Err(Failure::from(error)),
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! Prometheus scrapes a live cluster and has data for all that the dashboards and the alerts of the
+//! chart ask for. Brokers and a consumer that hang, and a wrong resource, raise their alerts.
+
+mod alerts;
+mod dashboards;
+mod faults;
+mod monitor;
+mod queries;
+mod screenshots;
+mod strimzi;
+
+use std::process::Command;
+use std::time::Duration;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::group_members::GROUP;
+use barnabas_testkit::prometheus::Prometheus;
+use barnabas_testkit::{ensure, process, repository};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::scenario::brokers::THREE;
+use crate::scenario::context::{Stage, cluster_with};
+use crate::scenario::operator;
+
+const CLUSTER: &str = "watched";
+/// The second one brings certificates, and one of them ends soon.
+const LISTENERS: &str = "  - {name: clients, port: 9092}
+  - {name: users, port: 9093, tls: true, certificate: web, authentication: {type: scram-sha-512}}
+";
+/// One of the resources that alerts look at.
+const USER: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {name: watcher}
+spec: {clusterRef: {name: watched}, authentication: {type: scram-sha-512}}
+";
+/// What people do with a cluster. Each broker leads a partition of `single`, which nobody else has,
+/// and `strict` needs all of them.
+const COMMANDS: [&str; 3] = [
+    "topic create orders --partitions 3",
+    "topic create single --partitions 3 --replicas 1 --set min.insync.replicas=1",
+    "topic create strict --partitions 3 --replicas 3 --set min.insync.replicas=3",
+];
+const CHART: &str = "charts/barnabas-operator";
+/// What has no series while all is well, or here.
+const QUIET: [&str; 4] = [
+    // The kubelet has them.
+    "kubelet_volume_stats_",
+    // A condition that does not hold is left out of most statuses.
+    "type=\"Stalled\"",
+    // The first one begins them.
+    "barnabas_operator_failures_total",
+    "kafka_server_request_throttle_time_ms_total",
+];
+/// How metrics begin. `up` is Prometheus' own.
+const METRICS: [&str; 3] = ["barnabas_", "kafka_", "process_"];
+/// A label that looks like a metric.
+const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
+/// Some series need several scrapes, and a look of the brokers at their groups.
+const SHOWN_MAX: Duration = Duration::from_secs(120);
+
+/// Asks for everything while all is well, and for alerts after faults.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    faults::bring_an_old_certificate(stage)?;
+    stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
+    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    stage.apply(USER)?;
+    stage.ready("kafkauser/watcher")?;
+    use_it(stage)?;
+    let chart = Monitoring::render(stage)?;
+    let folder = tempfile::tempdir()?;
+    let rules = folder.path().join("rules.yaml");
+    // JSON is YAML, too.
+    std::fs::write(&rules, chart.rules.to_string())?;
+    let mut targets = monitor::targets(stage, &chart.monitor)?;
+    targets.extend(operator::targets(stage)?);
+    let prometheus = Prometheus::start(&targets, &rules)?;
+    let mut left = chart.of_dashboards(&stage.namespace)?;
+    left.extend(chart.of_alerts()?);
+    let count = left.len();
+    stage.kubernetes.until("every query returns data", SHOWN_MAX, || {
+        left.retain(|query| !prometheus.ask(query).is_ok_and(|answer| !answer.is_empty()));
+        ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
+        Ok(true)
+    })?;
+    stage.say(&format!("{count} queries of dashboards and alerts return data"));
+    let failed = prometheus.ask("sum(prometheus_rule_evaluation_failures_total) > 0")?;
+    ensure!(failed.is_empty(), "a rule cannot be evaluated: {failed}");
+    strimzi::dashboards_have_series(stage, &prometheus)?;
+    dashboards::folder_has_data(stage, &prometheus)?;
+    faults::raise_alerts(stage, &prometheus)?;
+    screenshots::draw(stage, &prometheus, &chart.dashboards)
+}
+
+/// Leaves a group behind the end of what it reads.
+fn use_it(stage: &Stage<'_>) -> Result<()> {
+    let command = |line: &str| -> Result<Command> {
+        let mut command = stage.barnabas()?;
+        command.args(["-c", CLUSTER]).args(line.split(' '));
+        Ok(command)
+    };
+    for line in COMMANDS {
+        process::output(&mut command(line)?)?;
+    }
+    let reset = format!("group reset {GROUP} --topic orders --to end");
+    process::output(&mut command(&reset)?)?;
+    process::output_with_input(&mut command("produce orders")?, b"one\ntwo\n")?;
+    faults::prepare(stage)
+}
+
+/// What the chart brings for Prometheus and Grafana.
+struct Monitoring {
+    /// Of the nodes of clusters.
+    monitor: Value,
+    rules: Value,
+    dashboards: Vec<Value>,
+}
+
+impl Monitoring {
+    /// As helm installs it.
+    fn render(stage: &Stage<'_>) -> Result<Self> {
+        let chart = repository().join(CHART).display().to_string();
+        let values = "crds.enabled=false,monitoring.enabled=true,monitoring.strimziLabels=true";
+        let render = ["template", "shown", &chart, "--kube-version=1.34", "--set", values];
+        let text = stage.kubernetes.helm(&render)?;
+        let mut objects = Vec::new();
+        for document in serde_yaml::Deserializer::from_str(&text) {
+            objects.push(Value::deserialize(document)?);
+        }
+        let of_kind = |kind: &str| objects.iter().find(|it| it["kind"] == kind);
+        // The operator's own comes second.
+        let monitor = of_kind("PodMonitor").context("the chart has no monitors")?;
+        let rules = of_kind("PrometheusRule").context("the chart has no rules")?;
+        let files = of_kind("ConfigMap").context("the chart has no dashboards")?["data"].clone();
+        let files = files.as_object().into_iter().flat_map(|files| files.values());
+        let mut dashboards = Vec::new();
+        for text in files.filter_map(Value::as_str) {
+            dashboards.push(serde_json::from_str(text)?);
+        }
+        Ok(Self { monitor: monitor.clone(), rules: rules["spec"].clone(), dashboards })
+    }
+
+    /// The queries of all panels and variables, for this cluster.
+    fn of_dashboards(&self, namespace: &str) -> Result<Vec<String>> {
+        let queries: Vec<String> = self.dashboards.iter().flat_map(queries::of_dashboard).collect();
+        ensure!(queries.len() > 40, "the dashboards have {} queries", queries.len());
+        let filled = queries.iter().map(|query| queries::fill(query, namespace, CLUSTER));
+        let asked = filled.filter(|query| !is_quiet(query));
+        Ok(asked.map(|query| without_limit(&query).to_owned()).collect())
+    }
+
+    /// The series that alerts look at: while all is well, the alerts themselves are empty.
+    fn of_alerts(&self) -> Result<Vec<String>> {
+        let mut alerts = Vec::new();
+        queries::expressions(&self.rules, &mut alerts);
+        let mut found: Vec<String> = alerts.iter().flat_map(|alert| series(alert)).collect();
+        found.sort_unstable();
+        found.dedup();
+        found.retain(|query| !is_quiet(query));
+        ensure!(found.len() > 20, "the alerts look at {found:?}");
+        Ok(found)
+    }
+}
+
+/// A panel may show only what is beyond a limit: nothing, while all is well.
+fn without_limit(query: &str) -> &str {
+    query.strip_suffix(" > 0").unwrap_or(query)
+}
+
+/// The series of an expression, each with its labels.
+fn series(expression: &str) -> Vec<String> {
+    let is_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    let mut found = Vec::new();
+    let mut rest = expression;
+    while let Some(start) = rest.find(is_word) {
+        rest = &rest[start..];
+        let name = rest.find(|letter: char| !is_word(letter)).unwrap_or(rest.len());
+        let labels = if rest[name..].starts_with('{') { rest[name..].find('}') } else { None };
+        let end = labels.map_or(name, |labels| name + labels + 1);
+        let is_metric = METRICS.iter().any(|prefix| rest.starts_with(prefix));
+        if &rest[..name] == "up" || is_metric && &rest[..name] != CLUSTER_LABEL {
+            found.push(rest[..end].to_owned());
+        }
+        rest = &rest[end..];
+    }
+    found
+}
+
+fn is_quiet(query: &str) -> bool {
+    QUIET.iter().any(|part| query.contains(part))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_series_of_an_expression_have_their_labels() {
+        let expression = "sum by (kafka_barnabas_dev_cluster) (rate(kafka_a{b=\"c\"}[10m])) > 1\n\
+             unless on (pod) up{kafka_barnabas_dev_cluster!=\"\"} == 0 and barnabas_d";
+        let expected = ["kafka_a{b=\"c\"}", "up{kafka_barnabas_dev_cluster!=\"\"}", "barnabas_d"];
+        assert_eq!(series(expression), expected);
+    }
+}

@@ -1,0 +1,145 @@
+//! Real faults, and the alerts that they raise.
+
+use std::slice;
+use std::time::Duration;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::group_members::{self, Member};
+use barnabas_testkit::kafka::{
+    Connection, PRODUCE_VERSION, acknowledged, batch, now_ms, produce_request,
+};
+use barnabas_testkit::pki::Authority;
+use barnabas_testkit::prometheus::Prometheus;
+use barnabas_testkit::{ensure, process};
+use bytes::Bytes;
+use rustix::process::Signal;
+
+use super::alerts::{self, Cause};
+use super::{CLUSTER, SHOWN_MAX};
+use crate::scenario::brokers::{Broker, Brokers};
+use crate::scenario::certificate;
+use crate::scenario::context::{READY_MAX, Stage, topic_of};
+
+/// The topic that takes records only while all brokers are in sync.
+const STRICT: &str = "strict";
+/// What the certificate of a listener has left.
+const LEFT: Duration = Duration::from_secs(10 * 86_400);
+
+/// Creates the certificate of a listener, which somebody should have replaced. It is there before
+/// the cluster is: no watch would notify the operator of another one.
+pub(super) fn bring_an_old_certificate(stage: &Stage<'_>) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    certificate::bring(stage, CLUSTER, &Authority::create(folder.path())?, LEFT)
+}
+
+/// Produces once to each broker: Prometheus sees no rate where a series begins with the fault.
+pub(super) fn prepare(stage: &Stage<'_>) -> Result<()> {
+    let brokers = Brokers::new(stage, CLUSTER);
+    for partition in brokers.topic(STRICT)? {
+        let mut leader = connect(brokers, partition.leader)?;
+        leader.produce(STRICT, partition.index, record())?;
+    }
+    Ok(())
+}
+
+/// Has a consumer hang, stops a broker, and then the active controller. A stopped process keeps its
+/// connections, and answers nobody.
+pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+    let all = [Cause::Broker, Cause::Producer, Cause::Quorum, Cause::Consumer];
+    none_is_raised(stage, prometheus, &all)?;
+    all_are_raised(stage, prometheus, &[Cause::Certificate], || Ok(()))?;
+    let_a_consumer_hang(stage, prometheus)?;
+    stage.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
+    stage.kubernetes.wait(&stage.namespace, "kafkatopic/impossible", "Stalled", READY_MAX)?;
+
+    let brokers = Brokers::new(stage, CLUSTER);
+    let only = brokers.topic("single")?.first().context("no partition")?.leader;
+    let strict = brokers.topic(STRICT)?.into_iter().find(|partition| partition.leader != only);
+    let strict = strict.context("one broker leads everything")?;
+    let mut leader = connect(brokers, strict.leader)?;
+    let broker = Stopped::new(stage, &brokers.of(only)?)?;
+    // The first record waits until the broker is out of sync, the second is refused at once.
+    for which in ["first", "second"] {
+        let request = produce_request(STRICT, strict.index, record());
+        let answer = leader.request(&request, PRODUCE_VERSION)?;
+        ensure!(acknowledged(&answer).is_err(), "{STRICT} takes a {which} record without a broker");
+    }
+    all_are_raised(stage, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
+    let controller = Stopped::new(stage, &brokers.of(leader.quorum()?.leader)?)?;
+    all_are_raised(stage, prometheus, &[Cause::Quorum], || Ok(()))?;
+    drop((broker, controller));
+    stage.kubectl(&["delete", "kafkatopic", "impossible", "--timeout=60s"])?;
+    none_is_raised(stage, prometheus, &[Cause::Broker, Cause::Quorum])
+}
+
+/// Keeps a consumer in its group that reads and commits nothing.
+fn let_a_consumer_hang(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+    let brokers = Brokers::new(stage, CLUSTER).list()?;
+    let open = |broker: &Broker| Member::open(&format!("{}:9092", broker.address));
+    let mut consumers: Vec<Member> = brokers.iter().map(open).collect::<Result<_>>()?;
+    let join = |consumer: &mut Member| -> Result<()> {
+        consumer.join(0)?;
+        group_members::assign(slice::from_mut(consumer))
+    };
+    all_are_raised(stage, prometheus, &[Cause::Consumer], || {
+        // To join again does what heartbeats do. Only the coordinator of the group allows it.
+        let joined = consumers.iter_mut().filter_map(|consumer| join(consumer).ok()).count();
+        ensure!(joined == 1, "{joined} brokers take a consumer");
+        Ok(())
+    })
+}
+
+/// Waits until Prometheus has raised all alerts of these causes, and does something before each
+/// look.
+fn all_are_raised(
+    stage: &Stage<'_>,
+    prometheus: &Prometheus,
+    causes: &[Cause],
+    mut meanwhile: impl FnMut() -> Result<()>,
+) -> Result<()> {
+    let expected = alerts::of(causes);
+    let taken = stage.kubernetes.until("the faults raise their alerts", SHOWN_MAX, || {
+        meanwhile()?;
+        let raised = prometheus.raised(&expected)?;
+        ensure!(raised.lines().count() == expected.len(), "of {expected:?} only\n{raised}");
+        Ok(true)
+    })?;
+    let (alerts, seconds) = (expected.join(", "), taken.as_secs_f64());
+    stage.say(&format!("raised after {seconds:.1} s: {alerts}"));
+    Ok(())
+}
+
+fn none_is_raised(stage: &Stage<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
+    let none = || {
+        let raised = prometheus.raised(&alerts::of(causes))?;
+        ensure!(raised.is_empty(), "{raised}");
+        Ok(true)
+    };
+    stage.kubernetes.until("no alert is raised while all is well", SHOWN_MAX, none).map(|_| ())
+}
+
+fn connect(brokers: Brokers<'_>, id: i32) -> Result<Connection> {
+    Connection::open(&format!("{}:9092", brokers.of(id)?.address))
+}
+
+fn record() -> Bytes {
+    batch(now_ms(), [b"record".as_slice()])
+}
+
+/// A broker that is stopped until this is dropped.
+struct Stopped(Vec<u32>);
+
+impl Stopped {
+    fn new(stage: &Stage<'_>, broker: &Broker) -> Result<Self> {
+        let uid = slice::from_ref(&broker.uid);
+        let stopped = Self(stage.bed.processes_in_pods("barnabas-broker", uid)?);
+        stopped.0.iter().copied().try_for_each(process::stop_process)?;
+        Ok(stopped)
+    }
+}
+
+impl Drop for Stopped {
+    fn drop(&mut self) {
+        self.0.iter().for_each(|pid| process::signal_process(*pid, Signal::CONT));
+    }
+}

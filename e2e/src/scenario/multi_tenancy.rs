@@ -1,0 +1,171 @@
+//! Another namespace has topics and users of a cluster, as far as a KafkaTenant allows it.
+
+mod tenant_cli;
+
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::kubernetes::condition;
+use barnabas_testkit::{ensure, process};
+use serde_json::{Value, json};
+
+use crate::scenario::context::{READY_MAX, Stage, scram_cluster, topic_of};
+use crate::scenario::user::User;
+
+const CLUSTER: &str = "shared";
+
+/// The team `shop` comes and asks for too much.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(&scram_cluster(CLUSTER))?;
+    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    stage.apply(&topic_of(CLUSTER, "salaries", "  partitions: 1\n"))?;
+    stage.ready("kafkatopic/salaries")?;
+    stage.in_another("shop", |shop| in_shop(stage, shop))
+}
+
+fn in_shop(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+    let own = format!("{}.orders", shop.namespace);
+    topic(stage, shop, "orders", &own, (2, 1_000_000))?;
+    shop.refused("kafkatopic/orders", "NotGranted")?;
+    stage.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {{name: shop}}
+spec:
+  clusterRef: {{name: {CLUSTER}}}
+  namespaceSelector:
+    matchExpressions: [{{key: kubernetes.io/metadata.name, operator: In, values: [{}]}}]
+  topicPrefixes: ['{{namespace}}.']
+  limits: {{partitions: 3, storageBytes: 3M, producerByteRate: 1000000}}
+",
+        shop.namespace
+    ))?;
+    shop.ready("kafkatopic/orders")?;
+    topic(stage, shop, "foreign", "salaries", (1, 1_000_000))?;
+    shop.refused("kafkatopic/foreign", "TopicPrefix")?;
+    for (name, asked, rule) in
+        [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
+    {
+        topic(stage, shop, name, &format!("{}.{name}", shop.namespace), asked)?;
+        shop.refused(&format!("kafkatopic/{name}"), rule)?;
+    }
+
+    user(stage, shop, "greedy", ("'*'", 1_000))?;
+    shop.refused("kafkauser/greedy", "AclPrefix")?;
+    user(stage, shop, "app", (&own, 900_000))?;
+    let app = User::of(shop, "app")?;
+    user(stage, shop, "fast", (&own, 200_000))?;
+    shop.refused("kafkauser/fast", "ProducerLimit")?;
+    app.send(&own, "ours\n")?;
+    ensure!(app.receive(&own)? == "ours\n", "the tenant does not get its own record back");
+    let seen = app.topics()?;
+    ensure!(seen == [own.as_str()], "the tenant sees {seen:?}, not only its own topic");
+    ensure!(app.receive("salaries").is_err(), "the tenant reads a topic of others");
+    ensure!(app.send("salaries", "theirs\n").is_err(), "the tenant fills a topic of others");
+
+    let uses = || -> Result<bool> {
+        let tenant = stage.get("kafkatenant/shop")?;
+        let used = &tenant["status"]["namespaces"][0];
+        let is_granted = condition(&tenant, "Ready")?["reason"] == "Granted";
+        let is_counted = used["partitions"] == 2 && used["storageBytes"] == 2_000_000;
+        if is_granted && used["name"] == shop.namespace.as_str() && is_counted {
+            return Ok(true);
+        }
+        Err(Failure::new(tenant["status"].to_string()))
+    };
+    stage.kubernetes.until("the KafkaTenant says what is used", READY_MAX, uses)?;
+    by_command_line(stage, &shop.namespace)?;
+    tenant_cli::run(stage, shop, &own)?;
+    reports_grants(stage, shop)?;
+    let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
+    let before = id()?;
+    shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
+    stage.topic_settled("salaries", READY_MAX)?;
+    ensure!(id()? == before, "the topic of others went with the resource of the tenant");
+    stage.kubectl(&["delete", "kafkatenant", "shop"])?;
+    shop.refused("kafkauser/app", "NotGranted")?;
+    ensure!(app.receive(&own).is_err(), "the user keeps its rights without a KafkaTenant");
+    Ok(())
+}
+
+/// Statuses show the effective grant, and a second KafkaTenant for all namespaces gets warnings.
+fn reports_grants(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+    let tenant = stage.get("kafkatenant/shop")?;
+    let limits = &tenant["status"]["effectiveGrant"]["limits"];
+    ensure!(limits["storageBytes"] == 3_000_000 && limits["topics"] == "unlimited", "{limits}");
+    let user = shop.get("kafkauser/app")?;
+    let acl = user["status"]["effectiveGrant"]["acls"][0].as_str().unwrap_or_default();
+    ensure!(acl.starts_with("Allow Read, Write from any host"), "the user's grant is {acl:?}");
+    stage.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {{name: world}}
+spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes: [public.]}}
+"
+    ))?;
+    let expected = format!("namespace {} goes to KafkaTenant shop", shop.namespace);
+    let warns = || -> Result<bool> {
+        let tenant = stage.get("kafkatenant/world")?;
+        let warning = condition(&tenant, "Warning")?;
+        let names_namespace =
+            warning["message"].as_str().is_some_and(|text| text.contains(&expected));
+        ensure!(
+            warning["reason"] == "AllNamespaces" && names_namespace,
+            "the warning is {warning}"
+        );
+        Ok(true)
+    };
+    stage.kubernetes.until("the KafkaTenant has warnings", READY_MAX, warns)?;
+    stage.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
+}
+
+/// The command line shows the same beside the limits.
+fn by_command_line(stage: &Stage<'_>, tenant: &str) -> Result<()> {
+    let top = ["top", "tenants", "--output", "json"];
+    let shown = process::output(stage.barnabas()?.args(top))?;
+    let shown: Value = serde_json::from_str(&shown)?;
+    let expected = json!({
+        "name": tenant, "tenant": "shop", "of": "partitions", "used": 2, "limit": 3, "percent": 66,
+    });
+    let has_it = shown.as_array().is_some_and(|rows| rows.contains(&expected));
+    ensure!(has_it, "the command line shows {shown}");
+    Ok(())
+}
+
+/// Applies a topic with so many partitions, and so many bytes to keep in each.
+fn topic(
+    stage: &Stage<'_>,
+    shop: &Stage<'_>,
+    name: &str,
+    in_kafka: &str,
+    (partitions, bytes): (i32, i32),
+) -> Result<()> {
+    let cluster = format!("{CLUSTER}, namespace: {}", stage.namespace);
+    let more = format!(
+        "  topicName: {in_kafka}
+  partitions: {partitions}
+  config: {{retention.bytes: {bytes}}}
+  deletionPolicy: Delete
+"
+    );
+    shop.apply(&topic_of(&cluster, name, &more))
+}
+
+/// Applies a user that may write to some topics, and so many bytes a second.
+fn user(
+    stage: &Stage<'_>,
+    shop: &Stage<'_>,
+    name: &str,
+    (topics, rate): (&str, u32),
+) -> Result<()> {
+    shop.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {{name: {name}}}
+spec:
+  clusterRef: {{name: {CLUSTER}, namespace: {}}}
+  authentication: {{type: scram-sha-512}}
+  acls: [{{topics: [{topics}], operations: [Read, Write]}}]
+  quotas: {{producerByteRate: {rate}}}
+",
+        stage.namespace
+    ))
+}

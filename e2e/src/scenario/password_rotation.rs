@@ -1,0 +1,79 @@
+//! A KafkaUser gets a new password, and the old one stays valid for a while. Whoever logs in with
+//! what the Secret has at that moment is let in. Another KafkaUser has a password that its owner
+//! chose.
+
+mod user_provided;
+
+use std::collections::BTreeSet;
+use std::thread;
+use std::time::Duration;
+
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::user_secret::UserFiles;
+use serde_json::Value;
+
+use crate::scenario::auth_probe::{self, Clients};
+use crate::scenario::brokers::{Brokers, THREE};
+use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::user::User;
+
+const CLUSTER: &str = "passwords";
+const TOPIC: &str = "orders";
+/// The operator looks for a listener with the same authentication as the KafkaUser.
+const LISTENERS: &str =
+    "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
+  - {name: sha-256, port: 9094, tls: true, authentication: {type: scram-sha-256}}
+";
+const USER: &str = "orders-app";
+/// Between two logins at a broker: the machine has other things to do.
+const PAUSE: Duration = Duration::from_millis(50);
+/// When the operator has looked at all users again: it must not replace the password twice.
+const NEXT_PASS: Duration = Duration::from_secs(5);
+
+/// One client has the old Secret, another the new one, and others log in all the time.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
+    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
+    let old = User::create(stage, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+    old.send(TOPIC, "by the old one\n")?;
+
+    let (brokers, clients) = (Brokers::new(stage, CLUSTER).list()?, [Clients::new(&old.files)?]);
+    let replace = || {
+        let request = r#"{"spec": {"authentication": {"rotation": {"request": 1}}}}"#;
+        stage.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
+        replaced_once(stage, &old, &clients[0])
+    };
+    let logins = auth_probe::during(replace, (&brokers, &clients, PAUSE))?;
+    stage.say(&format!("{logins} logins while the password was replaced, none refused"));
+    let new = User::of(stage, USER)?;
+    new.send(TOPIC, "by the new one\n")?;
+    let records = old.receive(TOPIC)?;
+    ensure!(records == "by the old one\nby the new one\n", "these records came back: {records:?}");
+    user_provided::replace(stage, &brokers)
+}
+
+/// Hands each new Secret to the clients at once, until the operator is done with the new password.
+fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let first = old.files.text("password")?;
+    let mut passwords = BTreeSet::from([first.clone()]);
+    let mut take = |secret: &Value| -> Result<bool> {
+        let files = UserFiles::write(secret, folder.path())?;
+        clients.take(&files)?;
+        let password = files.text("password")?;
+        let is_new = password != first;
+        passwords.insert(password);
+        Ok(is_new)
+    };
+    let (place, secret) = (&stage.namespace, format!("secret/{USER}"));
+    let what = "there is a new password";
+    stage.kubernetes.until_object(place, &secret, what, READY_MAX, &mut take)?;
+    stage.ready(&format!("kafkauser/{USER}"))?;
+    thread::sleep(NEXT_PASS);
+    take(&stage.get(&secret)?)?;
+    ensure!(passwords.len() == 2, "the password was replaced {} times", passwords.len() - 1);
+    Ok(())
+}

@@ -1,0 +1,352 @@
+//! The files of a release are all that is needed: they install the operator, with and without helm,
+//! run a cluster on their images, and reach it from outside as `kubectl barnabas`. Then they are
+//! published, and installed from there, and a cluster of Strimzi moves in.
+
+mod registry;
+mod strimzi;
+
+use std::fs;
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use barnabas_testkit::artifacts::{self, Architecture, Binaries};
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::deployment::{self, SYSTEM};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::Running;
+use barnabas_testkit::release::{self, Programs};
+use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::{ensure, ports, process};
+
+use crate::docs::{Desk, Page, Reader};
+use crate::quickstart::{Budget, beside_budget};
+use crate::scenario::brokers::{Brokers, THREE};
+use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::{await_removal, leave, release_files};
+use registry::Registry;
+
+/// No other image is below it.
+const REGISTRY: &str = "localhost/release";
+const CLUSTER: &str = "released";
+const LISTENER: &str =
+    "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+/// The command line connects as the only user that there is.
+const USER: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {name: admin}
+spec:
+  clusterRef: {name: released}
+  authentication: {type: scram-sha-512}
+  acls:
+  - {topics: ['*'], groups: ['*'], operations: [All]}
+  - {resource: {type: Cluster}, operations: [All]}
+";
+const LINE: &str = "outlives its operator\n";
+/// Waits for an operator that was just installed, and makes room for the next one. Only the removal
+/// of the last one has to take finalizers off.
+const REPLACE: &str = "kubectl rollout status deployment/barnabas-operator -n barnabas-system \
+     --timeout=120s
+helm uninstall barnabas-operator -n barnabas-system --no-hooks --wait";
+/// What a broker of the samples runs.
+const IMAGE: &str =
+    "kubectl get pod events-brokers-0 -n kafka -o jsonpath='{.spec.containers[0].image}'";
+
+const CLUSTER_READY: Budget = ("three brokers with TLS are Ready", 60);
+const USER_READY: Budget = ("a user has the settings of its client", 10);
+const RECORD_READ: Budget = ("a topic is created, a record sent and read", 10);
+const STATUS_SHOWN: Budget = ("the status is shown", 1);
+const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
+
+/// First the manifest, then the chart in its place: the brokers do not notice.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let temporary = tempfile::tempdir()?;
+    let folder = match release_files::given() {
+        Some(given) => given,
+        None => packed(temporary.path())?,
+    };
+    deployment::uninstall(&stage.kubernetes)?;
+    release_files::load(stage.bed, &folder)?;
+    let manifest = folder.join(release::manifest_file()).display().to_string();
+    // Another release may have left its custom resources.
+    let server_side = ["apply", "--server-side", "--force-conflicts", "-f", &manifest];
+    stage.kubernetes.kubectl(&server_side)?;
+    let operator = "deployment/barnabas-operator";
+    stage.kubernetes.kubectl(&["rollout", "status", operator, "-n", SYSTEM, "--timeout=120s"])?;
+    timed(stage, CLUSTER_READY, || {
+        stage.apply(&cluster_with(CLUSTER, LISTENER, THREE))?;
+        stage.ready(&format!("kafkacluster/{CLUSTER}"))
+    })?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    let before = brokers.list()?;
+    for broker in &before {
+        runs_an_image_of(stage, &broker.pod, &folder)?;
+    }
+    let person = Person::new(stage, &folder, temporary.path())?;
+    person.uses_the_cluster()?;
+
+    // The custom resources have no such label, and stay.
+    let labelled = ["delete", "-f", &manifest, "-l", "app.kubernetes.io/name=barnabas-operator"];
+    stage.kubernetes.kubectl(&labelled)?;
+    let chart = folder.join(release::chart_file());
+    deployment::install_chart(&stage.kubernetes, &chart, &[])?;
+    stage.apply(&topic_of(CLUSTER, "kept", "  partitions: 2\n"))?;
+    stage.ready("kafkatopic/kept")?;
+    ensure!(brokers.list()? == before, "the chart restarted a broker of the manifest");
+    let read = person.types("consume kept --exit")?;
+    ensure!(read == LINE, "read {read:?}");
+
+    deployment::uninstall(&stage.kubernetes)?;
+    ensure!(brokers.list()? == before, "the removal of the operator touched a broker");
+    as_the_manual_says(stage, &folder)?;
+    // What comes next expects the operator of the checkout.
+    deployment::install(&stage.kubernetes, &[])
+}
+
+/// Does something, and prints how long it takes beside its budget.
+fn timed<T>(stage: &Stage<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let begun = Instant::now();
+    let done = work()?;
+    stage.say(&beside_budget(begun.elapsed(), budget));
+    Ok(done)
+}
+
+/// A release of the programs that the other scenarios test.
+fn packed(parent: &Path) -> Result<PathBuf> {
+    let Binaries { broker, operator } = Binaries::build()?;
+    let command_line = artifacts::command_line()?;
+    let programs = Programs {
+        architecture: Architecture::Amd64,
+        broker: stripped(&broker, &parent.join("barnabas-broker"))?,
+        operator: stripped(&operator, &parent.join("barnabas-operator"))?,
+        command_line: stripped(&command_line, &parent.join("barnabas-cli"))?,
+        macos_command_line: None,
+    };
+    let folder = parent.join("release");
+    release::write(&folder, REGISTRY, &[programs])?;
+    Ok(folder)
+}
+
+/// As in a release, without what only a debugger needs: that is more than half of a binary.
+fn stripped(binary: &Path, target: &Path) -> Result<PathBuf> {
+    process::output(Command::new("strip").arg("--strip-debug").arg("-o").arg(target).arg(binary))?;
+    Ok(target.to_owned())
+}
+
+fn runs_an_image_of(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()> {
+    let images = release_files::images(folder)?;
+    let path = "jsonpath={.spec.containers[0].image}";
+    let image = stage.kubectl(&["get", "pod", pod, "-o", path])?;
+    ensure!(images.contains(&image), "{image} is not of the release: {images:?}");
+    Ok(())
+}
+
+/// Makes the command line of a release a plugin of kubectl.
+fn unpack_plugin(folder: &Path, programs: &Path) -> Result<()> {
+    let mut unpack = Command::new("tar");
+    unpack.arg("-xzf").arg(folder.join(release::command_line_file(Architecture::Amd64)));
+    process::output(unpack.arg("-C").arg(programs))?;
+    Ok(fs::rename(programs.join("barnabas"), programs.join("kubectl-barnabas"))?)
+}
+
+/// Types what the manual has about a release, in namespaces that are not there yet.
+fn as_the_manual_says(stage: &Stage<'_>, folder: &Path) -> Result<()> {
+    let (place, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let registry = Registry::start(stage.bed, stored.path())?;
+    let stages = ["manual", "moved"].map(|name| stage.beside(name));
+    let desk = desk(&stages, place.path(), &std::path::absolute(folder)?, &registry)?;
+    let typed = type_commands(&desk, &registry);
+    let left = stages.each_ref().map(leave);
+    typed?;
+    for (stage, left) in stages.iter().zip(left) {
+        left?;
+        await_removal(&stage.kubernetes, &stage.namespace)?;
+    }
+    Ok(())
+}
+
+/// The desk of somebody who has the files of a release, and an account at a registry. The stages
+/// are for the namespaces `kafka` and `events`.
+fn desk(
+    [inner, moved]: &[Stage<'_>; 2],
+    place: &Path,
+    folder: &Path,
+    registry: &Registry,
+) -> Result<Desk> {
+    let images = release_files::images(folder)?;
+    let path = path_of(images.first().context("the release names no image")?);
+    let Registry { writers, readers, .. } = registry;
+    let account = Registry::account();
+    let values = format!("global.imageRegistry={readers},image.useGlobalRegistry=true");
+    let own = vec![
+        ("-n kafka", format!("-n {}", inner.namespace)),
+        ("namespace kafka", format!("namespace {}", inner.namespace)),
+        ("-n events", format!("-n {}", moved.namespace)),
+        ("namespace events", format!("namespace {}", moved.namespace)),
+        // This registry has no TLS.
+        ("skopeo login", format!("skopeo login --tls-verify=false {account}")),
+        ("skopeo copy", "skopeo copy --dest-tls-verify=false".to_owned()),
+        ("helm registry login", format!("helm registry login --plain-http {account}")),
+        ("oci://", "--plain-http oci://".to_owned()),
+        // The images have the name of another one.
+        ("--create-namespace", format!("--create-namespace --set {values}")),
+        ("REGISTRY", format!("{writers}/{path}")),
+        ("HOST", writers.clone()),
+        ("VERSION", release::VERSION.to_owned()),
+        ("FOLDER", folder.display().to_string()),
+    ];
+    let desk = Desk::new(place, own);
+    for name in [release::image_file("broker"), release::image_file("operator")] {
+        desk.link(&name, &folder.join(&name))?;
+    }
+    desk.link(&release::chart_file(), &folder.join(release::chart_file()))?;
+    desk.install_for(inner.bed, "kubectl")?;
+    install_publishers(&desk, inner.bed, place)?;
+    unpack_plugin(folder, place)?;
+    desk.link("barnabas", &place.join("kubectl-barnabas"))?;
+    Ok(desk)
+}
+
+/// Installs the programs that talk to the registry. They keep its password in this folder.
+fn install_publishers(desk: &Desk, bed: &Bed, place: &Path) -> Result<()> {
+    packages::ensure(&[("skopeo", "skopeo")])?;
+    let mut skopeo = bed.inside("env");
+    skopeo.arg(format!("REGISTRY_AUTH_FILE={}", place.join("skopeo.json").display()));
+    // Which signatures this machine asks for does not matter here.
+    desk.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
+    let mut helm = bed.inside("env");
+    helm.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
+    helm.arg(format!("HELM_REGISTRY_CONFIG={}", place.join("helm.json").display()));
+    desk.install("helm", helm.arg(bed.programs().join("helm")))
+}
+
+/// Where an image is below the host of its registry: the chart looks for it there in any other one.
+fn path_of(image: &str) -> &str {
+    let is_host = |part: &str| part == "localhost" || part.contains(['.', ':']);
+    let below = image.split_once('/').filter(|(first, _)| is_host(first));
+    let path = below.map_or(image, |(_, path)| path);
+    path.rsplit_once('/').map_or("", |(path, _)| path)
+}
+
+fn type_commands(desk: &Desk, registry: &Registry) -> Result<()> {
+    let mut releases = Page::open("docs/releases.md", Reader::Release)?;
+    releases.run(desk, "helm push")?;
+    releases.run(desk, "helm install")?;
+    releases.end()?;
+    desk.run(REPLACE)?;
+    let mut operator = Page::open("docs/operator.md", Reader::Release)?;
+    operator.run(desk, "skopeo copy")?;
+    desk.run(REPLACE)?;
+
+    let mut page = Page::open("README.md", Reader::Release)?;
+    let printed = page.run(desk, "helm install")?;
+    page.end()?;
+    let topic = printed.lines().last().unwrap_or_default();
+    ensure!(topic.starts_with("orders "), "the user sees {topic:?}");
+    let image = desk.run(IMAGE)?;
+    ensure!(image.starts_with(&registry.readers), "a broker runs {image}");
+    let mut examples = Page::open("docs/cli.md", Reader::Release)?;
+    let applied = examples.run(desk, "topic create orders")?;
+    ensure!(applied.contains("kafkatopic.kafka.barnabas.dev/orders"), "applied is {applied:?}");
+    strimzi::import(desk, &mut examples)?;
+    examples.end()?;
+
+    operator.start(desk, "helm upgrade")?.prints("events")?;
+    operator.run(desk, "helm uninstall")?;
+    let released = operator.run(desk, "finalizers")?;
+    ensure!(released.contains("kafkauser.kafka.barnabas.dev/orders-app"), "{released:?}");
+    operator.end()
+}
+
+/// Somebody outside of the network of pods, with kubectl and the command line of the release.
+struct Person<'a> {
+    stage: &'a Stage<'a>,
+    /// Where kubectl finds the command line.
+    path: String,
+}
+
+impl<'a> Person<'a> {
+    fn new(stage: &'a Stage<'a>, folder: &Path, home: &Path) -> Result<Self> {
+        let programs = home.join("bin");
+        fs::create_dir(&programs)?;
+        unpack_plugin(folder, &programs)?;
+        let others = std::env::var("PATH").unwrap_or_default();
+        Ok(Self { stage, path: format!("{}:{others}", programs.display()) })
+    }
+
+    /// Does what most people do first.
+    fn uses_the_cluster(&self) -> Result<()> {
+        let settings = timed(self.stage, USER_READY, || {
+            self.stage.apply(USER)?;
+            self.stage.ready("kafkauser/admin")?;
+            self.types("user config")
+        })?;
+        ensure!(settings.contains("sasl.jaas.config="), "the settings have no password");
+        let read = timed(self.stage, RECORD_READ, || {
+            self.types("topic create kept")?;
+            process::output_with_input(&mut self.command("produce kept"), LINE.as_bytes())?;
+            self.types("consume kept --exit")
+        })?;
+        ensure!(read == LINE, "read {read:?}");
+        let shown = timed(self.stage, STATUS_SHOWN, || self.types("status --wait 60"))?;
+        ensure!(shown.contains("DAYS-LEFT"), "no certificate is shown: {shown}");
+        let listed = self.types("topic list --output name")?;
+        ensure!(listed == "kept\n", "there are the topics {listed:?}");
+        self.types("group reset readers --topic kept --to start")?;
+        let listed = self.types("group list --output name")?;
+        ensure!(listed == "readers\n", "there are the groups {listed:?}");
+        packages::ensure(&[("kcat", "kcat")])?;
+        timed(self.stage, RECORD_FORWARDED, || self.forwards())
+    }
+
+    /// kcat knows nothing of Kubernetes.
+    fn forwards(&self) -> Result<()> {
+        let [port] = ports::free()?;
+        let mut forward = self.command(&format!("forward --port {port}"));
+        forward.stdin(Stdio::null()).stdout(Stdio::null());
+        let _forward = Running(forward.spawn().context("forward")?);
+        let address = format!("127.0.0.1:{port}");
+        until("the port is open", READY_MAX, || {
+            Ok(TcpStream::connect(&address).err().map(|error| error.to_string()))
+        })?;
+        let mut kcat = Command::new("kcat");
+        let read = process::output(kcat.args(["-b", &address, "-C", "-q", "-e", "-t", "kept"]))?;
+        ensure!(read == LINE, "kcat reads {read:?}");
+        Ok(())
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut kubectl = Command::new(self.stage.bed.programs().join("kubectl"));
+        kubectl.env("KUBECONFIG", self.stage.bed.kubeconfig()).env("PATH", &self.path);
+        kubectl.args(["barnabas", "-n", &self.stage.namespace, "-c", CLUSTER]);
+        kubectl.args(line.split(' '));
+        kubectl
+    }
+
+    /// Types a command, and prints how long it takes.
+    fn types(&self, line: &str) -> Result<String> {
+        let begun = Instant::now();
+        let printed = process::output(&mut self.command(line))?;
+        let seconds = begun.elapsed().as_secs_f64();
+        self.stage.say(&format!("kubectl barnabas {line}: {seconds:.2} s"));
+        Ok(printed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn images_keep_their_paths_in_another_registry() {
+        for (image, path) in [
+            ("localhost/release/broker:1", "release"),
+            ("ghcr.io/acme/barnabas/broker:1", "acme/barnabas"),
+            ("10.0.0.1:5000/a/broker:1", "a"),
+            ("acme/barnabas/broker:1", "acme/barnabas"),
+        ] {
+            assert_eq!(path_of(image), path);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! A registry as people publish releases in: everybody can read it, and whoever writes to it has to
+//! log in.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::Running;
+use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::{cache, ports, process};
+
+/// Debian's package, and the program in it.
+const PACKAGE: &str = "docker-registry";
+const START_MAX: Duration = Duration::from_secs(60);
+const USER: &str = "publisher";
+const PASSWORD: &str = "allmine";
+/// The password with bcrypt: the registry takes no other hash.
+const HASH: &str = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
+
+/// Two servers that share a folder, since one of them alone asks all for a password or nobody. They
+/// end with their owner.
+pub(super) struct Registry {
+    /// Host and port for those who write.
+    pub writers: String,
+    /// The same for all others.
+    pub readers: String,
+    _servers: [Running; 2],
+}
+
+impl Registry {
+    /// Starts it on the loopback of a bed: from there, containerd pulls without TLS. `folder` is
+    /// where it stores all that it has.
+    ///
+    /// # Errors
+    /// When it cannot be fetched, or does not start.
+    pub(super) fn start(bed: &Bed, folder: &Path) -> Result<Self> {
+        let users = folder.join("users");
+        fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
+        let login = format!("auth: {{htpasswd: {{realm: all, path: '{}'}}}}\n", users.display());
+        let free: [u16; 2] = ports::free()?;
+        let [writers, readers] = free.map(|port| format!("127.0.0.1:{port}"));
+        let servers = [serve(bed, folder, &writers, &login)?, serve(bed, folder, &readers, "")?];
+        Ok(Self { writers, readers, _servers: servers })
+    }
+
+    /// The options by which `skopeo login` and `helm registry login` ask nothing.
+    pub(super) fn account() -> String {
+        format!("--username {USER} --password {PASSWORD}")
+    }
+}
+
+/// Starts a server at an address, with more lines of its configuration.
+fn serve(bed: &Bed, folder: &Path, address: &str, more: &str) -> Result<Running> {
+    let file = folder.join(format!("{address}.yaml"));
+    let storage = folder.join("storage");
+    let configuration = format!(
+        "version: 0.1
+storage: {{filesystem: {{rootdirectory: '{}'}}}}
+http: {{addr: '{address}'}}
+{more}",
+        storage.display()
+    );
+    fs::write(&file, configuration).context(file.display())?;
+    let log = folder.join(format!("{address}.log"));
+    let output = File::create(&log).context(log.display())?;
+    let mut server = bed.inside(&find()?.display().to_string());
+    server.arg("serve").arg(&file);
+    server.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+    let server = Running(server.spawn().context(PACKAGE)?);
+    until("the registry listens", START_MAX, || {
+        let said = fs::read_to_string(&log)?;
+        Ok((!said.contains("listening on")).then_some(said))
+    })?;
+    Ok(server)
+}
+
+/// Where the program is: on the path, or unpacked in the cache. The package is not installed, for
+/// it would start a registry of its own.
+fn find() -> Result<PathBuf> {
+    if process::exists(PACKAGE) {
+        return Ok(PACKAGE.into());
+    }
+    let unpack = |folder: &Path| packages::unpack(PACKAGE, folder);
+    let folder = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], unpack)?;
+    Ok(folder.join("usr/bin").join(PACKAGE))
+}

@@ -1,0 +1,123 @@
+//! A cluster of Strimzi becomes one of ours, as the manual says, and its user keeps the password.
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use serde_json::{Value, json};
+
+use crate::docs::{Desk, Page, Reader};
+use crate::scenario::context::READY_MAX;
+
+/// Files with the definitions of Strimzi's kinds, and with its resources.
+const DEFINED: &str = "definitions.json";
+const LISTED: &str = "strimzi.json";
+/// The others are not defined here, and neither is the older API version.
+const KINDS: [&str; 4] = ["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"];
+const PASSWORD: &str = "as-in-the-old-cluster";
+/// What a user of Strimzi has before the move.
+const SECRET: &str = "kubectl create secret generic app -n kafka --from-literal=password=";
+const READY: &str = "kubectl wait kafkacluster/shop kafkatopic/orders kafkauser/app -n events \
+     --for=condition=Ready --timeout=3m";
+const KEPT: &str = "kubectl get secret app -n events -o jsonpath='{.data.password}' | base64 -d";
+
+/// Follows `docs/migration.md`, after the example of `docs/cli.md`.
+pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
+    desk.run(&format!("{SECRET}{PASSWORD}"))?;
+    let mut page = Page::open("docs/migration.md", Reader::Release)?;
+    desk.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
+    desk.run(&format!("kubectl create -f {DEFINED}"))?;
+    let written = write_resources(desk, examples, &mut page);
+    // Two of the kinds have the names of ours, and other scenarios use this Kubernetes, too.
+    let deleted = desk.run(&format!("kubectl delete -f {DEFINED}"));
+    written.and(deleted)?;
+    page.run(desk, "get secret app")?;
+    page.run(desk, "kubectl apply")?;
+    page.end()?;
+    desk.run(READY)?;
+    let kept = desk.run(KEPT)?;
+    ensure!(kept == PASSWORD, "the user has another password: {kept}");
+    let topics = desk.run("kubectl barnabas -n events --user app topic list")?;
+    ensure!(topics.contains("orders"), "with the old password, the user sees {topics:?}");
+    Ok(())
+}
+
+/// Imports the namespace of Strimzi. The same comes of a file with its resources.
+fn write_resources(desk: &Desk, examples: &mut Page, page: &mut Page) -> Result<()> {
+    desk.write(LISTED, &listed().to_string())?;
+    until("the API server takes resources of Strimzi", READY_MAX, || {
+        desk.run(&format!("kubectl apply -n kafka -f {LISTED}")).map(|_| None)
+    })?;
+    examples.run(desk, "import-strimzi")?;
+    page.run(desk, "create namespace")?;
+    page.run(desk, "import-strimzi")?;
+    let of_namespace = desk.run("cat barnabas.yaml")?;
+    let of_file = desk.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
+    ensure!(of_namespace == of_file, "the namespace gives\n{of_namespace}\na file\n{of_file}");
+    Ok(())
+}
+
+/// It takes any fields: no operator of Strimzi runs here.
+fn definition(kind: &str) -> Value {
+    let plural = format!("{}s", kind.to_lowercase());
+    let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    let schema = json!({"openAPIV3Schema": anything});
+    json!({
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": format!("{plural}.kafka.strimzi.io")},
+        "spec": {
+            "group": "kafka.strimzi.io",
+            "scope": "Namespaced",
+            "names": {"kind": kind, "plural": plural},
+            "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
+        },
+    })
+}
+
+/// One node, a topic and a user.
+fn listed() -> Value {
+    let listener = json!({
+        "name": "secure",
+        "port": 9093,
+        "type": "internal",
+        "tls": true,
+        "authentication": {"type": "scram-sha-512"},
+    });
+    let kafka = json!({
+        "kafka": {"listeners": [listener], "authorization": {"type": "simple"}},
+        "entityOperator": {"topicOperator": {}, "userOperator": {}},
+    });
+    let pool = json!({
+        "replicas": 1,
+        "roles": ["controller", "broker"],
+        "storage": {"type": "persistent-claim", "size": "1Gi", "deleteClaim": true},
+    });
+    let acl = json!({
+        "resource": {"type": "topic", "name": "orders", "patternType": "literal"},
+        "operations": ["Describe", "Read"],
+    });
+    let user = json!({
+        "authentication": {"type": "scram-sha-512"},
+        "authorization": {"type": "simple", "acls": [acl]},
+    });
+    list(&[
+        resource("Kafka", "shop", &kafka),
+        resource("KafkaNodePool", "nodes", &pool),
+        resource("KafkaTopic", "orders", &json!({"partitions": 3, "replicas": 1})),
+        resource("KafkaUser", "app", &user),
+    ])
+}
+
+fn list(items: &[Value]) -> Value {
+    json!({"apiVersion": "v1", "kind": "List", "items": items})
+}
+
+fn resource(kind: &str, name: &str, spec: &Value) -> Value {
+    json!({
+        "apiVersion": "kafka.strimzi.io/v1",
+        "kind": kind,
+        "metadata": {"name": name, "labels": {"strimzi.io/cluster": "shop"}},
+        "spec": spec,
+        "status": {"observedGeneration": 1},
+    })
+}

@@ -1,0 +1,144 @@
+//! The operator and the brokers of an earlier release are upgraded under the load of a default
+//! client, which sees delays but no errors.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use barnabas_crds::KafkaCluster;
+use barnabas_testkit::artifacts::Binaries;
+use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::image::Image;
+use barnabas_testkit::{deployment, ensure, release};
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::json;
+
+use crate::scenario::brokers::{Brokers, Patience, THREE};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::release_files;
+use crate::scenario::user::User;
+use crate::scenario::watch::{Pods, Watch, always_ready};
+
+const CLUSTER: &str = "veteran";
+/// The images of the earlier release. Those of this one have the names that its chart expects.
+const BROKER: &str = "localhost/barnabas/broker:earlier";
+const OPERATOR: &str = "localhost/barnabas/operator:earlier";
+/// helm goes on with the values of the release before, unless it is given some: these are those of
+/// the chart.
+const DEFAULTS: &[&str] = &["image.tag=", "brokerImage="];
+/// How long all nodes may take, each up to four times.
+const ROLLED_MAX: Duration = Duration::from_secs(480);
+
+/// Restarts of each 0.1.0 node: for the new image, to start using TLS, and to require it.
+const ROLLS_FROM_0_1_0: usize = 3;
+const RECORD: &str = "a record";
+
+/// Nodes of 0.1.0 have no TLS, and must replicate with upgraded nodes until all use it.
+pub(super) fn from_0_1_0(stage: &Stage<'_>) -> Result<()> {
+    let release = install_earlier(stage, V0_1_0)?;
+    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0, || Ok(()))?;
+    accepts_manifests_of(stage, &release)
+}
+
+/// Security is enabled during the upgrade, which restarts already upgraded nodes once more.
+pub(super) fn from_0_1_0_with_security(stage: &Stage<'_>) -> Result<()> {
+    install_earlier(stage, V0_1_0)?;
+    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(stage))?;
+    reads_its_record(&user_with_a_record(stage)?)
+}
+
+/// The credentials, ACLs and certificates that 0.2.0 created still work after one rolling restart.
+pub(super) fn from_0_2_0(stage: &Stage<'_>) -> Result<()> {
+    install_earlier(stage, V0_2_0)?;
+    enable_security(stage)?;
+    stage.settled(CLUSTER, ROLLED_MAX)?;
+    let user = user_with_a_record(stage)?;
+    upgrade(stage, 1..=1, || Ok(()))?;
+    reads_its_record(&user)
+}
+
+fn accepts_manifests_of(stage: &Stage<'_>, release: &EarlierRelease) -> Result<()> {
+    for file in release.manifests()? {
+        let file = file.display().to_string();
+        stage.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
+    }
+    Ok(())
+}
+
+fn enable_security(stage: &Stage<'_>) -> Result<()> {
+    let authentication = json!({"type": "scram-sha-512"});
+    let listeners = json!([
+        {"name": "clients", "port": 9092},
+        {"name": "users", "port": 9093, "tls": true, "authentication": authentication},
+    ]);
+    stage.change(CLUSTER, &json!({"listeners": listeners}))
+}
+
+fn user_with_a_record<'a>(stage: &'a Stage<'a>) -> Result<User<'a>> {
+    stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
+    stage.ready("kafkatopic/orders")?;
+    let user = User::create(stage, (CLUSTER, "app"), "scram-sha-512", "orders")?;
+    user.send("orders", &format!("{RECORD}\n"))?;
+    Ok(user)
+}
+
+fn reads_its_record(user: &User<'_>) -> Result<()> {
+    let read = user.receive("orders")?;
+    ensure!(read.trim() == RECORD, "{read:?} came back");
+    Ok(())
+}
+
+/// Upgrades the operator, and with it the cluster, under load. `meanwhile` runs once the rolling
+/// update has begun. `restarts` is how often each node may restart.
+fn upgrade(
+    stage: &Stage<'_>,
+    restarts: RangeInclusive<usize>,
+    meanwhile: impl FnOnce() -> Result<()>,
+) -> Result<()> {
+    let brokers = Brokers::new(stage, CLUSTER);
+    brokers.create_topic("")?;
+
+    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
+    let mut load = brokers.load(Patience::Default)?;
+    load.mark()?;
+    let new = install_next(stage)?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    meanwhile()?;
+    let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
+    brokers.whole(3)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
+    brokers.judge(load)?;
+    Pods::of(&pods.finish()?).each_replaced(3, &restarts)?;
+    always_ready(&states.finish()?)?;
+    let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+    let image = cluster["status"]["image"].as_str();
+    ensure!(image == Some(new.as_str()), "the brokers run {image:?}, not {new}");
+    Ok(())
+}
+
+/// What `make release` has made, or else the checkout. Returns the image of its brokers.
+fn install_next(stage: &Stage<'_>) -> Result<String> {
+    let Some(folder) = release_files::given() else {
+        deployment::load_into_bed(stage.bed, &Binaries::build()?)?;
+        deployment::install(&stage.kubernetes, DEFAULTS)?;
+        return Ok(deployment::BROKER_IMAGE.to_owned());
+    };
+    release_files::load(stage.bed, &folder)?;
+    deployment::install_chart(&stage.kubernetes, &folder.join(release::chart_file()), DEFAULTS)?;
+    release_files::images(&folder)?.into_iter().next().context("a release without images")
+}
+
+/// Installs the release of `commit`, and a cluster of three combined nodes.
+fn install_earlier(stage: &Stage<'_>, commit: &str) -> Result<EarlierRelease> {
+    let release = EarlierRelease::build(commit)?;
+    let Binaries { broker, operator } = release.binaries();
+    stage.bed.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
+    stage.bed.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
+    let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
+    deployment::install_chart(&stage.kubernetes, &release.chart(), &values)?;
+    stage.apply(&cluster_of(CLUSTER, THREE))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    Ok(release)
+}

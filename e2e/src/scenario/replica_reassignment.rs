@@ -1,0 +1,282 @@
+//! Topics with data are moved to other brokers, then to other racks with fewer replicas, under the
+//! load of a default client. The operator is killed on the way.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use barnabas_crds::KafkaTopic;
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::kafka::{self, Connection, Partition};
+use serde_json::json;
+
+use crate::scenario::brokers::{Broker, Brokers, PARTITIONS, Patience, TOPIC};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::operator;
+use crate::scenario::watch::{Change, Watch, reason};
+
+const CLUSTER: &str = "moving";
+/// The topic with the data.
+const BULK: &str = "bulk";
+const BULK_PARTITIONS: i32 = 3;
+const BULK_REPLICAS: i32 = 2;
+/// Its records of each partition, in batches.
+const BATCHES: usize = 8;
+const BATCH_RECORDS: usize = 512;
+const RECORD_BYTES: usize = 1024;
+/// Bytes per second that each broker may receive of replicas that move.
+const THROTTLE: i32 = 1_000_000;
+/// How much faster than its limit a throttle may let replicas move: it counts over windows.
+const THROTTLE_SLACK: f64 = 1.5;
+/// How long seven nodes may take to start, beside others that do.
+const STARTED_MAX: Duration = Duration::from_secs(240);
+/// How long replicas may take to move, while others take the operator away, too.
+const MOVED_MAX: Duration = Duration::from_secs(240);
+
+/// From one node pool to another, throttled; then to two racks, as fast as can be.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(&manifest())?;
+    stage.settled(CLUSTER, STARTED_MAX)?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    let all = brokers.list()?;
+    stage.apply(&bulk("{pools: [first]}"))?;
+    stage.ready(&format!("kafkatopic/{BULK}"))?;
+    brokers.create_topic("  placement: {pools: [first]}\n")?;
+    let first: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id < 20).collect();
+    are_on(brokers, &first)?;
+    fill(brokers, &all)?;
+    let mut load = brokers.load(Patience::Default)?;
+
+    let states: Watch<KafkaTopic> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
+    load.mark()?;
+    to_the_second_pool(stage, &all)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
+    let states = states.finish()?;
+    holds_the_same(brokers, &all).context("after the move to another pool")?;
+
+    stage.change(CLUSTER, &json!({"replicationThrottle": null}))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    to_two_racks(stage, &all)?;
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
+    holds_the_same(brokers, &all).context("after the move to two racks")?;
+    brokers.judge(load)?;
+    check_progress(stage, &states)
+}
+
+/// The limit holds, begins with the move and ends with it, although another operator ends it.
+fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
+    let brokers = Brokers::new(stage, CLUSTER);
+    let begun = Instant::now();
+    let broker = all.first().context("a cluster without brokers")?;
+    thread::scope(|scope| {
+        // The move is over within seconds, which calls of kubectl can take on a busy machine.
+        let throttled = scope.spawn(|| until_throttled(broker, BULK, true));
+        let reported = scope.spawn(|| until_reported(stage));
+        stage.apply(&bulk("{pools: [second]}"))?;
+        stage.apply(&ledger(3, "{pools: [second]}"))?;
+        [throttled, reported].into_iter().try_for_each(|waiting| {
+            waiting.join().map_err(|_| Failure::new("a thread that waits for the move panicked"))?
+        })
+    })?;
+    operator::kill(stage)?;
+    let second: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id >= 20).collect();
+    let arrived = |partition: &Partition| is_settled(partition) && is_within(partition, &second);
+    brokers.until(BULK, "all replicas are in the second pool", MOVED_MAX, arrived)?;
+    let moved = begun.elapsed().as_secs_f64();
+    brokers.until(TOPIC, "all replicas are in the second pool", MOVED_MAX, arrived)?;
+    for topic in [BULK, TOPIC] {
+        stage.topic_settled(topic, MOVED_MAX)?;
+        until_throttled(broker, topic, false)?;
+    }
+    let ended = begun.elapsed().as_secs_f64();
+    let bytes = BULK_REPLICAS as usize * BATCHES * BATCH_RECORDS * RECORD_BYTES;
+    #[expect(clippy::cast_precision_loss, reason = "megabytes")]
+    let least = bytes as f64 / f64::from(THROTTLE);
+    stage.say(&format!(
+        "{} MB to each of three brokers in {moved:.1} s, at 1 MB/s at most; \
+         reported after {ended:.1} s",
+        bytes / 1_000_000
+    ));
+    ensure!(moved * THROTTLE_SLACK > least, "{moved:.1} s are too fast for the throttle");
+    Ok(())
+}
+
+/// Waits until the status says that replicas move.
+fn until_reported(stage: &Stage<'_>) -> Result<()> {
+    let (object, what) = (format!("kafkatopic/{BULK}"), "the status says that replicas move");
+    let said = stage.kubernetes.until_object(&stage.namespace, &object, what, READY_MAX, |topic| {
+        let conditions = topic["status"]["conditions"].to_string();
+        ensure!(conditions.contains("MovingReplicas"), "{conditions}");
+        Ok(true)
+    });
+    said.map(drop)
+}
+
+/// Waits until all replicas of a topic are throttled, or none. A broker learns it after the
+/// controllers, and so perhaps after the operator has written the status.
+fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> {
+    let mut connection = connect(broker)?;
+    let what = format!("{topic} is {}throttled", if is_wanted { "" } else { "no longer " });
+    let seen = until(&what, MOVED_MAX, || {
+        for name in THROTTLED {
+            let value = connection.topic_config(topic, name)?;
+            if (value.as_deref() == Some("*")) != is_wanted {
+                return Ok(Some(format!("{name} is {value:?}")));
+            }
+        }
+        Ok(None)
+    });
+    seen.map(drop)
+}
+
+/// Fewer replicas, and in two of three racks.
+fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
+    let brokers = Brokers::new(stage, CLUSTER);
+    let zones = zones(stage, all)?;
+    let begun = Instant::now();
+    stage.apply(&bulk("{racks: [zone-1, zone-2]}"))?;
+    stage.apply(&ledger(2, "{racks: [zone-1, zone-2]}"))?;
+    for topic in [BULK, TOPIC] {
+        brokers.until(topic, "a replica in each of two racks", MOVED_MAX, |partition| {
+            let racks: Vec<_> = partition.replicas.iter().filter_map(|id| zones.get(id)).collect();
+            let racks: BTreeSet<&str> = racks.into_iter().map(String::as_str).collect();
+            is_settled(partition)
+                && partition.replicas.len() == 2
+                && racks == BTreeSet::from(["zone-1", "zone-2"])
+        })?;
+        stage.topic_settled(topic, MOVED_MAX)?;
+    }
+    let took = begun.elapsed().as_secs_f64();
+    stage.say(&format!("in two racks, without a throttle, after {took:.1} s"));
+    Ok(())
+}
+
+/// The status reported how many partitions still move: fewer and fewer.
+fn check_progress(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()> {
+    let mut progress: Vec<&str> = Vec::new();
+    for Change { object, .. } in states {
+        let is_bulk = object.metadata.name.as_deref() == Some(BULK);
+        let Some(status) = object.status.as_ref().filter(|_| is_bulk) else { continue };
+        let ready = status.conditions.iter().find(|condition| condition.type_ == "Ready");
+        let ready = ready.context("a topic without Ready")?;
+        // A broker that has not heard of the newest replicas makes the operator ask once more.
+        let is_repeated = ["Changing", "TryingAgain"].contains(&ready.reason.as_str());
+        let is_fine = ready.status == "True" || is_repeated || progress.is_empty();
+        ensure!(is_fine, "not Ready meanwhile: {ready:?}");
+        if reason(&status.conditions, "Reconciling") == Some("MovingReplicas") {
+            progress.push(&ready.message);
+        }
+    }
+    progress.dedup();
+    ensure!(!progress.is_empty(), "the status did not say that replicas move");
+    stage.say(&format!(
+        "status of {BULK}: {}; {}",
+        progress.join("; "),
+        "the topic is as the spec says"
+    ));
+    Ok(())
+}
+
+/// Records that all differ.
+fn values(partition: i32) -> impl Iterator<Item = Vec<u8>> {
+    (0..BATCHES * BATCH_RECORDS).map(move |number| {
+        let mut value = format!("{partition}-{number}-").into_bytes();
+        let mut state = u32::try_from(number).unwrap_or_default() ^ partition.unsigned_abs() << 20;
+        while value.len() < RECORD_BYTES {
+            state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            value.extend(state.to_be_bytes());
+        }
+        value.truncate(RECORD_BYTES);
+        value
+    })
+}
+
+fn fill(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
+    for partition in brokers.topic(BULK)? {
+        let mut connection = leader_of(&partition, all)?;
+        let values: Vec<Vec<u8>> = values(partition.index).collect();
+        for records in values.chunks(BATCH_RECORDS) {
+            let batch = kafka::batch(kafka::now_ms(), records.iter().map(Vec::as_slice));
+            connection.produce(BULK, partition.index, batch)?;
+        }
+    }
+    Ok(())
+}
+
+fn holds_the_same(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
+    for partition in brokers.topic(BULK)? {
+        let (mut connection, index) = (leader_of(&partition, all)?, partition.index);
+        let end = connection.end_offset_when_led(BULK, index)?;
+        let read = kafka::read_values(&mut connection, BULK, index, 0, end)?;
+        ensure!(read.into_iter().eq(values(index)), "{BULK}-{index} holds something else");
+    }
+    Ok(())
+}
+
+fn leader_of(partition: &Partition, all: &[Broker]) -> Result<Connection> {
+    let leader = all.iter().find(|broker| broker.id == partition.leader);
+    connect(leader.context("a partition without leader")?)
+}
+
+fn connect(broker: &Broker) -> Result<Connection> {
+    Connection::open(&format!("{}:9092", broker.address))
+}
+
+fn are_on(brokers: Brokers<'_>, ids: &BTreeSet<i32>) -> Result<()> {
+    for topic in [BULK, TOPIC] {
+        let partitions = brokers.topic(topic)?;
+        let right = partitions.iter().all(|partition| is_within(partition, ids));
+        ensure!(right, "{topic} is not on {ids:?}: {partitions:?}");
+    }
+    Ok(())
+}
+
+fn is_within(partition: &Partition, ids: &BTreeSet<i32>) -> bool {
+    partition.replicas.iter().all(|id| ids.contains(id))
+}
+
+fn is_settled(partition: &Partition) -> bool {
+    partition.leader >= 0 && partition.in_sync.len() == partition.replicas.len()
+}
+
+/// The zone of each broker.
+fn zones(stage: &Stage<'_>, all: &[Broker]) -> Result<BTreeMap<i32, String>> {
+    let path = "jsonpath={range .items[*]}{.metadata.name} \
+                {.metadata.labels.topology\\.kubernetes\\.io/zone}\n{end}";
+    let listed = stage.kubectl(&["get", "nodes", "-o", path])?;
+    let zones: BTreeMap<&str, &str> =
+        listed.lines().filter_map(|line| line.split_once(' ')).collect();
+    let zone = |broker: &Broker| Some((broker.id, (*zones.get(broker.node.as_str())?).to_owned()));
+    Ok(all.iter().filter_map(zone).collect())
+}
+
+/// Configs that say whose replicas are throttled.
+const THROTTLED: [&str; 2] =
+    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
+
+fn bulk(placement: &str) -> String {
+    let spec = format!(
+        "  partitions: {BULK_PARTITIONS}\n  replicas: {BULK_REPLICAS}\n  placement: {placement}\n"
+    );
+    topic_of(CLUSTER, BULK, &spec)
+}
+
+fn ledger(replicas: usize, placement: &str) -> String {
+    let spec =
+        format!("  partitions: {PARTITIONS}\n  replicas: {replicas}\n  placement: {placement}\n");
+    topic_of(CLUSTER, TOPIC, &spec)
+}
+
+fn manifest() -> String {
+    let pools = format!(
+        "  - {{name: control, roles: [controller], storage: {{size: 1Gi}}}}
+  - {{name: first, roles: [broker], replicas: 3, firstNodeId: 10, storage: {{size: 1Gi}}}}
+  - {{name: second, roles: [broker], replicas: 3, firstNodeId: 20, storage: {{size: 1Gi}}}}
+  replicationThrottle: {THROTTLE}\n"
+    );
+    cluster_of(CLUSTER, &pools)
+}

@@ -1,0 +1,107 @@
+//! Pods connect with the token of their ServiceAccount: nobody copies a secret.
+
+use std::fs;
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::{ensure, process};
+use serde_json::json;
+
+use crate::docs::{Desk, Page, Reader};
+use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::user::User;
+
+const CLUSTER: &str = "tokens";
+const TOPIC: &str = "orders";
+const ACCOUNT: &str = "orders-app";
+const SECOND: &str = "orders-worker";
+/// Brokers listen for tokens, and for whoever has none: the command line.
+const LISTENERS: &str = "  - {name: clients, port: 9092}
+  - {name: tokens, port: 9093, tls: true, authentication: {type: service-account}}
+";
+/// A config of the group that the ServiceAccounts may use, which is not its default.
+const CONFIG: (&str, u32) = ("consumer.session.timeout.ms", 50_000);
+/// Where the Secret says that the token is.
+const MOUNTED: &str = "/var/run/secrets/kafka/token";
+
+/// A client in Java has the Secret and a token, as in a pod that mounts both.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let pool = "  - name: brokers\n    storage: {size: 1Gi}\n";
+    stage.apply(&cluster_with(CLUSTER, LISTENERS, pool))?;
+    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    for topic in [TOPIC, "salaries"] {
+        stage.apply(&topic_of(CLUSTER, topic, "  partitions: 1\n"))?;
+        stage.ready(&format!("kafkatopic/{topic}"))?;
+    }
+    stage.kubectl(&["create", "serviceaccount", ACCOUNT])?;
+    let user = User::create(stage, (CLUSTER, ACCOUNT), "service-account", TOPIC)?;
+    let audience = format!("--audience={CLUSTER}-bootstrap.{}.svc", stage.namespace);
+    let token = stage.kubectl(&["create", "token", ACCOUNT, &audience])?;
+    let seen = topics(stage, &user, &token)?;
+    ensure!(seen.trim() == TOPIC, "the ServiceAccount sees {seen:?}");
+    let of_kubernetes = stage.kubectl(&["create", "token", ACCOUNT])?;
+    let seen = topics(stage, &user, &of_kubernetes);
+    ensure!(seen.is_err(), "a token for the API server is good for Kafka, too");
+    stage.kubectl(&["create", "serviceaccount", SECOND])?;
+    let second = stage.kubectl(&["create", "token", SECOND, &audience])?;
+    hand_over(stage)?;
+    let seen = [topics(stage, &user, &second)?, topics(stage, &user, &token)?];
+    ensure!(seen.each_ref().map(|seen| seen.trim()) == [TOPIC, ""], "after a change: {seen:?}");
+    limit_other_accounts(stage)
+}
+
+/// The default quota for ServiceAccounts without a KafkaUser reaches the brokers, and is removed
+/// with its field.
+fn limit_other_accounts(stage: &Stage<'_>) -> Result<()> {
+    let limited = json!({"requestPercentage": 50});
+    for (quotas, expected) in [(limited, "50"), (json!(null), "unlimited")] {
+        stage.change(CLUSTER, &json!({"defaultUserQuotas": quotas}))?;
+        let is_applied = || {
+            let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+            let effective = cluster["status"]["defaultUserQuotas"]["effective"].to_string();
+            ensure!(effective.contains(&format!("requestPercentage {expected}")), "{effective}");
+            Ok(true)
+        };
+        stage.kubernetes.until("the brokers have the default quota", READY_MAX, is_applied)?;
+    }
+    Ok(())
+}
+
+/// The second ServiceAccount gets the rights of the first, which then loses them. Their group gets
+/// a config.
+fn hand_over(stage: &Stage<'_>) -> Result<()> {
+    let (config, value) = CONFIG;
+    let user = format!("kafkauser/{ACCOUNT}");
+    for accounts in [&[ACCOUNT, SECOND][..], &[SECOND]] {
+        let patch = json!({"spec": {
+            "authentication": {"serviceAccounts": accounts},
+            "acls": [{"topics": [TOPIC], "groups": [TOPIC], "operations": ["Read"]}],
+            "groupConfigs": {TOPIC: {config: value}},
+        }});
+        stage.kubectl(&["patch", &user, "--type=merge", "-p", &patch.to_string()])?;
+        stage.ready(&user)?;
+    }
+    let has_config = || {
+        let describe = ["config", "describe", "group", TOPIC];
+        let found = process::output(stage.barnabas()?.args(describe))?;
+        let value = value.to_string();
+        let is_set = found.lines().any(|line| line.contains(config) && line.contains(&value));
+        ensure!(is_set, "the group has {found:?}");
+        Ok(true)
+    };
+    stage.kubernetes.until("the group has its config", READY_MAX, has_config).map(|_| ())
+}
+
+/// The topics that the owner of a token sees, with the settings of the manual for the JVM.
+fn topics(stage: &Stage<'_>, user: &User<'_>, token: &str) -> Result<String> {
+    let file = user.files.path("token");
+    fs::write(&file, token.trim())?;
+    let desk = Desk::new(user.files.folder(), vec![(MOUNTED, file.display().to_string())]);
+    desk.write("token.properties", &user.files.text("client.properties")?)?;
+    desk.install_kafka_tools_in(stage.bed)?;
+    let mut page = Page::open("docs/operator.md", Reader::ServiceAccounts)?;
+    let settings = page.take("JAVA_TOOL_OPTIONS")?.text;
+    page.end()?;
+    let servers = user.files.text("bootstrap.servers")?;
+    let list = format!("--list --bootstrap-server {servers} --command-config token.properties");
+    desk.run(&format!("{settings}kafka-topics.sh {list}"))
+}

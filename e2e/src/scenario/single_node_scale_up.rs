@@ -1,0 +1,91 @@
+//! From one broker to three, under the load of a default client: new topics have three replicas.
+//! Those that exist get them when their spec says so. The internal topics get them by themselves.
+
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::{Connection, Partition};
+use barnabas_wire::api::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition,
+    AlterShareGroupOffsetsRequestTopic,
+};
+
+use crate::scenario::brokers::{Brokers, PARTITIONS, Patience, TOPIC};
+use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+
+const CLUSTER: &str = "small";
+const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
+  - {name: more, roles: [broker], replicas: 2, firstNodeId: 1, storage: {size: 1Gi}}
+";
+/// Where the brokers keep groups, transactions and share groups. Each is made when somebody first
+/// needs it.
+const INTERNAL: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
+/// How long it takes until two more brokers serve and the first has the config of three.
+const GROWN_MAX: Duration = Duration::from_secs(120);
+
+/// The smallest cluster grows.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.cluster(CLUSTER)?;
+    let ledger = format!("  partitions: {PARTITIONS}\n");
+    stage.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;
+    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
+    let brokers = Brokers::new(stage, CLUSTER);
+    make_internal_topics(stage, brokers)?;
+    let mut load = brokers.load(Patience::Default)?;
+
+    let begun = Instant::now();
+    stage.apply(&cluster_of(CLUSTER, POOLS))?;
+    stage.settled(CLUSTER, GROWN_MAX)?;
+    let took = begun.elapsed().as_secs_f64();
+    let wait = load.mark()?.as_secs_f64();
+    stage.say(&format!("three brokers instead of one after {took:.1} s, longest wait {wait:.2} s"));
+    stage.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
+    stage.ready("kafkatopic/newer")?;
+    let newer = brokers.topic("newer")?;
+    let is_whole =
+        |partition: &Partition| partition.replicas.len() == 3 && partition.in_sync.len() == 3;
+    ensure!(newer.iter().all(is_whole), "a new topic has not three replicas: {newer:?}");
+    for topic in INTERNAL {
+        brokers.until(topic, "it has three replicas", GROWN_MAX, is_whole)?;
+    }
+
+    stage.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
+    brokers.until(TOPIC, "the older topic has three replicas", GROWN_MAX, is_whole)?;
+    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
+    brokers.whole(3)?;
+    brokers.judge(load)
+}
+
+/// A group, a producer with transactions and a share group come while there is one broker.
+fn make_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
+    brokers.ask(|connection| connection.commit("early", TOPIC, 0, 0))?;
+    brokers.ask(|connection| connection.init_producer("early"))?;
+    stage.kubernetes.until("a share group begins", READY_MAX, || {
+        brokers.ask(begin_share_group).map(|()| true)
+    })?;
+    for topic in INTERNAL {
+        let partitions = brokers.topic(topic)?;
+        let is_alone = partitions.iter().all(|partition| partition.replicas.len() == 1);
+        ensure!(is_alone, "{topic} of one broker: {partitions:?}");
+    }
+    Ok(())
+}
+
+/// Lets a share group begin at the first record.
+fn begin_share_group(connection: &mut Connection) -> Result<()> {
+    let partition = AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 };
+    let topic = AlterShareGroupOffsetsRequestTopic {
+        topic_name: TOPIC.to_owned(),
+        partitions: vec![partition],
+    };
+    let group_id = "sharers".to_owned();
+    let request = AlterShareGroupOffsetsRequest { group_id, topics: vec![topic] };
+    let answer = connection.request(&request, 0)?;
+    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+    let codes = partitions.map(|partition| partition.error_code);
+    for code in std::iter::once(answer.error_code).chain(codes) {
+        ensure!(code.is_none(), "the share group cannot begin: {code:?}");
+    }
+    Ok(())
+}

@@ -1,0 +1,262 @@
+//! The Secret of a KafkaUser is all that clients need. They can do what its ACLs say, until the
+//! resource is deleted. What others change of the user in Kafka is set back.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use barnabas_testkit::deployment::SYSTEM;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
+use barnabas_testkit::{clients, process, repository};
+use barnabas_wire::ErrorCode;
+
+use crate::scenario::OPERATOR_LABEL;
+use crate::scenario::brokers::{Broker, Brokers};
+use crate::scenario::context::{READY_MAX, Stage, topic_of};
+use crate::scenario::user::User;
+
+/// The topic of the samples, and one that their user may not read.
+const TOPICS: [&str; 2] = ["orders", "salaries"];
+/// The keys of a Secret that are properties of librdkafka, with the same names.
+const PROPERTIES: [&str; 6] = [
+    "bootstrap.servers",
+    "security.protocol",
+    "ssl.ca.pem",
+    "sasl.mechanisms",
+    "sasl.username",
+    "sasl.password",
+];
+/// How long a deleted user may go on.
+const REFUSED_GOAL: Duration = Duration::from_secs(2);
+/// The same while other scenarios share the machine and the operator.
+const REFUSED_MAX: Duration = Duration::from_secs(20);
+/// How long statuses may change one after the other.
+const DIFFERS_MAX: Duration = Duration::from_secs(20);
+
+/// The samples, used by kcat and by Java.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    let [own, foreign] = TOPICS;
+    stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
+    stage.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;
+    stage.settled("events", READY_MAX)?;
+    for topic in TOPICS {
+        stage.ready(&format!("kafkatopic/{topic}"))?;
+    }
+    let user = User::of(stage, "orders-app")?;
+    stays_as_applied(stage)?;
+    user.send(own, "first\nsecond\n")?;
+    let read = user.receive(own)?;
+    let mut lines: Vec<&str> = read.lines().collect();
+    lines.sort_unstable();
+    ensure!(lines == ["first", "second"], "these records came back: {lines:?}");
+    ensure!(user.receive(foreign).is_err(), "the user reads {foreign}, which no ACL allows");
+    by_properties(stage, &user)?;
+    by_java(stage, &user)?;
+    by_command_line(stage)?;
+    shows_no_secret(stage, &user)?;
+    reports(stage, &user)?;
+    reverts_drift(stage)?;
+
+    delete(stage, &user)?;
+    let is_gone = || Ok(stage.kubernetes.get(&stage.namespace, "secret/orders-app")?.is_none());
+    stage.kubernetes.until("its Secret is gone", READY_MAX, is_gone).map(|_| ())
+}
+
+/// Tools for GitOps apply a resource again as long as it differs from git. The samples have few
+/// fields, and no KafkaTenant: one joins them for a while, with a user that has most fields.
+fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
+    let read = |name: &str| {
+        let path = repository().join("crds/tests/good").join(name);
+        std::fs::read_to_string(&path).context(path.display())
+    };
+    let (tenant, user) = (read("tenant.yaml")?, read("user-full.yaml")?);
+    let (tenant, _) = tenant.split_once("---\n").context("tenant.yaml has only a KafkaTenant")?;
+    // The user of the samples has the same name.
+    let user = user.replace("metadata: {name: orders-app}", "metadata: {name: full}");
+    let folder = tempfile::tempdir()?;
+    let more = folder.path().join("more.yaml");
+    std::fs::write(&more, format!("{tenant}---\n{user}"))?;
+    stage.kubernetes.apply_path(&stage.namespace, &more)?;
+    let more = more.display().to_string();
+    let samples = repository().join("manifests/samples").display().to_string();
+    for way in ["--server-side=true", "--server-side=false"] {
+        // A status that is written while kubectl compares shows as a difference, too.
+        stage.kubernetes.until("nothing differs from what was applied", DIFFERS_MAX, || {
+            stage.kubectl(&["diff", way, "-f", &samples, "-f", &more]).map(|_| true)
+        })?;
+    }
+    // The command line chooses a user by itself only if there is one.
+    stage.kubectl(&["delete", "-f", &more, "--timeout=60s"]).map(|_| ())
+}
+
+/// librdkafka takes the keys with its names as they are, without a file.
+fn by_properties(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+    let mut kcat = stage.bed.inside("kcat");
+    kcat.args(["-F", "none", "-L"]);
+    for name in PROPERTIES {
+        // In a file, kcat takes no value with line breaks.
+        kcat.arg("-X").arg(format!("{name}={}", user.files.text(name)?));
+    }
+    let seen = process::output(&mut kcat)?;
+    let own = format!("topic \"{}\"", TOPICS[0]);
+    ensure!(seen.contains(&own), "by the properties of its Secret, the user sees {seen}");
+    Ok(())
+}
+
+/// Java takes the file with all properties, and the same authorities as PKCS#12.
+fn by_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+    let whole = user.files.path("client.properties");
+    let pkcs12 = user.files.path("pkcs12.properties");
+    let text = format!(
+        "security.protocol=SASL_SSL\nsasl.mechanism={}\nsasl.jaas.config={}\n\
+         ssl.truststore.type=PKCS12\nssl.truststore.location={}\nssl.truststore.password={}\n",
+        user.files.text("sasl.mechanisms")?,
+        user.files.text("sasl.jaas.config")?,
+        user.files.path("ca.p12").display(),
+        user.files.text("p12.password")?
+    );
+    std::fs::write(&pkcs12, text)?;
+    let libs = clients::kafka_libs()?;
+    let bootstrap = user.files.text("bootstrap.servers")?;
+    for properties in [whole, pkcs12] {
+        let mut java = stage.bed.inside("java");
+        java.arg("-cp").arg(format!("{}/*", libs.display()));
+        java.args(["org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server"]);
+        java.arg(&bootstrap).arg("--command-config").arg(&properties);
+        let seen = process::output(&mut java)?;
+        let seen: Vec<&str> = seen.lines().collect();
+        ensure!(seen == [TOPICS[0]], "by {}, Java sees {seen:?}", properties.display());
+    }
+    Ok(())
+}
+
+/// From outside of the pod network, with nothing but the kubeconfig.
+fn by_command_line(stage: &Stage<'_>) -> Result<()> {
+    let types = |line: &str| process::output(stage.barnabas()?.args(line.split(' ')));
+    // There is no other user.
+    for line in ["topic list --output name", "--user orders-app topic list --output name"] {
+        let seen = types(line)?;
+        ensure!(seen.trim() == TOPICS[0], "with `{line}`, the command line sees {seen:?}");
+    }
+    let read = types("consume orders --exit")?;
+    ensure!(read.lines().count() == 2, "the command line reads {read:?}");
+    Ok(())
+}
+
+/// The archive for others has what Kubernetes knows, and no password.
+fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let path = folder.path().join("report.tar.gz");
+    let report = ["--user", "orders-app", "report", "-o"];
+    process::output(stage.barnabas()?.args(report).arg(&path))?;
+    let content = process::output(Command::new("tar").arg("-xzOf").arg(&path))?;
+    let files = process::output(Command::new("tar").arg("-tzf").arg(&path))?;
+    for pod in ["events-brokers-0.", "barnabas-operator-"] {
+        for file in [format!("logs/{pod}"), format!("metrics/{pod}")] {
+            ensure!(files.contains(&file), "the report has no {file}, but {files}");
+        }
+    }
+    for metric in ["kafka_server_raftmetrics_current_leader", "barnabas_resource_condition"] {
+        let is_there = content.lines().any(|line| line.starts_with(metric));
+        ensure!(is_there, "the report has no {metric}");
+    }
+    ensure!(content.contains("scram-sha-512"), "the report has no KafkaUser");
+    let password = user.files.text("password")?;
+    ensure!(
+        !content.contains(&password) && !content.contains("PRIVATE"),
+        "the report has a secret"
+    );
+    Ok(())
+}
+
+/// Somebody else gives the user a right, and makes a user without a KafkaUser. The operator takes
+/// back the first, and has nothing to do with the second.
+fn reverts_drift(stage: &Stage<'_>) -> Result<()> {
+    stage.apply(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaUser
+metadata: {name: admin}
+spec:
+  clusterRef: {name: events}
+  authentication: {type: scram-sha-512}
+  acls: [{resource: {type: Cluster}, operations: [Alter]}]
+",
+    )?;
+    stage.ready("kafkauser/admin")?;
+    let types = |line: &str| {
+        process::output(stage.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
+    };
+    types("user create stranger")?;
+    for user in ["stranger", "orders-app"] {
+        types(&format!("acl create {user} --on topic:salaries --operation read"))?;
+    }
+    stage.kubernetes.until("the right of others is taken back", READY_MAX, || {
+        let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
+        let events = stage.kubectl(&["get", "events", selector, "-o", "name"])?;
+        Ok(!events.is_empty() && !types("acl list orders-app")?.contains("salaries"))
+    })?;
+    let users = types("user list --output name")?;
+    ensure!(users.lines().any(|user| user == "stranger"), "a user of others is gone: {users}");
+    let rights = types("acl list stranger")?;
+    ensure!(rights.contains("salaries"), "a user of others has lost its rights: {rights}");
+    Ok(())
+}
+
+/// Deletes the user, and waits until all brokers refuse it. One of them has to refuse its records
+/// over a connection from before, too.
+fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+    let servers = user.files.text("bootstrap.servers")?;
+    let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
+    let (access, brokers) = (user.files.access()?, Brokers::new(stage, "events").list()?);
+    let open =
+        |broker: &Broker| Connection::open_to(&format!("{}:{port}", broker.address), host, &access);
+    let lets_in = |broker: &Broker| open(broker).is_ok();
+    ensure!(brokers.iter().all(lets_in), "a broker refuses the user before it is deleted");
+    let topic = TOPICS[0];
+    let partitions = open(brokers.first().context("no broker")?)?.topic_state(topic)?;
+    let leader = partitions.first().context("no partition")?.leader;
+    let leader = brokers.iter().find(|broker| broker.id == leader).context("no leader")?;
+    let mut connection = open(leader)?;
+    let batch = kafka::batch(kafka::now_ms(), [b"third".as_slice()]);
+    connection.produce(topic, 0, batch.clone())?;
+    let request = kafka::produce_request(topic, 0, batch);
+
+    let begun = Instant::now();
+    stage.kubectl(&["delete", "kafkauser", "orders-app", "--wait=false"])?;
+    let refused = || {
+        let sent = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?);
+        let is_refused = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        ensure!(is_refused, "over a connection from before, a record leads to {sent:?}");
+        ensure!(!brokers.iter().any(lets_in), "a broker lets the user in");
+        Ok(true)
+    };
+    stage.kubernetes.until("the user is refused", REFUSED_MAX, refused)?;
+    let taken = begun.elapsed();
+    let (seconds, goal) = (taken.as_secs_f64(), REFUSED_GOAL.as_secs());
+    let message = format!("refused {seconds:.2} s after its deletion, goal {goal}");
+    stage.say(&message);
+    ensure!(stage.is_shared || taken <= REFUSED_GOAL, "the user is {message}");
+    Ok(())
+}
+
+/// Whoever may look at resources, Events, metrics and the log of the operator learns no password.
+fn shows_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+    let password = user.files.text("password")?;
+    let all = "events,kafkausers,kafkaclusters,statefulsets,configmaps,pods";
+    let logs = ["logs", "-n", SYSTEM, "-l", OPERATOR_LABEL, "--tail=-1"];
+    let metrics = |namespace: &str, of: &str| {
+        let path = format!("/api/v1/namespaces/{namespace}/{of}/proxy/metrics");
+        stage.kubernetes.kubectl(&["get", "--raw", &path])
+    };
+    for text in [
+        stage.kubectl(&["get", all, "-o", "yaml"])?,
+        stage.kubernetes.kubectl(&logs)?,
+        metrics(SYSTEM, "services/barnabas-operator-metrics:http")?,
+        metrics(&stage.namespace, "pods/events-brokers-0:8080")?,
+    ] {
+        let found = text.lines().find(|line| line.contains(&password) || line.contains("PRIVATE"));
+        ensure!(found.is_none(), "a secret: {}", found.unwrap_or_default());
+    }
+    Ok(())
+}

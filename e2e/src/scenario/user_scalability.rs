@@ -1,0 +1,186 @@
+//! A thousand KafkaUsers applied at once, and changes of one among thousands. A cost must not grow
+//! faster than the number of users. Figures are printed with their goals: a released operator that
+//! runs alone has to reach them.
+
+mod baseline;
+
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::ops::Range;
+use std::pin::pin;
+use std::time::{Duration, Instant};
+
+use barnabas_crds::KafkaUser;
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::{artifacts, ensure, fail, usage};
+use futures::future::try_join;
+use futures::{StreamExt, TryStreamExt};
+use kube::api::{Patch, PatchParams, PostParams};
+use kube::runtime::{WatchStreamExt, watcher};
+use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::scenario::context::{READY_MAX, Stage, cluster_with};
+
+const CLUSTER: &str = "crowded";
+const LISTENERS: &str =
+    "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
+/// How many users there are first, to compare with.
+const FEW: u32 = 100;
+/// How many more are applied at once.
+const MANY: u32 = 1_000;
+/// How many there are in the end.
+const ALL: u32 = 5_000;
+/// How often one of them is changed.
+const CHANGES: i64 = 100;
+/// Resources that are created at the same time.
+const WRITES: usize = 32;
+/// After so long, something hangs.
+const HANGS: Duration = Duration::from_secs(1_200);
+/// How many times as much as among few a user may cost among many.
+const GROWTH_MAX: f64 = 3.0;
+/// Memory that the operator may take, MiB.
+const MEMORY: f64 = 40.0;
+/// How many times as much an operator with assertions may take.
+const MEMORY_SLACK: f64 = 2.5;
+
+/// First few users, then many, then all.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    // Only a released operator has to reach the goals.
+    let alone = artifacts::wants_release().then(|| baseline::measure(stage)).transpose()?;
+    stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
+    stage.settled(CLUSTER, READY_MAX)?;
+    let few = create(stage, 0..FEW)?;
+    let (usual, _) = change(stage)?;
+    let many = create(stage, FEW..FEW + MANY)?;
+    let rest = create(stage, FEW + MANY..ALL)?;
+    let (median, slow) = change(stage)?;
+    let operator = stage.bed.processes("barnabas-operator").into_iter().next();
+    let resident = usage::resident_mib(operator.context("no operator runs")?)?;
+    for (count, seconds) in [(FEW, few), (MANY, many), (ALL - FEW - MANY, rest)] {
+        let rate = f64::from(count) / seconds;
+        stage.say(&format!("{count} more users at once: {rate:.0} a second"));
+    }
+    let mut missed = Vec::new();
+    let (at_once, why) = baseline::goal(alone);
+    for (what, value, goal, unit, why) in [
+        ("1,000 users at once, all Ready", many, at_once, "s", why),
+        ("a change among 5,000 users, p99", slow * 1e3, 500.0, "ms", ""),
+        ("resident memory with 5,000 users", resident, MEMORY, "MiB", ""),
+    ] {
+        stage.say(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}{why}"));
+        if value > goal {
+            missed.push(format!("{what}: {value:.1} {unit}, goal {goal}{why}"));
+        }
+    }
+    let of_new = (many / f64::from(MANY)) / (few / f64::from(FEW));
+    for (what, growth) in [("a new user", of_new), ("a change", median / usual)] {
+        stage.say(&format!("{what} takes {growth:.2} times as long among many"));
+        ensure!(growth <= GROWTH_MAX, "{what} takes {growth:.1} times as long among many");
+    }
+    ensure!(resident <= MEMORY * MEMORY_SLACK, "the operator takes {resident:.0} MiB");
+    let has_to_reach = artifacts::wants_release() && !stage.is_shared;
+    ensure!(!has_to_reach || missed.is_empty(), "goals are missed:\n{}", missed.join("\n"));
+    Ok(())
+}
+
+/// Creates users at once. Returns the seconds until all are Ready.
+fn create(stage: &Stage<'_>, numbers: Range<u32>) -> Result<f64> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        let users = users(stage).await?;
+        let mut seen = pin!(watcher(users.clone(), watcher::Config::default()).applied_objects());
+        let mut awaited: BTreeSet<String> = numbers.clone().map(name_of).collect();
+        let begun = Instant::now();
+        let created = futures::stream::iter(numbers)
+            .map(|number| create_one(&users, number))
+            .buffer_unordered(WRITES)
+            .try_for_each(|()| ready(Ok(())));
+        let all_ready = async {
+            while !awaited.is_empty() {
+                let user = seen.try_next().await?.context("the watch ended")?;
+                if is_ready(&user) {
+                    awaited.remove(&user.name_any());
+                }
+            }
+            Ok::<_, Failure>(begun.elapsed().as_secs_f64())
+        };
+        let both = timeout(HANGS, try_join(created, all_ready)).await;
+        let ((), seconds) = both.context("not all users get Ready")??;
+        Ok(seconds)
+    })
+}
+
+async fn create_one(users: &Api<KafkaUser>, number: u32) -> Result<()> {
+    let name = name_of(number);
+    let user = json!({
+        "apiVersion": "kafka.barnabas.dev/v1alpha1",
+        "kind": "KafkaUser",
+        "metadata": {"name": name},
+        "spec": spec_of(&name),
+    });
+    users.create(&PostParams::default(), &serde_json::from_value(user)?).await?;
+    Ok(())
+}
+
+fn spec_of(name: &str) -> Value {
+    json!({
+        "clusterRef": {"name": CLUSTER},
+        "authentication": {"type": "scram-sha-512"},
+        "acls": [
+            {"topics": [format!("{name}-*")], "operations": ["Read", "Write"]},
+            {"groups": [name], "operations": ["Read"]},
+        ],
+        "quotas": {"producerByteRate": 1_000_000},
+    })
+}
+
+/// Changes the first user again and again. Returns the median and the 99th percentile of the
+/// seconds until a change is in force.
+fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut times: Vec<f64> = Vec::new();
+    runtime.block_on(async {
+        let (users, name) = (users(stage).await?, name_of(0));
+        let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
+        let mut seen = pin!(watcher(users.clone(), only).applied_objects());
+        for number in 0..CHANGES {
+            let patch = json!({"spec": {"quotas": {"producerByteRate": 2_000_000 + number}}});
+            let begun = Instant::now();
+            let patched =
+                users.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await?;
+            let in_force = async {
+                while let Some(user) = seen.try_next().await? {
+                    if user.metadata.generation == patched.metadata.generation && is_ready(&user) {
+                        return Ok(begun.elapsed().as_secs_f64());
+                    }
+                }
+                fail!("the watch ended")
+            };
+            times.push(timeout(HANGS, in_force).await.context("a changed user")??);
+        }
+        Ok::<(), Failure>(())
+    })?;
+    times.sort_by(f64::total_cmp);
+    let at = |percent: usize| times.get(times.len() * percent / 100).copied();
+    at(50).zip(at(99)).context("nothing was changed")
+}
+
+async fn users(stage: &Stage<'_>) -> Result<Api<KafkaUser>> {
+    Ok(Api::namespaced(stage.kubernetes.client().await?, &stage.namespace))
+}
+
+fn name_of(number: u32) -> String {
+    format!("user{number:05}")
+}
+
+/// Whether a user is as its newest spec says.
+fn is_ready(user: &KafkaUser) -> bool {
+    user.status.as_ref().is_some_and(|status| {
+        let mut conditions = status.conditions.iter();
+        status.observed_generation == user.metadata.generation
+            && conditions.any(|one| one.type_ == "Ready" && one.status == "True")
+    })
+}

@@ -1,0 +1,49 @@
+//! A larger size in the spec makes the volume grow, without a restart of the broker. One that the
+//! storage cannot give can be corrected. A smaller one changes nothing, and the status says so.
+
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use serde_json::json;
+
+use crate::scenario::context::{READY_MAX, Stage};
+
+/// From 1 GiB to 2 GiB, after 10 TiB by mistake. The StorageClass of the bed grows a volume by its
+/// numbers alone, and not to so much.
+pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+    stage.cluster("growing")?;
+    let started = restart(stage)?;
+    resize(stage, "10Ti")?;
+    stage.until_condition("growing", "Reconciling", "GrowingStorage", READY_MAX)?;
+    resize(stage, "2Gi")?;
+    stage.kubernetes.until("the claim has 2Gi", READY_MAX, || {
+        let capacity = "jsonpath={.items[*].status.capacity.storage}";
+        let sizes = stage.kubectl(&["get", "persistentvolumeclaims", "-o", capacity])?;
+        Ok(sizes.trim() == "2Gi")
+    })?;
+    stage.ready("kafkacluster/growing")?;
+    resize(stage, "1Gi")?;
+    let message = stage.until_condition("growing", "Stalled", "StorageCannotShrink", READY_MAX)?;
+    ensure!(message.contains("has 2Gi and cannot shrink"), "{message}");
+    resize(stage, "2Gi")?;
+    stage.settled("growing", READY_MAX)?;
+    ensure!(stage.pod_uid("growing")? == started, "the broker was restarted");
+    Ok(())
+}
+
+/// Has the broker restarted by hand, which the operator must not do once more when the StatefulSet
+/// is made again for the larger disk. Answers with the uid of the new pod.
+fn restart(stage: &Stage<'_>) -> Result<String> {
+    let before = stage.pod_uid("growing")?;
+    let sets = "kafka.barnabas.dev/cluster=growing";
+    stage.kubectl(&["rollout", "restart", "statefulset", "-l", sets])?;
+    let is_new = || Ok(stage.pod_uid("growing")? != before);
+    stage.kubernetes.until("the broker was restarted", READY_MAX, is_new)?;
+    stage.settled("growing", READY_MAX)?;
+    stage.pod_uid("growing")
+}
+
+fn resize(stage: &Stage<'_>, size: &str) -> Result<()> {
+    let patch = json!([{"op": "replace", "path": "/spec/nodePools/0/storage/size", "value": size}]);
+    let patch = patch.to_string();
+    stage.kubectl(&["patch", "kafkacluster", "growing", "--type", "json", "-p", &patch]).map(drop)
+}

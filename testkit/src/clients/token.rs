@@ -1,0 +1,78 @@
+//! Somebody who signs tokens of OAUTHBEARER, and publishes the key.
+
+use std::path::Path;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use serde_json::{Value, json};
+
+use crate::error::{Failure, Result};
+
+/// Who signs.
+const ISSUER: &str = "https://issuer.example.com";
+/// For whom the tokens are.
+const AUDIENCE: &str = "kafka";
+/// How long they are valid.
+const LIFE: Duration = Duration::from_secs(3600);
+/// What the names of Apache Kafka's classes begin with.
+const CLASSES: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearer";
+
+/// What has a listener accept the tokens of an issuer, whose keys are in a file: one `name=value`
+/// each.
+pub fn properties(listener: &str, keys: &Path) -> [String; 5] {
+    let own = format!("listener.name.{listener}.oauthbearer.sasl");
+    [
+        format!("{own}.jaas.config={CLASSES}LoginModule required;"),
+        format!("{own}.server.callback.handler.class={CLASSES}ValidatorCallbackHandler"),
+        format!("sasl.oauthbearer.jwks.endpoint.url=file://{}", keys.display()),
+        format!("sasl.oauthbearer.expected.issuer={ISSUER}"),
+        format!("sasl.oauthbearer.expected.audience={AUDIENCE}"),
+    ]
+}
+
+/// The key of an issuer.
+pub struct Issuer(EcdsaKeyPair);
+
+impl Issuer {
+    /// An issuer with a new key.
+    ///
+    /// # Errors
+    /// When there is no randomness.
+    pub fn new() -> Result<Self> {
+        EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).map(Self).map_err(failed)
+    }
+
+    /// The public key as a JSON Web Key Set.
+    pub fn keys(&self) -> String {
+        // An uncompressed point: a byte that says so, then both coordinates.
+        let (x, y) = self.0.public_key().as_ref()[1..].split_at(32);
+        let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
+        let key = json!({
+            "kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": "1", "x": x, "y": y,
+        });
+        json!({ "keys": [key] }).to_string()
+    }
+
+    /// A token for a user.
+    ///
+    /// # Errors
+    /// When it cannot be signed.
+    pub fn token(&self, user: &str) -> Result<String> {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
+        let claims = json!({
+            "iss": ISSUER, "aud": AUDIENCE, "sub": user, "scope": "kafka",
+            "iat": now.as_secs(), "exp": (now + LIFE).as_secs(),
+        });
+        let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
+        let signed = format!("{}.{}", part(&json!({"alg": "ES256", "kid": "1"})), part(&claims));
+        let signature = self.0.sign(&SystemRandom::new(), signed.as_bytes()).map_err(failed)?;
+        Ok(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature.as_ref())))
+    }
+}
+
+fn failed(error: aws_lc_rs::error::Unspecified) -> Failure {
+    Failure::new(format!("no key for tokens: {error}"))
+}

@@ -1,0 +1,84 @@
+//! Loads the images into a Kubernetes cluster and installs the operator's chart.
+
+use std::path::Path;
+
+use crate::artifacts::Binaries;
+use crate::error::{Failure, Result};
+use crate::image::Image;
+use crate::kubernetes::Kubernetes;
+use crate::repository;
+use crate::test_cluster::Bed;
+
+/// The image that the chart installs.
+pub const OPERATOR_IMAGE: &str = concat!("localhost/barnabas/operator:", env!("CARGO_PKG_VERSION"));
+/// The image that the operator runs.
+pub const BROKER_IMAGE: &str = concat!("localhost/barnabas/broker:", env!("CARGO_PKG_VERSION"));
+/// Where the operator lives.
+pub const SYSTEM: &str = "barnabas-system";
+
+const RELEASE: &str = "barnabas-operator";
+
+/// Installs or upgrades the operator with values of the form `key=value`.
+///
+/// # Errors
+/// When helm fails or the operator does not become available.
+pub fn install(kubernetes: &Kubernetes, values: &[&str]) -> Result<()> {
+    install_chart(kubernetes, &repository().join("charts/barnabas-operator"), values)
+}
+
+/// The same with a chart of another release.
+///
+/// # Errors
+/// As [`install`].
+pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> Result<()> {
+    // The operator, too, runs under the strictest profile.
+    kubernetes.restricted_namespace(SYSTEM)?;
+    let chart = chart.display().to_string();
+    let mut arguments = vec![
+        "upgrade",
+        "--install",
+        RELEASE,
+        &chart,
+        "--namespace",
+        SYSTEM,
+        "--wait",
+        "--timeout",
+        "120s",
+    ];
+    for value in values {
+        arguments.extend(["--set", value]);
+    }
+    let installed = kubernetes.helm(&arguments);
+    installed.map(|_| ()).map_err(|error| {
+        let pods = kubernetes.kubectl(&["describe", "pods", "--namespace", SYSTEM]);
+        Failure::new(format!("{error}\n{}", pods.unwrap_or_default()))
+    })
+}
+
+/// Removes the operator.
+///
+/// # Errors
+/// When helm fails.
+pub fn uninstall(kubernetes: &Kubernetes) -> Result<()> {
+    let arguments = ["uninstall", RELEASE, "--namespace", SYSTEM, "--wait", "--ignore-not-found"];
+    kubernetes.helm(&arguments).map(|_| ())
+}
+
+/// The images of broker and operator on every node of a bed.
+///
+/// # Errors
+/// When containerd refuses one.
+pub fn load_into_bed(bed: &Bed, binaries: &Binaries) -> Result<()> {
+    for image in images(binaries) {
+        bed.load(&image)?;
+    }
+    Ok(())
+}
+
+/// The broker and operator images that contain `binaries`.
+pub fn images(binaries: &Binaries) -> [Image; 2] {
+    [
+        Image::of_broker(BROKER_IMAGE, &binaries.broker),
+        Image::of_binary(OPERATOR_IMAGE, &binaries.operator, "barnabas-operator"),
+    ]
+}

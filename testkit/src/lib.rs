@@ -1,0 +1,44 @@
+//! Fixtures shared by the end-to-end tests, the benchmarks and `xtask`: build artifacts, test
+//! clusters, clients and a load generator.
+
+pub mod artifacts;
+pub mod broker;
+pub mod cache;
+pub mod checkov;
+pub mod clients;
+pub mod cluster;
+pub mod deployment;
+pub mod earlier_release;
+pub mod error;
+pub mod gateway_api;
+pub mod group_members;
+pub mod image;
+pub mod kafka;
+pub mod kubernetes;
+pub mod load;
+pub mod pip;
+pub mod pki;
+pub mod ports;
+pub mod process;
+pub mod progress;
+pub mod prometheus;
+pub mod release;
+pub mod results;
+pub mod security_config;
+pub mod system;
+pub mod test_cluster;
+pub mod usage;
+pub mod user_secret;
+pub mod zig;
+
+/// The root of the repository: that of the cargo which runs this program, or else the one that it
+/// was built from. Checkouts share cargo's output, so the two may differ.
+pub fn repository() -> &'static std::path::Path {
+    static ROOT: std::sync::OnceLock<std::path::PathBuf> = std::sync::OnceLock::new();
+    ROOT.get_or_init(|| {
+        let running = std::env::var_os("CARGO_MANIFEST_DIR");
+        let folder = running.unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
+        let folder = std::path::PathBuf::from(folder);
+        folder.parent().map(std::path::Path::to_path_buf).unwrap_or(folder)
+    })
+}

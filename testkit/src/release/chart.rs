@@ -1,0 +1,51 @@
+//! The two ways to install the operator: the chart, and one manifest. Both name the images that the
+//! release has.
+
+use std::fs;
+
+use super::{NOWHERE, VERSION, archive, commit};
+use crate::error::{Context, Result};
+use crate::{ensure, repository};
+
+const CHART: &str = "charts/barnabas-operator/";
+
+/// The chart as `helm package` packs it.
+pub(super) fn package(registry: &str) -> Result<Vec<u8>> {
+    let description = read(&format!("{CHART}Chart.yaml"), registry)?;
+    for field in ["version", "appVersion"] {
+        let line = format!("{field}: {VERSION}");
+        let has_version = description.lines().any(|found| found == line);
+        ensure!(has_version, "{CHART}Chart.yaml has another version: it needs `{line}`");
+    }
+    let mut files = Vec::new();
+    for path in commit::files(CHART)? {
+        let packed = path.replacen("charts/", "", 1);
+        files.push((packed, read(&path, registry)?));
+    }
+    let entries = files.iter().map(|(path, text)| (path.as_str(), 0o644, text.as_bytes()));
+    archive::of(&entries.collect::<Vec<_>>())
+}
+
+/// What `kubectl apply` needs: the custom resources, then the operator.
+pub(super) fn manifest(registry: &str) -> Result<String> {
+    let mut manifest = format!(
+        "# Barnabas {VERSION}, the operator in namespace barnabas-system:\n\
+         #   kubectl apply --server-side -f barnabas-{VERSION}.yaml\n"
+    );
+    for path in commit::files("manifests/crds")? {
+        manifest.push_str(&read(&path, registry)?);
+        manifest.push_str("---\n");
+    }
+    let operator = read("manifests/operator.yaml", registry)?;
+    // Its head says how it was made.
+    for line in operator.lines().skip_while(|line| line.starts_with('#')) {
+        manifest.extend([line, "\n"]);
+    }
+    Ok(manifest)
+}
+
+/// A file of the repository, with the images where they will be.
+fn read(path: &str, registry: &str) -> Result<String> {
+    let text = fs::read_to_string(repository().join(path)).context(path)?;
+    Ok(text.replace(&format!("{NOWHERE}/"), &format!("{registry}/")))
+}

@@ -1,0 +1,113 @@
+//! Kubernetes itself, CoreDNS and helm: installed from conda-forge where there is micromamba, and
+//! otherwise built from their Go modules.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::error::{Context, Result};
+use crate::{cache, process, progress};
+
+const MAIN: &[u8] = include_bytes!("../../kubernetes/main.go");
+const MODULE: &[u8] = include_bytes!("../../kubernetes/go.mod");
+const SUMS: &[u8] = include_bytes!("../../kubernetes/go.sum");
+const FOLDER: &str = "kubernetes";
+const SOURCES: &[&[u8]] = &[MAIN, MODULE, SUMS];
+const VERSION: &str = "v1.34.4";
+const MICROMAMBA: &str = "micromamba";
+/// The same programs in conda-forge.
+const PACKAGES: [&str; 5] = [
+    "kubernetes-server=1.34.3",
+    "kubernetes-node=1.34.3",
+    "kubernetes-client=1.34.3",
+    "kubernetes-helm=3.19.0",
+    "coredns=1.8.4",
+];
+
+/// What the multi-call binary is called as.
+const NAMES: &[&str] = &[
+    "kube-apiserver",
+    "kube-controller-manager",
+    "kube-scheduler",
+    "kubelet",
+    "kube-proxy",
+    "kubectl",
+    "coredns",
+];
+
+/// The folder that holds the programs, installed or built if they are not in the cache.
+///
+/// # Errors
+/// When they cannot be installed, and Go is missing or the build fails.
+pub fn folder() -> Result<PathBuf> {
+    if process::exists(MICROMAMBA) && !cache::has(FOLDER, SOURCES) {
+        match cache::folder(FOLDER, &PACKAGES.map(str::as_bytes), install) {
+            Ok(folder) => return Ok(folder),
+            Err(error) => println!("  Kubernetes has to be built: {error}"),
+        }
+    }
+    cache::folder(FOLDER, SOURCES, build)
+}
+
+/// Checks that they can be installed or built, if they have to be.
+///
+/// # Errors
+/// When there is neither micromamba nor Go.
+pub fn check() -> Result<()> {
+    if process::exists(MICROMAMBA) || cache::has(FOLDER, SOURCES) {
+        return Ok(());
+    }
+    process::require(&[("go", "micromamba or Go")])
+}
+
+fn install(folder: &Path) -> Result<()> {
+    let mut create = Command::new(MICROMAMBA);
+    create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge", "--prefix"]);
+    create.arg(folder.join("packages")).args(PACKAGES);
+    progress::step("install Kubernetes from conda-forge (once)", || process::output(&mut create))?;
+    for name in NAMES.iter().chain(&["helm"]) {
+        symlink(Path::new("packages/bin").join(name), folder.join(name)).context(*name)?;
+    }
+    Ok(())
+}
+
+fn build(folder: &Path) -> Result<()> {
+    let source = folder.join("source");
+    fs::create_dir_all(&source)?;
+    for (name, content) in [("main.go", MAIN), ("go.mod", MODULE), ("go.sum", SUMS)] {
+        fs::write(source.join(name), content)?;
+    }
+    let version = "-X k8s.io/component-base/version";
+    let kubernetes =
+        format!("-s -w {version}.gitVersion={VERSION} {version}.gitMajor=1 {version}.gitMinor=34");
+    progress::step(&format!("build Kubernetes {VERSION} (once, minutes)"), || {
+        go_build(&source, &folder.join("kubernetes"), &kubernetes, ".")
+    })?;
+    progress::step("build helm (once)", || {
+        go_build(&source, &folder.join("helm"), "-s -w", "helm.sh/helm/v3/cmd/helm")
+    })?;
+    for name in NAMES {
+        symlink("kubernetes", folder.join(name)).context(*name)?;
+    }
+    Ok(())
+}
+
+fn go_build(source: &Path, target: &Path, link: &str, package: &str) -> Result<()> {
+    let listed = process::output(go(source, "list").args(["-deps", package]))?;
+    let mut gauge = progress::Gauge::new(listed.lines().count());
+    let mut build = go(source, "build");
+    build.args(["-v", "-trimpath", "-ldflags", link, "-o"]);
+    process::watch(build.arg(target).arg(package), |line| {
+        // What Go itself says, of downloads above all, begins with its name.
+        if !line.starts_with("go: ") {
+            gauge.advance();
+        }
+    })
+}
+
+fn go(source: &Path, command: &str) -> Command {
+    let mut go = Command::new("go");
+    go.current_dir(source).env("CGO_ENABLED", "0").args([command, "-tags", "providerless"]);
+    go
+}

@@ -1,0 +1,51 @@
+//! The certificates of a bed: a serving certificate for the API server and each kubelet, a client
+//! certificate for everybody who talks to the API server.
+
+use std::fs;
+use std::path::PathBuf;
+
+use rcgen::KeyPair;
+
+use crate::error::Result;
+
+pub(super) use crate::pki::{Authority, Subject};
+
+impl Authority {
+    /// Writes the key pair that signs the tokens of service accounts, `accounts.key` and
+    /// `accounts.pub`.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub fn service_accounts(&self) -> Result<()> {
+        let accounts = KeyPair::generate()?;
+        fs::write(self.folder().join("accounts.key"), accounts.serialize_pem())?;
+        fs::write(self.folder().join("accounts.pub"), accounts.public_key_pem())?;
+        Ok(())
+    }
+
+    /// Writes `FILE.kubeconfig` for the certificate `FILE`.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn kubeconfig(&self, file: &str, server: &str) -> Result<PathBuf> {
+        let path = self.folder().join(format!("{file}.kubeconfig"));
+        let folder = self.folder().display();
+        let content = format!(
+            "apiVersion: v1
+kind: Config
+clusters:
+- name: bed
+  cluster: {{server: '{server}', certificate-authority: {folder}/ca.crt}}
+users:
+- name: {file}
+  user: {{client-certificate: {folder}/{file}.crt, client-key: {folder}/{file}.key}}
+contexts:
+- name: bed
+  context: {{cluster: bed, user: {file}}}
+current-context: bed
+"
+        );
+        fs::write(&path, content)?;
+        Ok(path)
+    }
+}

@@ -1,0 +1,182 @@
+//! What a process uses, from `/proc`.
+
+use std::fmt::{self, Display, Formatter};
+use std::fs;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Context, Result};
+
+/// Fields of `/proc/PID/stat` with the CPU time of a process.
+const OWN: usize = 2;
+/// The same with those behind them, of its children that have ended.
+const WITH_CHILDREN: usize = 4;
+
+/// What some work took.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Spent {
+    /// On the clock.
+    pub wall: Duration,
+    /// Of all cores, by this process and its children.
+    pub cpu: Duration,
+}
+
+impl Display for Spent {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, with {} of CPU time", shown(self.wall), shown(self.cpu))
+    }
+}
+
+/// Measures what work takes. A child counts when it has ended and somebody has waited for it, as in
+/// `time` of a shell. The processes of a test bed do not: nobody waits for them.
+pub struct Stopwatch {
+    begun: Instant,
+    cpu: Duration,
+}
+
+impl Stopwatch {
+    /// Begins to measure.
+    pub fn start() -> Self {
+        Self { begun: Instant::now(), cpu: cpu_with_children() }
+    }
+
+    /// What was spent since.
+    pub fn spent(&self) -> Spent {
+        let cpu = cpu_with_children().saturating_sub(self.cpu);
+        Spent { wall: self.begun.elapsed(), cpu }
+    }
+}
+
+/// A time as people read it.
+pub fn shown(time: Duration) -> String {
+    let seconds = time.as_secs();
+    if seconds < 60 {
+        return format!("{:.1} s", time.as_secs_f64());
+    }
+    format!("{} min {:02} s", seconds / 60, seconds % 60)
+}
+
+/// Nothing without `/proc`: checks need that and say so, a measurement does not stop them.
+fn cpu_with_children() -> Duration {
+    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
+    cpu_of(&stat, WITH_CHILDREN).map_or(Duration::ZERO, Duration::from_secs_f64)
+}
+
+/// Seconds of CPU that a process has used, its threads and the kernel on its behalf included.
+///
+/// # Errors
+/// When the process is gone.
+pub fn cpu_seconds(pid: u32) -> Result<f64> {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("the broker is gone")?;
+    cpu_of(&stat, OWN)
+}
+
+/// Seconds of CPU that the calling thread has used.
+///
+/// # Errors
+/// When there is no `/proc`.
+pub fn thread_cpu_seconds() -> Result<f64> {
+    cpu_of(&fs::read_to_string("/proc/thread-self/stat")?, OWN)
+}
+
+fn cpu_of(stat: &str, times: usize) -> Result<f64> {
+    let (_, fields) = stat.rsplit_once(')').context("an unreadable /proc/PID/stat")?;
+    let ticks: Vec<f64> = fields
+        .split_whitespace()
+        .skip(11)
+        .take(times)
+        .filter_map(|field| field.parse().ok())
+        .collect();
+    let per_second = rustix::param::clock_ticks_per_second();
+    Ok(ticks.iter().sum::<f64>() / f64::from(u32::try_from(per_second).unwrap_or(100)))
+}
+
+/// MiB of memory that a process has resident.
+///
+/// # Errors
+/// When the process is gone.
+pub fn resident_mib(pid: u32) -> Result<f64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).context("the broker is gone")?;
+    let kib = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .and_then(|rest| rest.split_whitespace().next())
+        .and_then(|number| number.parse::<u32>().ok())
+        .context("no VmRSS in /proc/PID/status")?;
+    Ok(f64::from(kib) / 1024.0)
+}
+
+/// Watches the resident memory of a process and keeps the largest value.
+pub struct Peak {
+    largest_kib: Arc<AtomicU64>,
+    stop: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Peak {
+    /// Starts to watch.
+    pub fn watch(pid: u32) -> Self {
+        let largest_kib = Arc::new(AtomicU64::new(0));
+        let stop = Arc::new(AtomicBool::new(false));
+        let (largest, stopped) = (Arc::clone(&largest_kib), Arc::clone(&stop));
+        let thread = std::thread::spawn(move || {
+            while !stopped.load(Ordering::Relaxed) {
+                if let Ok(mib) = resident_mib(pid) {
+                    #[expect(
+                        clippy::cast_possible_truncation,
+                        clippy::cast_sign_loss,
+                        reason = "whole kibibytes"
+                    )]
+                    largest.fetch_max((mib * 1024.0) as u64, Ordering::Relaxed);
+                }
+                std::thread::sleep(Duration::from_millis(100));
+            }
+        });
+        Self { largest_kib, stop, thread: Some(thread) }
+    }
+
+    /// Stops and returns the largest value in MiB.
+    pub fn mib(mut self) -> f64 {
+        self.end();
+        #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
+        let kib = self.largest_kib.load(Ordering::Relaxed) as f64;
+        kib / 1024.0
+    }
+
+    fn end(&mut self) {
+        self.stop.store(true, Ordering::Relaxed);
+        if let Some(thread) = self.thread.take() {
+            // It only reads a file: there is nothing to hear from it.
+            let _ended = thread.join();
+        }
+    }
+}
+
+impl Drop for Peak {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_of_children_is_distinguished_from_ones_own() -> Result<()> {
+        let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 250 50 500 100 20 0";
+        let (own, all) = (cpu_of(stat, OWN)?, cpu_of(stat, WITH_CHILDREN)?);
+        assert!(own > 0.0 && (all / own - 3.0).abs() < 1e-9, "{own} and {all}");
+        Ok(())
+    }
+
+    #[test]
+    fn what_was_spent_reads_as_a_sentence() {
+        let spent = Spent { wall: Duration::from_secs(61), cpu: Duration::from_millis(2_500) };
+        assert_eq!(spent.to_string(), "1 min 01 s, with 2.5 s of CPU time");
+    }
+}

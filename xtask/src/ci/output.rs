@@ -1,0 +1,251 @@
+//! Runs test programs and counts the results in their output.
+
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Command, Stdio};
+
+use barnabas_testkit::error::{Context, Failure, Result};
+use barnabas_testkit::results::Tally;
+
+/// How much of the output of a failed stage is shown.
+pub(super) const SHOWN_LINES: usize = 120;
+/// Parts of lines that the next ones explain, at most so many: of panics, of seeds and of checkov's
+/// rules.
+const EXPLAINED: [(&str, usize); 3] =
+    [(" panicked at ", 6), (" FAILED; replay: ", 6), ("Check: ", 1)];
+/// How Rust ends the message of a panic.
+const END_OF_PANIC: [&str; 2] = ["note: ", "stack backtrace:"];
+/// How the simulator's JSON begins, after the last seed.
+const SUMMARY: &str = "{";
+
+/// Runs a program each of whose lines may say that something passed or failed, or why.
+pub(super) fn counted(command: &mut Command, count: impl Fn(&str) -> Tally) -> Tally {
+    let mut tally = Tally::default();
+    let mut explanation = 0;
+    let outcome = watched(command, |line| {
+        let one = count(line);
+        let has_ended = line.is_empty()
+            || line == SUMMARY
+            || one.passed + one.failed > 0
+            || END_OF_PANIC.iter().any(|end| line.starts_with(end));
+        if explanation > 0 && !has_ended {
+            explanation -= 1;
+            return tally.add(Tally::cause(line));
+        }
+        tally.add(one);
+        let explained = EXPLAINED.iter().find(|(part, _)| line.contains(part));
+        explanation = explained.map_or(0, |(_, lines)| *lines);
+    });
+    if let Err(error) = outcome {
+        println!("{error}");
+        if tally.failed == 0 {
+            tally.add(Tally::failure(&error.to_string()));
+        }
+    }
+    tally
+}
+
+/// `   Compiling barnabas-wire v0.1.0`
+pub(super) fn is_progress(line: &str) -> bool {
+    line.trim_start().starts_with("Compiling ")
+}
+
+/// ``warning: `barnabas-wire` (lib) generated 2 warnings``
+pub(super) fn is_count_of_warnings(line: &str) -> bool {
+    line.starts_with("warning: `") && line.contains(" generated ")
+}
+
+/// `test result: ok. 12 passed; 0 failed; …`, or what failed.
+pub(super) fn tested(line: &str) -> Tally {
+    if failed_test(line) {
+        return Tally::cause(line);
+    }
+    let Some(rest) = line.strip_prefix("test result: ") else { return Tally::default() };
+    let count = |what: &str| {
+        rest.split([';', '.'])
+            .filter_map(|part| part.trim().strip_suffix(what))
+            .find_map(|number| number.trim().parse().ok())
+            .unwrap_or(0)
+    };
+    let (passed, failed, skipped) = (count("passed"), count("failed"), count("ignored"));
+    Tally { passed, failed, skipped, causes: Vec::new() }
+}
+
+/// `test name ... FAILED`, where it panicked, or the error that it returned.
+fn failed_test(line: &str) -> bool {
+    (line.starts_with("test ") && line.ends_with("... FAILED"))
+        || (line.starts_with("thread '") && line.contains(" panicked at "))
+        || line.starts_with("Error: ")
+}
+
+/// `seed 7 passed` or `seed 7 FAILED; …`
+pub(super) fn simulated(line: &str) -> Tally {
+    match line.strip_prefix("seed ").and_then(|rest| rest.split_once(' ')) {
+        Some((_, "passed")) => Tally::ONE,
+        Some((_, rest)) if rest.starts_with("FAILED") => Tally::failure(line),
+        _ => Tally::default(),
+    }
+}
+
+/// `bug VoteTwice found …` or `bug VoteTwice NOT FOUND …`
+pub(super) fn hunted(line: &str) -> Tally {
+    let words: Vec<&str> = line.split_whitespace().take(3).collect();
+    match words[..] {
+        ["bug", _, "found"] => Tally::ONE,
+        ["bug", ..] => Tally::failure(line),
+        _ => Tally::default(),
+    }
+}
+
+/// `Passed checks: 196, Failed checks: 0, Skipped checks: 0`, or a broken rule: `Check: CKV_…`
+pub(super) fn hardened(line: &str) -> Tally {
+    if line.starts_with("Check: ") {
+        return Tally::cause(line);
+    }
+    let count = |what: &str| {
+        let number = line.split(", ").find_map(|part| part.strip_prefix(what));
+        number.and_then(|number| number.parse().ok()).unwrap_or(0)
+    };
+    let (passed, failed) = (count("Passed checks: "), count("Failed checks: "));
+    Tally { passed, failed, ..Tally::default() }
+}
+
+/// Runs a program, and hands on what it printed only if it failed.
+pub(super) fn quietly(command: &mut Command) -> Result<()> {
+    watched(command, |_| {})
+}
+
+/// Runs a program and hands each line that it prints to `see`. A failure holds the last ones.
+fn watched(command: &mut Command, mut see: impl FnMut(&str)) -> Result<()> {
+    let name = command.get_program().to_string_lossy().into_owned();
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .context(&name)?;
+    let error = child.stderr.take().context("no pipe from the program")?;
+    let errors = std::thread::spawn(move || lines(error));
+    let mut kept = Vec::new();
+    if let Some(output) = child.stdout.take() {
+        for line in BufReader::new(output).lines().map_while(std::io::Result::ok) {
+            see(&line);
+            if !line.ends_with("... ok") {
+                kept.push(line);
+            }
+        }
+    }
+    let status = child.wait()?;
+    kept.extend(errors.join().unwrap_or_default());
+    if status.success() {
+        return Ok(());
+    }
+    let last = &kept[kept.len().saturating_sub(SHOWN_LINES)..];
+    Err(Failure::new(format!("{name}: {status}\n{}", last.join("\n"))))
+}
+
+fn lines(source: impl Read) -> Vec<String> {
+    BufReader::new(source).lines().map_while(std::io::Result::ok).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_result_of_a_test_program_is_counted() {
+        let tally = tested("test result: FAILED. 41 passed; 2 failed; 3 ignored; 0 measured");
+        assert_eq!((tally.passed, tally.failed, tally.skipped), (41, 2, 3));
+        let other = tested("test storage::reads ... ok");
+        assert_eq!((other.passed, other.failed), (0, 0));
+    }
+
+    #[test]
+    fn the_summary_names_the_test_the_place_and_the_cause() {
+        let printed = "test a::b ... FAILED\n\
+                       test a::c ... FAILED\n\
+                       test a::d ... ok\n\
+                       thread 'a::b' (77) panicked at src/lib.rs:3:5:\n\
+                       there is no leader\n\
+                       note: run with `RUST_BACKTRACE=1`\n\
+                       Error: there is no topic\n\
+                       test result: FAILED. 1 passed; 2 failed; 0 ignored";
+        let tally = counted(Command::new("echo").arg(printed), tested);
+        assert_eq!((tally.passed, tally.failed), (1, 2));
+        let causes = [
+            "test a::b ... FAILED",
+            "test a::c ... FAILED",
+            "thread 'a::b' (77) panicked at src/lib.rs:3:5:",
+            "there is no leader",
+            "Error: there is no topic",
+        ];
+        assert_eq!(tally.causes, causes);
+    }
+
+    #[test]
+    fn seeds_that_follow_a_failed_one_are_counted() {
+        let printed = "seed 1 FAILED; replay: sim --seed 1\n  Lost: a\n  Lost: b\n\
+                       seed 2 FAILED; replay: sim --seed 2\n  Lost: c\n\
+                       seed 3 passed\n\
+                       seed 4 FAILED; replay: sim --seed 4\n  Lost: d\n{\n  \"seeds\": 4\n}";
+        let tally = counted(Command::new("echo").arg(printed), simulated);
+        assert_eq!((tally.passed, tally.failed), (1, 3));
+        let causes = [
+            "seed 1 FAILED; replay: sim --seed 1",
+            "Lost: a",
+            "Lost: b",
+            "seed 2 FAILED; replay: sim --seed 2",
+            "Lost: c",
+            "seed 4 FAILED; replay: sim --seed 4",
+            "Lost: d",
+        ];
+        assert_eq!(tally.causes, causes);
+    }
+
+    #[test]
+    fn the_verdict_on_a_seed_is_counted() {
+        let count = |line| {
+            let tally = simulated(line);
+            (tally.passed, tally.failed)
+        };
+        assert_eq!(count("seed 7 passed"), (1, 0));
+        assert_eq!(count("seed 7 FAILED; replay: barnabas-sim --seed 7 --trace"), (0, 1));
+        assert_eq!(count("8 seeds in 1.0 s"), (0, 0));
+    }
+
+    #[test]
+    fn what_became_of_a_bug_is_counted() {
+        let count = |line| {
+            let tally = hunted(line);
+            (tally.passed, tally.failed)
+        };
+        assert_eq!(count("bug VoteTwice    found    VotedTwice   seed 7"), (1, 0));
+        assert_eq!(count("bug VoteTwice    NOT FOUND in 9 seeds: the budget of 600 s"), (0, 1));
+        assert_eq!(count("  \"bug\": \"VoteTwice\","), (0, 0));
+    }
+
+    #[test]
+    fn checks_of_manifests_are_counted() {
+        let count = |line| {
+            let tally = hardened(line);
+            (tally.passed, tally.failed)
+        };
+        assert_eq!(count("Passed checks: 196, Failed checks: 2, Skipped checks: 1"), (196, 2));
+        assert_eq!(count("Check: CKV_K8S_13: \"Memory limits should be set\""), (0, 0));
+    }
+
+    #[test]
+    fn warnings_are_counted_by_crate() {
+        assert!(is_count_of_warnings("warning: `barnabas-wire` (lib) generated 2 warnings"));
+        assert!(!is_count_of_warnings("warning: unused variable: `x`"));
+        assert!(!is_count_of_warnings("   Compiling barnabas-wire v0.1.0"));
+    }
+
+    #[test]
+    fn a_failed_program_is_a_failure() {
+        assert!(quietly(&mut Command::new("false")).is_err());
+        assert!(quietly(&mut Command::new("true")).is_ok());
+        let tally = counted(&mut Command::new("false"), tested);
+        assert_eq!(tally.failed, 1);
+        assert_eq!(tally.causes, ["false: exit status: 1"]);
+    }
+}

@@ -1,0 +1,370 @@
+//! The stages of `make test` and `make qualify`. [`plan`](super::plan) schedules them.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use barnabas_e2e::alerts;
+use barnabas_e2e::client_matrix::{self, Target};
+use barnabas_e2e::faults::Setting;
+use barnabas_e2e::suites::Suite;
+use barnabas_e2e::{
+    authorization, cli, dev_page, faults, frameworks, migration, partitions, robustness,
+    scalability, scenario, suites, tools,
+};
+use barnabas_testkit::clients;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::system::System;
+use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::{artifacts, checkov, ensure, process};
+
+use super::output::{
+    SHOWN_LINES, counted, hardened, hunted, is_count_of_warnings, is_progress, quietly, simulated,
+    tested,
+};
+use super::unprivileged;
+use crate::{deny, promtool, up};
+
+/// Start-up time of the CLI on a fast machine, at most.
+const START_MAX: Duration = Duration::from_millis(10);
+/// Name fragments of the tests that `quick` leaves out: they simulate, fuzz, crash a log at each
+/// step, or wait for clusters.
+const LONG_TESTS: &[&str] = &[
+    "under_faults_",
+    "the_same_seed_is_the_same_simulation",
+    "targets_survive_mutated_inputs",
+    "tests::crash::",
+    "log::tests::clean_crash::",
+    "nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced",
+    "static_voters_become_voters_of_the_log",
+];
+/// Shell scripts that predate the ShellCheck stage.
+const UNCHECKED_SCRIPTS: &[&str] =
+    &[".cargo/rustc.sh", ".cargo/times.sh", "e2e/clients/kcat/kcat.sh"];
+/// The Java client, and librdkafka through kcat and Python. None of them has to be compiled.
+const SMOKE_CLIENTS: &[&str] = &["java", "kcat", "confluent-kafka"];
+/// The Kubernetes scenarios of the gate, besides `make up`.
+const SMOKE_SCENARIOS: &[&str] = &[
+    "manage-topics",
+    "give-access",
+    "refuse-bad-manifests",
+    "scale-out-and-in",
+    "roll-under-load",
+];
+
+/// A group of checks with one line in the summary.
+pub(super) struct Stage {
+    /// The name on the command line.
+    pub(super) name: &'static str,
+    pub(super) heading: &'static str,
+    pub(super) run: fn() -> Result<Tally>,
+}
+
+const fn stage(name: &'static str, heading: &'static str, run: fn() -> Result<Tally>) -> Stage {
+    Stage { name, heading, run }
+}
+
+/// Every stage. Stages that are named on the command line run in this order.
+pub(super) const ALL: &[Stage] = &[
+    stage("format", "Format", format),
+    stage("lints", "Lints", lints),
+    stage("scripts", "ShellCheck", scripts),
+    stage("dependencies", "Licences and sources of crates", dependencies),
+    stage("build", "Release build of the broker and the CLI", build),
+    stage("quick", "Tests that take seconds", quick_tests),
+    stage("unit", "Unit, property and budget tests", unit_tests),
+    stage("external", "Tests that need Java, Go or git history", external_tests),
+    stage("tests", "The stages unit and external together", all_tests),
+    stage("workspace", "Plain cargo test without root, Java or Go", unprivileged::run),
+    stage("smoke-clients", "Java and librdkafka clients", smoke_clients),
+    stage("leader-kill", "Leader kills under load", leader_kill),
+    stage("smoke-scenarios", "Core scenarios on Kubernetes", smoke_scenarios),
+    stage("up", "make up and make down", up),
+    stage("smoke-simulation", "Short simulation", smoke_simulation),
+    stage("installations", "Operator install, upgrade and uninstall", installations),
+    stage("scenarios", "All scenarios on Kubernetes", scenarios),
+    stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
+    stage("takeover", "Directories of Apache Kafka and back", take_over),
+    stage("alerts", "Alerts under faults and during a roll", alerts),
+    stage("growth", "Many connections, groups and topics", growth),
+    stage("partitions", "Many partitions, few open files", many_partitions),
+    stage("clients", "Client matrix", client_matrix),
+    stage("suites", "Test suite of librdkafka", librdkafka_suite),
+    stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
+    stage("commands", "The CLI against Barnabas and Apache Kafka", command_line),
+    stage("page", "The developer page in a browser", dev_page),
+    stage("rights", "ACL matrix, compared with Apache Kafka", access_control),
+    stage("manifests", "Hardening of the Kubernetes manifests", manifests),
+    stage("frameworks", "Frameworks, exactly once", exactly_once),
+    stage("tools", "Kafka's tools on three brokers", java_tools),
+    stage("simulation", "Simulated clusters under faults", simulation),
+    stage("bugs", "Seeded bugs that the simulator must find", bugs),
+    stage("hostile", "Hostile input beside an honest client", hostile_input),
+    stage("cluster", "Faults on three brokers", cluster),
+];
+
+/// The stage with this name.
+pub(super) fn find(name: &str) -> Option<&'static Stage> {
+    ALL.iter().find(|stage| stage.name == name)
+}
+
+fn format() -> Result<Tally> {
+    quietly(artifacts::cargo().args(["fmt", "--all", "--check"]))?;
+    Ok(Tally::ONE)
+}
+
+/// What clippy says of each crate while it compiles the tests, or said when it did.
+fn lints() -> Result<Tally> {
+    let mut said: Vec<String> = Vec::new();
+    let outcome = process::watch(artifacts::tests().arg("--no-run"), |line| {
+        if is_progress(line) {
+            println!("{line}");
+        } else {
+            said.push(line.to_owned());
+        }
+    });
+    let error = said.iter().find(|line| line.starts_with("error"));
+    outcome.context(error.map_or("clippy", String::as_str))?;
+    if !said.iter().any(|line| is_count_of_warnings(line)) {
+        return Ok(Tally::ONE);
+    }
+    for line in said.iter().take(SHOWN_LINES) {
+        println!("{line}");
+    }
+    said.retain(|line| line.starts_with("warning: "));
+    Ok(Tally { failed: 1, causes: said, ..Tally::default() })
+}
+
+fn scripts() -> Result<Tally> {
+    packages::ensure(&[("shellcheck", "shellcheck")])?;
+    let mut git = Command::new("git");
+    let listed = process::output(
+        git.current_dir(barnabas_testkit::repository()).args(["ls-files", "*.sh"]),
+    )?;
+    let scripts = listed.lines().filter(|path| !UNCHECKED_SCRIPTS.contains(path));
+    quietly(Command::new("shellcheck").current_dir(barnabas_testkit::repository()).args(scripts))?;
+    Ok(Tally::ONE)
+}
+
+fn dependencies() -> Result<Tally> {
+    quietly(&mut deny::check()?)?;
+    Ok(Tally::ONE)
+}
+
+fn alerts() -> Result<Tally> {
+    let mut tally = Tally::default();
+    tally.check("over made-up series", || quietly(&mut promtool::check()?));
+    tally.add(alerts::run(&artifacts::broker()?));
+    Ok(tally)
+}
+
+fn quick_tests() -> Result<Tally> {
+    let mut cargo = artifacts::tests();
+    cargo.arg("--").args(LONG_TESTS.iter().flat_map(|name| ["--skip", name]));
+    Ok(counted(&mut cargo, tested))
+}
+
+/// Tests that need Java, Go or git history are `#[ignore]`d, and count as skipped here.
+fn unit_tests() -> Result<Tally> {
+    Ok(counted(&mut artifacts::tests(), tested))
+}
+
+fn external_tests() -> Result<Tally> {
+    tests_with_tools("--ignored")
+}
+
+fn all_tests() -> Result<Tally> {
+    tests_with_tools("--include-ignored")
+}
+
+fn tests_with_tools(selection: &str) -> Result<Tally> {
+    let mut cargo = artifacts::tests();
+    cargo.args(["--", selection]).env("KAFKA_LIBS", clients::kafka_libs()?);
+    Ok(counted(&mut cargo, tested))
+}
+
+fn smoke_simulation() -> Result<Tally> {
+    let twice = ["--seeds", "0..4", "--budget", "10"];
+    Ok(simulate(&artifacts::simulator()?, &["--seeds", "0..100", "--budget", "45"], &twice))
+}
+
+/// `SIM_SEEDS=0..5000` selects other seeds, without a time budget.
+fn simulation() -> Result<Tally> {
+    let program = artifacts::optimized_simulator()?;
+    let twice = ["--seeds", "0..24", "--budget", "120"];
+    Ok(match std::env::var("SIM_SEEDS") {
+        Ok(seeds) => simulate(&program, &["--seeds", &seeds], &twice),
+        Err(_) => simulate(&program, &["--seeds", "0..500", "--budget", "600"], &twice),
+    })
+}
+
+/// Runs the seeds of `once`, then those of `twice` two times each to check determinism. Budgets
+/// are seconds of CPU for each job, so a slow machine runs fewer seeds.
+fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
+    let mut tally = counted(simulator(program, once).arg("--keep-going"), simulated);
+    tally.add(counted(simulator(program, twice).args(["--keep-going", "--twice"]), simulated));
+    tally
+}
+
+/// Enables each seeded bug in turn until a check finds it. The seeds that found it last, on this
+/// machine or in the repository, are tried first. A bug that is not found within the budget fails.
+fn bugs() -> Result<Tally> {
+    let own = artifacts::target().join("found-by.json");
+    let known = barnabas_testkit::repository().join("broker/crates/testing/sim/found-by.json");
+    let program = artifacts::optimized_simulator()?;
+    let mut hunt = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
+    hunt.arg("--memory").arg(own).arg("--memory").arg(known);
+    Ok(counted(&mut hunt, hunted))
+}
+
+fn simulator(program: &Path, arguments: &[&str]) -> Command {
+    let mut simulator = Command::new(program);
+    simulator.args(["--seconds", "20"]).args(arguments);
+    simulator
+}
+
+fn build() -> Result<Tally> {
+    let broker = std::fs::metadata(artifacts::released_broker()?)?.len();
+    let command_line = artifacts::released_command_line()?;
+    let size = std::fs::metadata(&command_line)?.len();
+    let start = cli::start_within(START_MAX, &command_line).context("the CLI")?;
+    println!("  the broker has {broker} bytes; the CLI has {size} and starts in {start:.1?}");
+    Ok(Tally { passed: 2, ..Tally::default() })
+}
+
+fn smoke_clients() -> Result<Tally> {
+    client_matrix::run(&Target::Binary(&artifacts::broker()?), SMOKE_CLIENTS)
+}
+
+fn client_matrix() -> Result<Tally> {
+    client_matrix::run(&Target::Binary(&artifacts::broker()?), &[])
+}
+
+fn librdkafka_suite() -> Result<Tally> {
+    suites::run(Suite::Librdkafka, &artifacts::released_broker()?, &[])?;
+    Ok(Tally::ONE)
+}
+
+fn rdkafka_suite() -> Result<Tally> {
+    suites::run(Suite::Rdkafka, &artifacts::released_broker()?, &[])?;
+    Ok(Tally::ONE)
+}
+
+fn leader_kill() -> Result<Tally> {
+    let system = System::Barnabas(artifacts::broker()?);
+    faults::kill_leaders_untimed(Setting { system: &system, is_short: true })?;
+    Ok(Tally::ONE)
+}
+
+fn command_line() -> Result<Tally> {
+    Ok(cli::run(&artifacts::command_line()?, &artifacts::broker()?))
+}
+
+fn hostile_input() -> Result<Tally> {
+    robustness::run(&artifacts::broker()?)
+}
+
+fn many_partitions() -> Result<Tally> {
+    let broker = artifacts::released_broker()?;
+    let mut tally = Tally::default();
+    for (name, is_replicated) in [("one broker", false), ("three brokers", true)] {
+        let options = partitions::Options::tenth(broker.clone(), is_replicated);
+        tally.check(name, || partitions::run(&options));
+    }
+    Ok(tally)
+}
+
+fn take_over() -> Result<Tally> {
+    migration::run(&artifacts::broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn access_control() -> Result<Tally> {
+    authorization::run(&artifacts::broker()?, false)
+}
+
+fn manifests() -> Result<Tally> {
+    let tally = counted(&mut checkov::check()?, hardened);
+    ensure!(tally.passed + tally.failed > 0, "checkov has found nothing to look at");
+    Ok(tally)
+}
+
+fn cluster() -> Result<Tally> {
+    let system = System::Barnabas(artifacts::released_broker()?);
+    faults::run(Setting { system: &system, is_short: true }, &[], None)
+}
+
+fn java_tools() -> Result<Tally> {
+    let system = System::Barnabas(artifacts::broker()?);
+    tools::run(Setting { system: &system, is_short: true }, &[])
+}
+
+fn exactly_once() -> Result<Tally> {
+    let system = System::Barnabas(artifacts::broker()?);
+    frameworks::run(Setting { system: &system, is_short: true }, &[])
+}
+
+fn growth() -> Result<Tally> {
+    scalability::run_beside_others(&artifacts::released_broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn dev_page() -> Result<Tally> {
+    dev_page::install_browser()?;
+    dev_page::run(&artifacts::broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn smoke_scenarios() -> Result<Tally> {
+    let names: Vec<String> = SMOKE_SCENARIOS.iter().map(|&name| name.to_owned()).collect();
+    on_a_bed(&scenario::bed_name(), &names)
+}
+
+fn scenarios() -> Result<Tally> {
+    let [names, _] = scenario::parts();
+    on_a_bed(&scenario::bed_name(), &names)
+}
+
+fn installations() -> Result<Tally> {
+    let [_, names] = scenario::parts();
+    let mut tally = on_a_bed(&format!("install-{}", scenario::bed_name()), &names)?;
+    tally.add(up()?);
+    Ok(tally)
+}
+
+fn up() -> Result<Tally> {
+    up::rehearse(&format!("up-{}", scenario::bed_name()))?;
+    Ok(Tally::ONE)
+}
+
+/// Runs scenarios on a test cluster of their own.
+fn on_a_bed(name: &str, scenarios: &[String]) -> Result<Tally> {
+    let bed = Bed::up(name)?;
+    let outcome = scenario::run(&bed, scenarios);
+    bed.down();
+    outcome
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stage_names_are_unique() {
+        let mut names: Vec<&str> = ALL.iter().map(|stage| stage.name).collect();
+        names.sort_unstable();
+        assert!(names.windows(2).all(|pair| pair[0] != pair[1]), "{names:?}");
+    }
+
+    #[test]
+    fn the_clients_and_scenarios_of_the_gate_exist() {
+        let [scenarios, _] = scenario::parts();
+        for name in SMOKE_SCENARIOS {
+            assert!(scenarios.iter().any(|known| known == name), "{name}");
+        }
+        for name in SMOKE_CLIENTS {
+            assert!(client_matrix::names().any(|known| known == *name), "{name}");
+        }
+    }
+}

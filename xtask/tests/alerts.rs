@@ -1,0 +1,23 @@
+//! The alerts of the chart: each says what to do. `make qualify` also has them fire.
+
+use std::collections::BTreeSet;
+
+use serde_yaml::Value;
+
+#[test]
+fn each_alert_has_a_section_in_the_documentation() {
+    let root = barnabas_testkit::repository();
+    let rules = std::fs::read(root.join("charts/barnabas-operator/alerts.yaml")).unwrap();
+    let rules: Value = serde_yaml::from_slice(&rules).unwrap();
+    let groups = rules["groups"].as_sequence().unwrap().iter();
+    let mut alerts = BTreeSet::new();
+    for rule in groups.flat_map(|group| group["rules"].as_sequence().unwrap()) {
+        let alert = rule["alert"].as_str().unwrap();
+        let link = format!("docs/alerts.md#{}", alert.to_lowercase());
+        assert_eq!(rule["annotations"]["runbook_url"].as_str(), Some(link.as_str()));
+        alerts.insert(alert.to_owned());
+    }
+    let page = std::fs::read_to_string(root.join("docs/alerts.md")).unwrap();
+    let sections = page.lines().filter_map(|line| line.strip_prefix("### "));
+    assert_eq!(sections.map(str::to_owned).collect::<BTreeSet<_>>(), alerts);
+}

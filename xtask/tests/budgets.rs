@@ -1,0 +1,456 @@
+//! The budgets and the architecture of the repository (ARCHITECTURE.md, "Budgets"), checked on the
+//! files that git tracks: sizes, dependency direction, the strict lints of the pure crates.
+
+#![expect(clippy::unwrap_used, clippy::expect_used, reason = "all of it is a test")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use syn::spanned::Spanned;
+use syn::visit::Visit;
+
+use support::{root, workspace_packages};
+
+mod support;
+
+const FILE_LINES_MAX: usize = 800;
+const FILE_LINES_MEDIAN_MAX: usize = 180;
+const FUNCTION_LINES_MAX: usize = 70;
+const COLUMNS_MAX: usize = 100;
+
+/// Each crate with the workspace crates that it depends on, directly: the drawing in
+/// `ARCHITECTURE.md`, and what only tests build (`bugs`, `fuzz`, `sim`).
+const DEPENDS_ON: &[(&str, &[&str])] = &[
+    ("barnabas-bugs", &[]),
+    ("barnabas-http", &[]),
+    ("barnabas-wire-derive", &[]),
+    ("barnabas-wire", &["wire-derive"]),
+    ("barnabas-records", &[]),
+    ("barnabas-disk", &["bugs"]),
+    ("barnabas-storage", &["wire", "records", "bugs", "disk"]),
+    ("barnabas-metadata", &["wire"]),
+    ("barnabas-quorum", &["wire", "bugs"]),
+    ("barnabas-replication", &["bugs"]),
+    ("barnabas-groups", &["bugs", "wire"]),
+    ("barnabas-properties", &[]),
+    ("barnabas-quotas", &[]),
+    ("barnabas-security", &[]),
+    ("barnabas-transactions", &["bugs", "wire"]),
+    ("barnabas-shares", &["bugs", "wire"]),
+    ("barnabas-telemetry", &["metadata", "quotas", "wire"]),
+    ("barnabas-controller", &["wire", "metadata", "bugs", "security"]),
+    ("barnabas-runtime", &["bugs", "disk"]),
+    ("barnabas-metrics", &["bugs", "metadata", "wire"]),
+    ("barnabas-client", &["bugs", "records", "runtime", "security", "wire"]),
+    ("barnabas-tls", &["runtime", "security"]),
+    ("barnabas-net", &["bugs", "quotas", "runtime", "security", "tls", "wire"]),
+    (
+        "barnabas-partitions",
+        &["bugs", "metadata", "metrics", "records", "replication", "runtime", "storage", "wire"],
+    ),
+    (
+        "barnabas-coordinators",
+        &[
+            "bugs",
+            "client",
+            "groups",
+            "metadata",
+            "partitions",
+            "records",
+            "replication",
+            "runtime",
+            "shares",
+            "storage",
+            "transactions",
+            "wire",
+        ],
+    ),
+    (
+        "barnabas-metadata-log",
+        &[
+            "bugs",
+            "client",
+            "controller",
+            "metadata",
+            "metrics",
+            "quorum",
+            "records",
+            "runtime",
+            "storage",
+            "wire",
+        ],
+    ),
+    ("barnabas-oauth", &["client", "http", "runtime", "security", "tls"]),
+    ("barnabas-dev-page", &["http", "metadata", "metrics", "partitions", "records", "runtime"]),
+    (
+        "barnabas-server",
+        &[
+            "bugs",
+            "client",
+            "controller",
+            "coordinators",
+            "dev-page",
+            "groups",
+            "http",
+            "metadata",
+            "metadata-log",
+            "metrics",
+            "net",
+            "oauth",
+            "partitions",
+            "properties",
+            "quorum",
+            "quotas",
+            "records",
+            "replication",
+            "runtime",
+            "security",
+            "shares",
+            "storage",
+            "telemetry",
+            "tls",
+            "transactions",
+            "wire",
+        ],
+    ),
+    (
+        "barnabas-broker",
+        &[
+            "wire",
+            "storage",
+            "metadata",
+            "metadata-log",
+            "quorum",
+            "controller",
+            "server",
+            "dev-page",
+            "oauth",
+            "runtime",
+            "client",
+            "net",
+            "partitions",
+            "security",
+        ],
+    ),
+    (
+        "barnabas-fuzz",
+        &[
+            "wire",
+            "records",
+            "storage",
+            "metadata",
+            "metadata-log",
+            "quorum",
+            "groups",
+            "server",
+            "security",
+            "tls",
+            "shares",
+            "transactions",
+        ],
+    ),
+    (
+        "barnabas-sim",
+        &[
+            "wire",
+            "records",
+            "storage",
+            "metadata",
+            "metadata-log",
+            "quorum",
+            "server",
+            "broker",
+            "bugs",
+            "runtime",
+            "partitions",
+            "security",
+        ],
+    ),
+    (
+        "barnabas-cli",
+        &["client", "crds", "properties", "records", "runtime", "security", "tls", "wire"],
+    ),
+    ("barnabas-crds", &["metadata"]),
+    ("barnabas-operator", &["wire", "client", "runtime", "crds", "http", "security"]),
+    ("barnabas-testkit", &["client", "records", "runtime", "security", "tls", "wire"]),
+    ("barnabas-bench", &["records", "security", "testkit", "wire"]),
+    (
+        "barnabas-e2e",
+        &["client", "crds", "records", "runtime", "security", "testkit", "tls", "wire"],
+    ),
+    ("barnabas-xtask", &["bench", "e2e", "testkit"]),
+];
+
+const PURE: &[&str] = &[
+    "wire",
+    "records",
+    "quorum",
+    "metadata",
+    "controller",
+    "replication",
+    "groups",
+    "properties",
+    "quotas",
+    "security",
+    "telemetry",
+    "transactions",
+    "shares",
+];
+
+/// What runs in the simulator, with tasks, threads and randomness of its own.
+const SHELL: &[&str] = &[
+    "runtime",
+    "metrics",
+    "tls",
+    "client",
+    "net",
+    "partitions",
+    "coordinators",
+    "dev-page",
+    "metadata-log",
+    "oauth",
+    "server",
+];
+
+#[test]
+fn source_files_are_short() {
+    let mut sizes = Vec::new();
+    let mut over = Vec::new();
+    for file in rust_files() {
+        let lines = read(&file).lines().count();
+        sizes.push(lines);
+        if lines > FILE_LINES_MAX {
+            over.push(format!("{}: {lines} lines", file.display()));
+        }
+    }
+    sizes.sort_unstable();
+    let median = sizes[sizes.len() / 2];
+    assert!(over.is_empty(), "files over {FILE_LINES_MAX} lines:\n{}", over.join("\n"));
+    assert!(median <= FILE_LINES_MEDIAN_MAX, "median file has {median} lines");
+}
+
+#[test]
+fn lines_fit_the_page() {
+    let mut over = Vec::new();
+    for file in rust_files() {
+        for (number, line) in read(&file).lines().enumerate() {
+            let columns = line.chars().count();
+            if columns > COLUMNS_MAX && !unbreakable(line) {
+                over.push(format!("{}:{}: {columns} columns", file.display(), number + 1));
+            }
+        }
+    }
+    assert!(over.is_empty(), "lines over {COLUMNS_MAX} columns:\n{}", over.join("\n"));
+}
+
+/// A single long word (an address, a string of hexadecimal digits) cannot be folded.
+fn unbreakable(line: &str) -> bool {
+    line.split_whitespace().any(|word| word.chars().count() > COLUMNS_MAX / 2)
+}
+
+#[test]
+fn functions_are_short() {
+    let mut over = Vec::new();
+    for file in rust_files() {
+        let syntax = syn::parse_file(&read(&file))
+            .unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+        let mut visitor = LongFunctions { file: &file, over: &mut over };
+        visitor.visit_file(&syntax);
+    }
+    assert!(over.is_empty(), "functions over {FUNCTION_LINES_MAX} lines:\n{}", over.join("\n"));
+}
+
+struct LongFunctions<'a> {
+    file: &'a Path,
+    over: &'a mut Vec<String>,
+}
+
+impl LongFunctions<'_> {
+    fn check(&mut self, name: &syn::Ident, block: &syn::Block) {
+        let span = block.span();
+        let lines = span.end().line - span.start().line + 1;
+        if lines > FUNCTION_LINES_MAX {
+            self.over.push(format!("{}: {name} has {lines} lines", self.file.display()));
+        }
+    }
+}
+
+impl<'ast> Visit<'ast> for LongFunctions<'_> {
+    fn visit_item_fn(&mut self, function: &'ast syn::ItemFn) {
+        self.check(&function.sig.ident, &function.block);
+        syn::visit::visit_item_fn(self, function);
+    }
+
+    fn visit_impl_item_fn(&mut self, function: &'ast syn::ImplItemFn) {
+        self.check(&function.sig.ident, &function.block);
+        syn::visit::visit_impl_item_fn(self, function);
+    }
+}
+
+#[test]
+fn crates_depend_on_each_other_as_drawn() {
+    let drawn: BTreeMap<String, BTreeSet<&str>> = DEPENDS_ON
+        .iter()
+        .map(|(name, below)| ((*name).to_owned(), below.iter().copied().collect()))
+        .collect();
+    let packages = workspace_packages();
+    let present: BTreeMap<String, BTreeSet<&str>> = packages
+        .iter()
+        .map(|package| {
+            let dependencies = package["dependencies"].as_array().unwrap();
+            let shipped = dependencies.iter().filter(|dependency| dependency["kind"].is_null());
+            let names = shipped.map(|dependency| dependency["name"].as_str().unwrap());
+            let below = names.filter_map(|name| name.strip_prefix("barnabas-")).collect();
+            (package["name"].as_str().unwrap().to_owned(), below)
+        })
+        .collect();
+    assert_eq!(present, drawn, "a change of the architecture: draw it in ARCHITECTURE.md, too");
+}
+
+#[test]
+fn pure_crates_have_no_runtime() {
+    for package in workspace_packages() {
+        let name = package["name"].as_str().unwrap().trim_start_matches("barnabas-");
+        if !PURE.contains(&name) {
+            continue;
+        }
+        for dependency in package["dependencies"].as_array().unwrap() {
+            let on = dependency["name"].as_str().unwrap();
+            let shell = ["tokio", "mio", "warp", "rustix", "socket2", "tracing"].contains(&on);
+            assert!(!shell, "the pure crate {name} must not depend on {on}");
+        }
+    }
+}
+
+#[test]
+fn pure_crates_have_the_strict_lints() {
+    let reference = read(Path::new("broker/crates/core/quorum/clippy.toml"));
+    for method in ["Instant::now", "SystemTime::now", "thread::spawn", "fs::File"] {
+        assert!(reference.contains(method), "the strict lints do not ban {method}");
+    }
+    for name in PURE {
+        let path = format!("broker/crates/{name}/clippy.toml");
+        assert_eq!(read(Path::new(&path)), reference, "{path} differs from quorum's");
+    }
+}
+
+#[test]
+fn the_shell_has_the_lints_of_the_simulator() {
+    let reference = read(Path::new("broker/crates/node/server/clippy.toml"));
+    for method in ["tokio::spawn", "spawn_blocking", "thread::spawn", "rand::random"] {
+        assert!(reference.contains(method), "the lints of the shell do not ban {method}");
+    }
+    for name in SHELL {
+        let path = format!("broker/crates/{name}/clippy.toml");
+        assert_eq!(read(Path::new(&path)), reference, "{path} differs from the server's");
+    }
+}
+
+#[test]
+fn every_crate_takes_the_workspace_lints() {
+    for package in workspace_packages() {
+        let manifest = fs::read_to_string(package["manifest_path"].as_str().unwrap()).unwrap();
+        assert!(
+            manifest.contains("[lints]\nworkspace = true"),
+            "{} does not take the lints of the workspace",
+            package["name"]
+        );
+    }
+}
+
+#[test]
+fn nothing_is_left_unfinished() {
+    let marks = ["TO".to_owned() + "DO", "FIX".to_owned() + "ME", "for ".to_owned() + "now"];
+    let mut found = Vec::new();
+    for file in rust_files() {
+        for (number, line) in read(&file).lines().enumerate() {
+            if marks.iter().any(|mark| line.contains(mark.as_str())) {
+                found.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "unfinished work:\n{}", found.join("\n"));
+}
+
+/// `make test` does not run the tests that rustdoc finds in comments.
+#[test]
+fn examples_in_comments_are_text() {
+    let mut found = Vec::new();
+    for file in rust_files() {
+        let mut is_open = false;
+        for (number, line) in read(&file).lines().enumerate() {
+            let line = line.trim_start();
+            let comment = line.strip_prefix("///").or_else(|| line.strip_prefix("//!"));
+            let fence = comment.and_then(|comment| comment.trim_start().strip_prefix("```"));
+            let Some(language) = fence else { continue };
+            is_open = !is_open;
+            if is_open && language.trim() != "text" {
+                found.push(format!("{}:{}", file.display(), number + 1));
+            }
+        }
+    }
+    assert!(found.is_empty(), "mark them as ```text, or write a test:\n{}", found.join("\n"));
+}
+
+/// Cargo looks for any others where the crate was compiled: perhaps in another checkout, since all
+/// share its output.
+#[test]
+fn crates_include_only_files_of_their_own() {
+    let mut found = Vec::new();
+    for file in rust_files() {
+        let path = root().join(&file);
+        let package = path.ancestors().find(|folder| folder.join("Cargo.toml").exists()).unwrap();
+        let package = package.canonicalize().unwrap();
+        for text in read(&file).split("include_").skip(1) {
+            let Some(name) = text.split('"').nth(1) else { continue };
+            let included = path.with_file_name(name).canonicalize();
+            if included.is_ok_and(|included| !included.starts_with(&package)) {
+                found.push(format!("{}: {name}", file.display()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "read them when the test runs:\n{}", found.join("\n"));
+}
+
+fn rust_files() -> Vec<PathBuf> {
+    let output = Command::new("git")
+        .args(["ls-files", "--cached", "--others", "--exclude-standard", "*.rs"])
+        .current_dir(root())
+        .output()
+        .expect("git lists the tracked files");
+    assert!(output.status.success(), "git ls-files failed");
+    let listed = String::from_utf8(output.stdout).unwrap();
+    let files: Vec<PathBuf> =
+        listed.lines().map(PathBuf::from).filter(|file| root().join(file).exists()).collect();
+    assert!(!files.is_empty(), "git lists no Rust file");
+    files
+}
+
+fn read(file: &Path) -> String {
+    fs::read_to_string(root().join(file))
+        .unwrap_or_else(|error| panic!("{}: {error}", file.display()))
+}
+
+#[test]
+fn links_of_the_documentation_lead_somewhere() {
+    let output = Command::new("git")
+        .args(["ls-files", "--cached", "--others", "--exclude-standard", "*.md"])
+        .current_dir(root())
+        .output()
+        .expect("git lists the tracked files");
+    let listed = String::from_utf8(output.stdout).unwrap();
+    let mut broken = Vec::new();
+    for file in listed.lines() {
+        let folder = Path::new(file).parent().unwrap();
+        for target in read(Path::new(file)).split("](").skip(1) {
+            let target = target.split([')', '#']).next().unwrap();
+            let local = !target.is_empty() && !target.contains("://");
+            if local && !root().join(folder).join(target).exists() {
+                broken.push(format!("{file}: {target}"));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+}

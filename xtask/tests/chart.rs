@@ -1,0 +1,127 @@
+//! The chart: helm refuses values that its schema does not know, so it has to know all. And where
+//! the operator runs by default, and what people may do then.
+
+#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+#[test]
+fn the_schema_has_the_values_of_the_chart_and_no_others() {
+    let chart = barnabas_testkit::repository().join("charts/barnabas-operator");
+    let read = |name| std::fs::read(chart.join(name)).unwrap();
+    let values: Value = serde_yaml::from_slice(&read("values.yaml")).unwrap();
+    let schema: Value = serde_json::from_slice(&read("values.schema.json")).unwrap();
+    let mut known = BTreeMap::new();
+    types(&schema, "", &mut known);
+    // The usual condition of a chart that has this one in it, which hands it down.
+    assert!(known.remove(".enabled").is_some());
+    let mut present = BTreeMap::new();
+    defaults(&values, &schema, "", &mut present);
+    assert_eq!(known, present);
+}
+
+/// Grafana adds the columns `Time` and `Value` to the labels of a query.
+#[test]
+fn tables_of_dashboards_say_what_their_numbers_are() {
+    let folder = barnabas_testkit::repository().join("charts/barnabas-operator/dashboards");
+    for file in std::fs::read_dir(folder).unwrap() {
+        let text = std::fs::read(file.unwrap().path()).unwrap();
+        let dashboard: Value = serde_json::from_slice(&text).unwrap();
+        let panels = dashboard["panels"].as_array().unwrap();
+        for table in panels.iter().filter(|panel| panel["type"] == "table") {
+            let options = &table["transformations"][0]["options"];
+            let is_hidden = |column: &str| options["excludeByName"][column] == true;
+            let is_clear = is_hidden("Value") || options["renameByName"]["Value"].is_string();
+            assert!(is_hidden("Time") && is_clear, "{}", table["title"]);
+        }
+    }
+}
+
+/// What the chart installs with its defaults.
+fn objects() -> Vec<Value> {
+    let file = barnabas_testkit::repository().join("manifests/operator.yaml");
+    let text = std::fs::read_to_string(file).unwrap();
+    let objects = serde_yaml::Deserializer::from_str(&text);
+    objects.map(|object| Value::deserialize(object).unwrap()).collect()
+}
+
+/// The pod of the operator.
+fn operator() -> Value {
+    let objects = objects();
+    let deployment = objects.iter().find(|object| object["kind"] == "Deployment").unwrap();
+    deployment["spec"]["template"]["spec"].clone()
+}
+
+/// checkov does not see to it: brokers may be without.
+#[test]
+fn the_memory_of_the_operator_is_limited() {
+    let operator = operator();
+    for container in operator["containers"].as_array().unwrap() {
+        assert!(container["resources"]["limits"]["memory"].is_string(), "{container}");
+    }
+}
+
+/// The scheduler does not look at the platform of an image.
+#[test]
+fn the_operator_prefers_nodes_that_its_image_is_for() {
+    let operator = operator();
+    let affinity = &operator["affinity"]["nodeAffinity"];
+    let preferred = &affinity["preferredDuringSchedulingIgnoredDuringExecution"];
+    let expected = json!({"key": "kubernetes.io/arch", "operator": "In", "values": ["amd64"]});
+    assert_eq!(preferred[0]["preference"]["matchExpressions"], json!([expected]));
+}
+
+/// A KafkaTenant decides over other teams, and the Secret of a KafkaUser has its password.
+#[test]
+fn kubernetes_roles_let_teams_manage_topics_and_users_and_nothing_else() {
+    let all = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
+    assert_eq!(added("view", "get"), all);
+    for verb in ["create", "update", "patch", "delete"] {
+        assert!(added("view", verb).is_empty(), "{verb}");
+        assert_eq!(added("edit", verb), ["kafkatopics", "kafkausers"], "{verb}");
+        // By itself, for Kubernetes gives it what `edit` has.
+        assert!(added("admin", verb).is_empty(), "{verb}");
+    }
+}
+
+/// The resources for which the chart adds a verb to a role of Kubernetes.
+fn added(role: &str, verb: &str) -> Vec<Value> {
+    let label = format!("rbac.authorization.k8s.io/aggregate-to-{role}");
+    let objects = objects();
+    let roles = objects.iter().filter(|object| object["metadata"]["labels"][&label] == "true");
+    let rules = roles.flat_map(|role| role["rules"].as_array().unwrap());
+    let with_verb = rules.filter(|rule| rule["verbs"].as_array().unwrap().contains(&json!(verb)));
+    with_verb.flat_map(|rule| rule["resources"].as_array().unwrap()).cloned().collect()
+}
+
+/// The type of each value that the schema has.
+fn types(schema: &Value, path: &str, found: &mut BTreeMap<String, String>) {
+    for (name, value) in schema["properties"].as_object().into_iter().flatten() {
+        let path = format!("{path}.{name}");
+        types(value, &path, found);
+        // An enumeration is one of texts.
+        found.insert(path, value["type"].as_str().unwrap_or("string").to_owned());
+    }
+}
+
+/// The type of each default, down to where the schema leaves the names to the user.
+fn defaults(values: &Value, schema: &Value, path: &str, found: &mut BTreeMap<String, String>) {
+    if !schema["properties"].is_object() {
+        return;
+    }
+    for (name, value) in values.as_object().into_iter().flatten() {
+        let path = format!("{path}.{name}");
+        defaults(value, &schema["properties"][name], &path, found);
+        let kind = match value {
+            Value::Object(_) => "object",
+            Value::Array(_) => "array",
+            Value::Bool(_) => "boolean",
+            Value::Number(_) => "integer",
+            Value::String(_) | Value::Null => "string",
+        };
+        found.insert(path, kind.to_owned());
+    }
+}

@@ -1,0 +1,122 @@
+//! The page of what runs against Barnabas says what the tests do, with the versions that they use.
+
+#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+
+use std::collections::BTreeSet;
+
+use barnabas_e2e::suites::Suite;
+use barnabas_e2e::{client_matrix, frameworks, tools};
+use clap::ValueEnum;
+
+const POM: (&str, &str) = ("e2e/clients/java/pom.xml", "<kafka.version>");
+const RDKAFKA: &str = "e2e/clients/rdkafka/Cargo.lock";
+const LIBRDKAFKA: &str = "e2e/clients/librdkafka/Cargo.lock";
+const GO: &str = "e2e/clients/go/go.mod";
+const PYTHON: &str = "e2e/clients/python/requirements.txt";
+
+/// How rows of the page begin, the files that have their versions, and what is before these there.
+const VERSIONS: &[(&str, (&str, &str))] = &[
+    ("Java client of Apache Kafka", POM),
+    ("librdkafka", (LIBRDKAFKA, "name = \"rdkafka-sys\"\nversion = \"")),
+    ("rdkafka", (RDKAFKA, "name = \"rdkafka\"\nversion = \"")),
+    ("confluent-kafka (Python)", (PYTHON, "confluent-kafka==")),
+    ("aiokafka", (PYTHON, "aiokafka==")),
+    ("KafkaJS", ("e2e/clients/node/package.json", "\"kafkajs\": \"")),
+    ("sarama", (GO, "github.com/IBM/sarama v")),
+    ("kafka-go of segmentio", (GO, "github.com/segmentio/kafka-go v")),
+    ("Kafka Streams, exactly once", POM),
+    ("Kafka Connect", POM),
+    ("MirrorMaker 2", POM),
+    ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
+    ("command line tools of Apache Kafka", POM),
+    ("three nodes with containerd", ("e2e/kubernetes/go.mod", "k8s.io/kubernetes v")),
+    ("the same from conda-forge", ("testkit/src/test_cluster/binaries.rs", "kubernetes-server=")),
+    ("any that is older than", ("charts/barnabas-operator/Chart.yaml", "kubeVersion: \">=")),
+];
+
+struct Row {
+    name: String,
+    version: String,
+    state: String,
+    checks: Vec<String>,
+}
+
+fn read(file: &str) -> String {
+    let path = barnabas_testkit::repository().join(file);
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// The rows of all tables of the page.
+fn rows() -> Vec<Row> {
+    let page = read("docs/compatibility.md");
+    let lines = page.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
+    let cells = lines.map(|line| line.split(" | ").map(str::to_owned).collect::<Vec<_>>());
+    let rows = cells.filter(|cells| cells[1] != "Version" && cells[1] != "---");
+    let rows = rows.map(|cells| {
+        let [name, version, state, checks] = <[String; 4]>::try_from(cells).unwrap();
+        let checks = checks.split('`').skip(1).step_by(2).map(str::to_owned).collect();
+        Row { name, version, state, checks }
+    });
+    rows.collect()
+}
+
+/// The version that a file has behind some text.
+fn version(file: &str, before: &str) -> String {
+    let text = read(file);
+    let (_, rest) = text.split_once(before).unwrap_or_else(|| panic!("{file} has no {before}"));
+    let is_other = |letter: char| !letter.is_ascii_digit() && !".+".contains(letter);
+    let version = rest.split(is_other).next().unwrap();
+    // `4.10.0+2.12.1` is a crate with the library that it carries.
+    version.rsplit('+').next().unwrap().to_owned()
+}
+
+#[test]
+fn versions_are_those_of_the_tests() {
+    let rows = rows();
+    for (name, (file, before)) in VERSIONS {
+        let row = rows.iter().find(|row| row.name.starts_with(name));
+        let row = row.unwrap_or_else(|| panic!("the page has no row {name}"));
+        assert_eq!(row.version, version(file, before), "{name}: {file} has another version");
+    }
+    for row in rows.iter().filter(|row| row.version.contains(|it: char| it.is_ascii_digit())) {
+        let is_known = VERSIONS.iter().any(|(name, _)| row.name.starts_with(name));
+        assert!(is_known, "{}: no file has this version", row.name);
+    }
+}
+
+#[test]
+fn every_check_has_a_row() {
+    let suites = Suite::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+    let suites: Vec<String> = suites.map(|suite| format!("suite {}", suite.get_name())).collect();
+    let expected: BTreeSet<String> = client_matrix::names()
+        .map(|name| format!("clients {name}"))
+        .chain(frameworks::names().map(|name| format!("frameworks {name}")))
+        .chain(tools::names().map(|name| format!("tools {name}")))
+        .chain(suites)
+        .chain(["scenarios".to_owned()])
+        .collect();
+    let named: BTreeSet<String> = rows().into_iter().flat_map(|row| row.checks).collect();
+    assert_eq!(named, expected);
+}
+
+#[test]
+fn every_row_has_a_state_that_its_checks_bear_out() {
+    for Row { name, state, checks, .. } in rows() {
+        let is_tested = state == "tested" || state.starts_with("tested, ");
+        let is_known = state == "untried" || state.starts_with("known to fail: ");
+        assert!(is_tested || is_known, "{name}: {state}");
+        assert_eq!(is_tested, !checks.is_empty(), "{name}: {state}, by {checks:?}");
+    }
+}
+
+#[test]
+fn tests_that_are_left_out_are_counted() {
+    let rows = rows();
+    for suite in ["librdkafka", "rdkafka"] {
+        let list = format!("e2e/clients/{suite}/left-out.txt");
+        let text = read(&list);
+        let count = text.lines().filter(|it| !it.is_empty() && !it.starts_with('#')).count();
+        let link = format!("[{count} of its own tests](../{list})");
+        assert!(rows.iter().any(|row| row.state.contains(&link)), "the page lacks {link}");
+    }
+}
