@@ -1,5 +1,5 @@
 # What checkov looks at, what it leaves out, and why. Everything else has to pass, in the stage
-# `manifests` of `make qualify`, or by `checkov` in this folder. The scenario `reach-from-outside` has
+# `manifests` of `make qualify`, or by `checkov` in this folder. The scenario `external-access` has
 # a running cluster checked.
 framework: [kubernetes]
 file:

@@ -20,7 +20,7 @@ SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-s
 	--config .cargo/soak.toml --profile soak -p barnabas-sim --features seeded-bugs --
 BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
 	--release -p barnabas-xtask -- bench
-TARGET ?= bed
+TARGET ?= local
 # `make up` reports its time from here, so that the first build counts.
 export MAKE_STARTED_S := $(shell date +%s)
 
@@ -80,7 +80,7 @@ clients: musl ## The client matrix
 
 .PHONY: scenarios
 scenarios: musl ## All scenarios on a real Kubernetes
-	@$(E2E) test scenarios installations
+	@$(E2E) test scenarios installation
 
 .PHONY: upgrade
 upgrade: musl ## Upgrades from earlier releases under load; the first run builds those releases
@@ -88,12 +88,12 @@ upgrade: musl ## Upgrades from earlier releases under load; the first run builds
 
 .PHONY: cluster
 cluster: musl ## Faults and Kafka's tools on three brokers
-	@$(E2E) test cluster tools
+	@$(E2E) test faults tools
 
 RELEASED = $(CARGO_TARGET_DIR)/$(MUSL)/release/barnabas-broker
 
 .PHONY: e2e
-e2e: musl ## Any command of the program behind these targets: make e2e ARGS='bed status'
+e2e: musl ## Any command of the program behind these targets: make e2e ARGS='test-cluster status'
 	@$(E2E) $(ARGS)
 
 .PHONY: suites
@@ -105,7 +105,7 @@ suites: musl ## The test suites of librdkafka and of the rdkafka crate
 .PHONY: faults
 faults: musl ## Faults and Java's tools on three brokers, often enough for percentiles; JSON in target
 	@$(E2E) test build
-	@$(E2E) cluster --broker $(RELEASED) --json $(CARGO_TARGET_DIR)/faults.json
+	@$(E2E) faults --broker $(RELEASED) --json $(CARGO_TARGET_DIR)/faults.json
 	@$(E2E) tools --broker $(RELEASED)
 
 .PHONY: soak

@@ -1,4 +1,4 @@
-//! Alerts that real faults raise in brokers without Kubernetes. The scenario `show-metrics` raises
+//! Alerts that real faults raise in brokers without Kubernetes. The scenario `monitoring` raises
 //! most of the others.
 
 mod clients;

@@ -387,7 +387,7 @@ fn forward(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// They are for clusters in Kubernetes: see the scenario `look-after-a-cluster`.
+/// They are for clusters in Kubernetes: see the scenario `cli-restart-drain`.
 fn for_kubernetes(person: &Person<'_>) -> Result<()> {
     for line in ["why", "why topic", "restart 1", "restart", "drain 1", "uncordon 1"] {
         ensure!(person.exit_code(line)? == Some(2), "`{line}` is for a cluster without Kubernetes");

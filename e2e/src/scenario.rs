@@ -1,6 +1,7 @@
 //! Scenarios on real pods: what a person or a failure does, and what must be true after it. Each
 //! has a namespace of its own; all share one Kubernetes and one operator.
 
+mod aliases;
 mod auth_probe;
 mod broken_image_rollout;
 mod broker_scaling;
@@ -76,107 +77,96 @@ struct Scenario {
 
 /// These share the machine, the longest first.
 const QUEUE: &[Scenario] = &[
-    Scenario { name: "turn-security-on", company: Company::ROUGH, run: enable_security::run },
-    Scenario { name: "change-controllers", company: Company::ROUGH, run: controller_scaling::run },
-    Scenario { name: "move-replicas", company: Company::ROUGH, run: replica_reassignment::run },
-    Scenario { name: "renew-certificates", company: Company::ROUGH, run: certificate_renewal::run },
+    Scenario { name: "enable-security", company: Company::ROUGH, run: enable_security::run },
+    Scenario { name: "controller-scaling", company: Company::ROUGH, run: controller_scaling::run },
     Scenario {
-        name: "survive-the-kill-of-all",
+        name: "replica-reassignment",
+        company: Company::ROUGH,
+        run: replica_reassignment::run,
+    },
+    Scenario {
+        name: "certificate-renewal",
+        company: Company::ROUGH,
+        run: certificate_renewal::run,
+    },
+    Scenario {
+        name: "full-cluster-crash",
         company: Company::PATIENT,
         run: full_cluster_crash::run,
     },
+    Scenario { name: "operator-crash", company: Company::EXACT, run: operator_crash::run },
+    Scenario { name: "volume-loss", company: Company::PATIENT, run: volume_loss::run },
+    Scenario { name: "pod-failure", company: Company::PATIENT, run: pod_failure::run },
     Scenario {
-        name: "resume-after-operator-kill",
-        company: Company::EXACT,
-        run: operator_crash::run,
-    },
-    Scenario { name: "lose-a-disk", company: Company::PATIENT, run: volume_loss::run },
-    Scenario {
-        name: "survive-pod-deletion-and-kill",
-        company: Company::PATIENT,
-        run: pod_failure::run,
-    },
-    Scenario {
-        name: "refuse-bad-manifests",
+        name: "manifest-validation",
         company: Company::PATIENT,
         run: manifest_validation::run,
     },
     Scenario {
-        name: "stop-at-a-broken-image",
+        name: "broken-image-rollout",
         company: Company::SHARED,
         run: broken_image_rollout::run,
     },
+    Scenario { name: "cli-restart-drain", company: Company::SHARED, run: cli_restart_drain::run },
+    Scenario { name: "doc-examples", company: Company::SHARED, run: doc_examples::run },
+    Scenario { name: "monitoring", company: Company::SHARED, run: monitoring::run },
+    Scenario { name: "broker-scaling", company: Company::SHARED, run: broker_scaling::run },
+    Scenario { name: "user-access", company: Company::SHARED, run: user_access::run },
+    Scenario { name: "external-access", company: Company::SHARED, run: external_access::run },
     Scenario {
-        name: "look-after-a-cluster",
-        company: Company::SHARED,
-        run: cli_restart_drain::run,
-    },
-    Scenario { name: "follow-the-manual", company: Company::SHARED, run: doc_examples::run },
-    Scenario { name: "show-metrics", company: Company::SHARED, run: monitoring::run },
-    Scenario { name: "scale-out-and-in", company: Company::SHARED, run: broker_scaling::run },
-    Scenario { name: "give-access", company: Company::SHARED, run: user_access::run },
-    Scenario { name: "reach-from-outside", company: Company::SHARED, run: external_access::run },
-    Scenario {
-        name: "grow-from-one-broker",
+        name: "single-node-scale-up",
         company: Company::SHARED,
         run: single_node_scale_up::run,
     },
-    Scenario { name: "bring-certificates", company: Company::SHARED, run: custom_ca::run },
-    Scenario { name: "delete-namespaces", company: Company::SHARED, run: namespace_removal::run },
-    Scenario { name: "share-a-cluster", company: Company::SHARED, run: multi_tenancy::run },
-    Scenario { name: "grow-volumes", company: Company::SHARED, run: volume_expansion::run },
+    Scenario { name: "custom-ca", company: Company::SHARED, run: custom_ca::run },
+    Scenario { name: "namespace-removal", company: Company::SHARED, run: namespace_removal::run },
+    Scenario { name: "multi-tenancy", company: Company::SHARED, run: multi_tenancy::run },
+    Scenario { name: "volume-expansion", company: Company::SHARED, run: volume_expansion::run },
     Scenario {
-        name: "hide-records-on-the-way",
+        name: "encryption-in-transit",
         company: Company::SHARED,
         run: encryption_in_transit::run,
     },
-    Scenario { name: "manage-topics", company: Company::SHARED, run: topic_lifecycle::run },
-    Scenario { name: "recreate-a-cluster", company: Company::SHARED, run: cluster_recreation::run },
+    Scenario { name: "topic-lifecycle", company: Company::SHARED, run: topic_lifecycle::run },
+    Scenario { name: "cluster-recreation", company: Company::SHARED, run: cluster_recreation::run },
     Scenario {
-        name: "use-service-accounts",
+        name: "service-account-auth",
         company: Company::SHARED,
         run: service_account_auth::run,
     },
-    Scenario { name: "use-the-images", company: Company::PATIENT, run: container_images::run },
-    Scenario { name: "want-the-same-name", company: Company::SHARED, run: name_collision::run },
-    Scenario { name: "replace-a-password", company: Company::SHARED, run: password_rotation::run },
+    Scenario { name: "container-images", company: Company::PATIENT, run: container_images::run },
+    Scenario { name: "name-collision", company: Company::SHARED, run: name_collision::run },
+    Scenario { name: "password-rotation", company: Company::SHARED, run: password_rotation::run },
     // A busy machine may hold another election, and the active controller has to restart last.
-    Scenario { name: "roll-under-load", company: Company::ALONE, run: rolling_restart::run },
-    Scenario {
-        name: "survive-the-loss-of-a-zone",
-        company: Company::ALONE,
-        run: zone_failure::run,
-    },
+    Scenario { name: "rolling-restart", company: Company::ALONE, run: rolling_restart::run },
+    Scenario { name: "zone-failure", company: Company::ALONE, run: zone_failure::run },
 ];
 
 /// These take many minutes: they run only when they are named.
-const LONG: &[Scenario] = &[Scenario {
-    name: "serve-thousands-of-users",
-    company: Company::ALONE,
-    run: user_scalability::run,
-}];
+const LONG: &[Scenario] =
+    &[Scenario { name: "user-scalability", company: Company::ALONE, run: user_scalability::run }];
 
 /// These compare times or hold them to limits, so they run alone, after all of [`QUEUE`].
 const LAST: &[Scenario] = &[
-    Scenario { name: "keep-tenants-apart", company: Company::ALONE, run: tenant_isolation::run },
-    Scenario { name: "reach-the-figures", company: Company::ALONE, run: operator_performance::run },
+    Scenario { name: "tenant-isolation", company: Company::ALONE, run: tenant_isolation::run },
+    Scenario {
+        name: "operator-performance",
+        company: Company::ALONE,
+        run: operator_performance::run,
+    },
 ];
 
 /// These replace and remove the operator: nobody else can be on their Kubernetes.
 const INSTALLATIONS: &[Scenario] = &[
-    Scenario {
-        name: "upgrade-and-uninstall-the-chart",
-        company: Company::ALONE,
-        run: chart_lifecycle::run,
-    },
-    Scenario { name: "install-a-release", company: Company::ALONE, run: release_install::run },
+    Scenario { name: "chart-lifecycle", company: Company::ALONE, run: chart_lifecycle::run },
+    Scenario { name: "release-install", company: Company::ALONE, run: release_install::run },
 ];
 
 /// These begin with the operator of an earlier release, so each needs its own test cluster.
 const UPGRADES: &[Scenario] = &[
     Scenario { name: "upgrade", company: Company::ALONE, run: release_upgrade::from_0_1_0 },
     Scenario {
-        name: "upgrade-and-turn-security-on",
+        name: "upgrade-and-enable-security",
         company: Company::ALONE,
         run: release_upgrade::from_0_1_0_with_security,
     },
@@ -210,8 +200,8 @@ pub fn parts() -> [Vec<String>; 2] {
 /// # Errors
 /// When there is no scenario of a name, or the operator cannot be installed.
 pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
-    let all = [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten();
-    let known: Vec<&str> = all.map(|one| one.name).collect();
+    let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
+    let known = known_names();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(Failure::new(format!("no scenario {name}: there are {}", known.join(", "))));
     }
@@ -234,6 +224,10 @@ pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
         tally.check("removal of its namespace", || await_removal(&kubernetes, scenario.name));
     }
     Ok(tally)
+}
+
+fn known_names() -> Vec<&'static str> {
+    [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten().map(|one| one.name).collect()
 }
 
 /// Runs scenarios as [`scheduler`] says, until none is left.

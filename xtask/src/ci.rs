@@ -1,6 +1,7 @@
 //! `make test` and `make qualify`: the repository's checks, in stages. A failed stage does not stop
 //! the following ones, so one run reports all failures.
 
+mod aliases;
 mod background;
 mod output;
 mod plan;
@@ -28,7 +29,8 @@ const WITH_GO: [&str; 3] = ["tests", "external", "clients"];
 /// When a name is unknown, or a check failed.
 pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
     let known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
-    let chosen = select("stage", &known, names)?;
+    let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
+    let chosen = select("stage", &known, &names)?;
     let named = [Phase { foreground: &chosen, background: &[] }];
     let phases = if names.is_empty() { GATE } else { &named[..] };
     let stopwatch = Stopwatch::start();

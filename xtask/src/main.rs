@@ -36,18 +36,18 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Command {
     /// A real three-node Kubernetes on this host.
-    #[command(subcommand)]
-    Bed(BedCommand),
+    #[command(subcommand, visible_alias = "bed")]
+    TestCluster(BedCommand),
     /// Broker, operator, a cluster and a topic; a text file goes through it.
     Up {
         /// Where to start them.
-        #[arg(long, value_enum, default_value = "bed")]
+        #[arg(long, value_enum, default_value = "local")]
         target: up::Target,
     },
     /// Ends what `up` started.
     Down {
         /// Where `up` started it.
-        #[arg(long, value_enum, default_value = "bed")]
+        #[arg(long, value_enum, default_value = "local")]
         target: up::Target,
     },
     /// The files of a release, from the commit that is checked out, and a trial of them.
@@ -92,7 +92,8 @@ enum Command {
     /// Unmodified clients of the field against one broker.
     Clients(ClientsArguments),
     /// The command line `barnabas`, against our brokers and those of Apache Kafka.
-    Commands {
+    #[command(visible_alias = "commands")]
+    Cli {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
@@ -101,25 +102,29 @@ enum Command {
         program: PathBuf,
     },
     /// Hostile peers beside an honest client.
-    Hostile {
+    #[command(visible_alias = "hostile")]
+    Robustness {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// The page of `barnabas-broker dev` in Chromium, which has to be installed.
-    Page {
+    #[command(visible_alias = "page")]
+    DevPage {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// A directory of Apache Kafka's goes to a broker of ours and back.
-    Takeover {
+    #[command(visible_alias = "takeover")]
+    Migration {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// Faults on three brokers on loopback, under a load that knows what must come of it.
-    Cluster(FaultArguments),
+    #[command(visible_alias = "cluster")]
+    Faults(FaultArguments),
     /// Apache Kafka's own tools against three brokers on loopback.
     Tools(ClusterArguments),
     /// Kafka Streams and others against brokers on loopback, killed while they run.
@@ -143,13 +148,15 @@ enum Command {
         files: u32,
     },
     /// What connections, groups, members and configs cost on one broker.
-    Growth {
+    #[command(visible_alias = "growth")]
+    Scalability {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// Who may do what: every API asked by users with and without rights, as Apache Kafka is.
-    Rights {
+    #[command(visible_alias = "rights")]
+    Authorization {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
@@ -316,21 +323,21 @@ fn main() -> ExitCode {
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::Bed(command) => bed(command),
+        Command::TestCluster(command) => bed(command),
         Command::Clients(arguments) => clients(&arguments),
-        Command::Commands { broker, program } => cli::run(&program, &broker).conclude(),
-        Command::Hostile { broker } => barnabas_e2e::robustness::run(&broker)?.conclude(),
+        Command::Cli { broker, program } => cli::run(&program, &broker).conclude(),
+        Command::Robustness { broker } => barnabas_e2e::robustness::run(&broker)?.conclude(),
         Command::Partitions { broker, replicated, count, files } => {
             let options = partitions::Options::new(broker, replicated);
             let count = count.unwrap_or(options.count);
             partitions::run(&partitions::Options { count, files, ..options })
         }
-        Command::Page { broker } => barnabas_e2e::dev_page::run(&broker),
-        Command::Takeover { broker } => barnabas_e2e::migration::run(&broker),
-        Command::Rights { broker, print } => authorization::run(&broker, print)?.conclude(),
-        Command::Growth { broker } => barnabas_e2e::scalability::run(&broker),
+        Command::DevPage { broker } => barnabas_e2e::dev_page::run(&broker),
+        Command::Migration { broker } => barnabas_e2e::migration::run(&broker),
+        Command::Authorization { broker, print } => authorization::run(&broker, print)?.conclude(),
+        Command::Scalability { broker } => barnabas_e2e::scalability::run(&broker),
         Command::Suite { suite, broker, only } => barnabas_e2e::suites::run(suite, &broker, &only),
-        Command::Cluster(arguments) => cluster(&arguments),
+        Command::Faults(arguments) => cluster(&arguments),
         Command::Tools(arguments) => tools(&arguments),
         Command::Frameworks(arguments) => frameworks(&arguments),
         Command::Load(arguments) => load(&arguments),
@@ -478,4 +485,27 @@ fn bed(command: BedCommand) -> Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn accepts_former_command_names() {
+        for line in [
+            "bed status",
+            "up --target bed",
+            "cluster --short",
+            "commands --broker b --program p",
+            "growth --broker b",
+            "hostile --broker b",
+            "page --broker b",
+            "rights --broker b",
+            "takeover --broker b",
+        ] {
+            let words = ["barnabas-e2e"].into_iter().chain(line.split(' '));
+            assert!(Arguments::try_parse_from(words).is_ok(), "{line}");
+        }
+    }
 }

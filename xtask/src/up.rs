@@ -33,8 +33,9 @@ const SECURED_MAX: Duration = Duration::from_secs(420);
 /// Which Kubernetes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Target {
-    /// A test bed on this host.
-    Bed,
+    /// A test cluster on this host.
+    #[value(alias = "bed")]
+    Local,
     /// The one of `KUBECONFIG`; images are loaded into kind and minikube.
     Current,
 }
@@ -65,12 +66,12 @@ fn start(target: Target, name: &str) -> Result<String> {
     // Before minutes of building.
     process::require(&[("cargo", "Rust")])?;
     binaries::check()?;
-    if target == Target::Bed {
+    if target == Target::Local {
         test_cluster::ensure_root()?;
     }
     let binaries = Binaries::build()?;
     let (bed, kubernetes) = match target {
-        Target::Bed => {
+        Target::Local => {
             // For what is proposed in the end.
             packages::ensure(&[("kcat", "kcat")])?;
             let bed = Bed::up(name)?;
@@ -111,7 +112,7 @@ fn start(target: Target, name: &str) -> Result<String> {
 /// When the cluster cannot be reached.
 pub(crate) fn down(target: Target) -> Result<()> {
     match target {
-        Target::Bed => end(&bed_name())?,
+        Target::Local => end(&bed_name())?,
         Target::Current => {
             let kubernetes = Kubernetes::current()?;
             end_samples(&kubernetes)?;
@@ -140,7 +141,7 @@ fn end(name: &str) -> Result<()> {
 /// # Errors
 /// When any of it fails.
 pub(crate) fn rehearse(name: &str) -> Result<()> {
-    let outcome = start(Target::Bed, name).and_then(|proposed| try_out(&proposed));
+    let outcome = start(Target::Local, name).and_then(|proposed| try_out(&proposed));
     let ended = end(name);
     outcome?;
     ended

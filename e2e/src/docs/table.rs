@@ -8,19 +8,19 @@ use self::Reader::{
 /// A test that types commands of the manual.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
-    /// The stage `commands`.
+    /// The stage `cli`.
     Commands,
     /// The trial `configuration` of the stage `tools`.
     Configuration,
     /// The trial `security` of the stage `tools`.
     Security,
-    /// The scenario `follow-the-manual`.
+    /// The scenario `doc-examples`.
     Kubernetes,
-    /// The scenario `reach-from-outside`.
+    /// The scenario `external-access`.
     Outside,
-    /// The scenario `use-service-accounts`.
+    /// The scenario `service-account-auth`.
     ServiceAccounts,
-    /// The scenario `install-a-release`.
+    /// The scenario `release-install`.
     Release,
 }
 
@@ -80,7 +80,9 @@ const PAGES: &[(&str, &[Row])] = &[
             ("barnabas-broker run", Typed(Configuration)),
             (
                 "docker run",
-                LeftOut("Docker changes the host's network: `use-the-images` runs the same image"),
+                LeftOut(
+                    "Docker changes the host's network: `container-images` runs the same image",
+                ),
             ),
             ("kafka-features.sh", Typed(Configuration)),
             ("kafka-client-metrics.sh", Typed(Configuration)),
@@ -92,7 +94,7 @@ const PAGES: &[(&str, &[Row])] = &[
         &[
             (
                 "barnabas-broker run",
-                LeftOut("the stage `takeover` does it with Kafka's directories"),
+                LeftOut("the stage `migration` does it with Kafka's directories"),
             ),
             ("--export", Typed(Configuration)),
             ("--from-file", Typed(Configuration)),
@@ -121,7 +123,7 @@ const PAGES: &[(&str, &[Row])] = &[
     (
         "docs/releases.md",
         &[
-            ("make release", LeftOut("`install-a-release` makes the files with the same function")),
+            ("make release", LeftOut("`release-install` makes the files with the same function")),
             ("helm push", Typed(Release)),
             ("helm install", Typed(Release)),
             ("cosign sign", LeftOut("cosign writes to a public log, which keeps it for ever")),
@@ -153,7 +155,7 @@ const PAGES: &[(&str, &[Row])] = &[
     ),
     (
         "docs/internals/simulation.md",
-        &[("make soak", LeftOut("the stages `simulation` and `bugs` run the same program"))],
+        &[("make soak", LeftOut("the stages `simulation` and `seeded-bugs` run the same program"))],
     ),
 ];
 

@@ -38,7 +38,7 @@ pub(super) const GATE: &[Phase<'static>] = &[
     Phase {
         foreground: &["unit", "up"],
         background: &[
-            (&["smoke-clients", "rights", "leader-kill"], IO_BOUND),
+            (&["smoke-clients", "authorization", "leader-kill"], IO_BOUND),
             (&["smoke-simulation"], CPU_BOUND),
         ],
     },
@@ -47,27 +47,27 @@ pub(super) const GATE: &[Phase<'static>] = &[
 
 /// `make qualify`: at most 45 minutes each on two cores.
 pub(super) const SHARDS: &[Shard] = &[
-    Shard { name: "simulation", phases: &[Phase::alone(&["simulation", "bugs"])] },
+    Shard { name: "simulation", phases: &[Phase::alone(&["simulation", "seeded-bugs"])] },
     Shard {
         name: "ecosystem",
         phases: &[
             // Compiles everything first: the other stages would wait for cargo's lock.
             Phase::alone(&["external"]),
             Phase {
-                foreground: &["takeover", "alerts", "frameworks"],
-                background: &[(&["clients", "commands", "page", "manifests", "tools"], 0)],
+                foreground: &["migration", "alerts", "frameworks"],
+                background: &[(&["clients", "cli", "dev-page", "manifests", "tools"], 0)],
             },
         ],
     },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
-    Shard { name: "installation", phases: &[Phase::alone(&["installations"])] },
+    Shard { name: "installation", phases: &[Phase::alone(&["installation"])] },
     Shard { name: "upgrade", phases: &[Phase::alone(&["upgrade"])] },
     // These stages compare times or hold them to limits, so nothing runs beside them.
     Shard {
         name: "performance",
-        phases: &[Phase::alone(&["build", "growth", "partitions", "hostile", "cluster"])],
+        phases: &[Phase::alone(&["build", "scalability", "partitions", "robustness", "faults"])],
     },
-    Shard { name: "suites", phases: &[Phase::alone(&["suites"])] },
+    Shard { name: "suites", phases: &[Phase::alone(&["librdkafka"])] },
     Shard { name: "rdkafka", phases: &[Phase::alone(&["rdkafka"])] },
     Shard { name: "workspace", phases: &[Phase::alone(&["workspace"])] },
 ];

@@ -45,13 +45,8 @@ const UNCHECKED_SCRIPTS: &[&str] =
 /// The Java client, and librdkafka through kcat and Python. None of them has to be compiled.
 const SMOKE_CLIENTS: &[&str] = &["java", "kcat", "confluent-kafka"];
 /// The Kubernetes scenarios of the gate, besides `make up`.
-const SMOKE_SCENARIOS: &[&str] = &[
-    "manage-topics",
-    "give-access",
-    "refuse-bad-manifests",
-    "scale-out-and-in",
-    "roll-under-load",
-];
+const SMOKE_SCENARIOS: &[&str] =
+    &["topic-lifecycle", "user-access", "manifest-validation", "broker-scaling", "rolling-restart"];
 
 /// A group of checks with one line in the summary.
 pub(super) struct Stage {
@@ -82,26 +77,26 @@ pub(super) const ALL: &[Stage] = &[
     stage("smoke-scenarios", "Core scenarios on Kubernetes", smoke_scenarios),
     stage("up", "make up and make down", up),
     stage("smoke-simulation", "Short simulation", smoke_simulation),
-    stage("installations", "Operator install, upgrade and uninstall", installations),
+    stage("installation", "Operator install, upgrade and uninstall", installations),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
-    stage("takeover", "Directories of Apache Kafka and back", take_over),
+    stage("migration", "Directories of Apache Kafka and back", take_over),
     stage("alerts", "Alerts under faults and during a roll", alerts),
-    stage("growth", "Many connections, groups and topics", growth),
+    stage("scalability", "Many connections, groups and topics", growth),
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("clients", "Client matrix", client_matrix),
-    stage("suites", "Test suite of librdkafka", librdkafka_suite),
+    stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
     stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
-    stage("commands", "The CLI against Barnabas and Apache Kafka", command_line),
-    stage("page", "The developer page in a browser", dev_page),
-    stage("rights", "ACL matrix, compared with Apache Kafka", access_control),
+    stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),
+    stage("dev-page", "The developer page in a browser", dev_page),
+    stage("authorization", "ACL matrix, compared with Apache Kafka", access_control),
     stage("manifests", "Hardening of the Kubernetes manifests", manifests),
     stage("frameworks", "Frameworks, exactly once", exactly_once),
     stage("tools", "Kafka's tools on three brokers", java_tools),
     stage("simulation", "Simulated clusters under faults", simulation),
-    stage("bugs", "Seeded bugs that the simulator must find", bugs),
-    stage("hostile", "Hostile input beside an honest client", hostile_input),
-    stage("cluster", "Faults on three brokers", cluster),
+    stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
+    stage("robustness", "Hostile input beside an honest client", hostile_input),
+    stage("faults", "Faults on three brokers", cluster),
 ];
 
 /// The stage with this name.

@@ -14,7 +14,7 @@ use barnabas_testkit::{artifacts, ensure, process, repository};
 use super::emulation;
 
 /// Commands of this program that take the files of `BARNABAS_RELEASE`.
-const COMMANDS: [&[&str]; 2] = [&["scenarios", "install-a-release"], &["upgrade"]];
+const COMMANDS: [&[&str]; 2] = [&["scenarios", "release-install"], &["upgrade"]];
 
 /// Checks that this machine can do it.
 ///

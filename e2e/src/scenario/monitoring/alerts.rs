@@ -18,7 +18,7 @@ pub(super) enum Cause {
     /// A certificate that somebody else made, ten days before its end.
     Certificate,
     /// An operator that lacks a right, or is not there. Others need it here:
-    /// `upgrade-and-uninstall-the-chart` has it for itself.
+    /// `chart-lifecycle` has it for itself.
     Operator,
     /// Faults of brokers without Kubernetes, in the stage `alerts`.
     Alone,
