@@ -9,7 +9,6 @@ mod kubelet;
 mod lag;
 mod metadata;
 mod quotas;
-mod way;
 
 use std::path::Path;
 use std::thread;

@@ -22,6 +22,7 @@ pub mod ports;
 pub mod process;
 pub mod progress;
 pub mod prometheus;
+pub mod proxy;
 pub mod release;
 pub mod results;
 pub mod security_config;

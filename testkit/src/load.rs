@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use backon::{BackoffBuilder, ExponentialBuilder};
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use hdrhistogram::Histogram;
@@ -38,7 +39,7 @@ const FIRST_MAX: Duration = Duration::from_secs(30);
 /// Whatever takes longer counts as this.
 const LATENCY_MAX_MICROS: u64 = 600_000_000;
 
-/// A wait that doubles from one failure to the next, and strays by a fifth.
+/// Exponential backoff with ±20% jitter, as in the Java client (KIP-580).
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
     /// After the first failure.
@@ -49,10 +50,16 @@ pub struct Backoff {
 
 impl Backoff {
     fn after(&self, failures: u32) -> Duration {
-        let doubled = self.initial.saturating_mul(1 << failures.min(16));
+        let mut delays = ExponentialBuilder::new()
+            .with_min_delay(self.initial)
+            .with_max_delay(self.max)
+            .without_max_times()
+            .build();
+        let delay = delays.nth(failures.min(16) as usize).unwrap_or(self.max);
+        // backon's own jitter adds up to 100%, which would inflate the measured failover times.
         let nanos = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
-        let stray = f64::from(nanos / 1_000 % 400) / 1_000.0 - 0.2;
-        doubled.min(self.max).mul_f64(1.0 + stray)
+        let jitter = f64::from(nanos / 1_000 % 400) / 1_000.0 - 0.2;
+        delay.mul_f64(1.0 + jitter)
     }
 }
 

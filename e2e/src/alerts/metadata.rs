@@ -7,20 +7,20 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::ports;
 use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::proxy::Proxy;
 
 use super::quotas;
-use super::way::Way;
 
 const ALERT: &str = "KafkaMetadataBehind";
 const END: &str = "kafka_server_raftmetrics_log_end_offset";
 /// More records than the alert bears.
 const QUOTAS: usize = 1_500;
 
-/// The first broker is the only controller. It advertises only the address of the [`Way`].
+/// The first broker is the only controller. It advertises only the address of the [`Proxy`].
 pub(super) fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let [one, other, controller, entrance] = ports::free()?;
-    let way = Way::open(entrance, controller)?;
+    let proxy = Proxy::listen(entrance, controller)?;
     let voters = format!("controller.quorum.voters=1@127.0.0.1:{entrance}");
     let at =
         |controller| format!("PLAINTEXT://127.0.0.1:{one},CONTROLLER://127.0.0.1:{controller}");
@@ -37,11 +37,11 @@ pub(super) fn run(binary: &Path) -> Result<()> {
         Prometheus::of_alerts(&[target(&first, "apart-1"), target(&second, "apart-2")])?;
     prometheus.until_shown(&format!("count({END} > 0) == 2"))?;
 
-    drop(way);
+    drop(proxy);
     let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
     quotas::limit(&mut Connection::open(&first.bootstrap())?, ids)?;
     prometheus.until_raised(ALERT)?;
-    let _way = Way::open(entrance, controller)?;
+    let _proxy = Proxy::listen(entrance, controller)?;
     // Without metrics of the second one, there would be no alert either.
     prometheus.until_shown(&format!("count({END} > {QUOTAS}) == 2"))?;
     prometheus.until_ended(ALERT)

@@ -1,7 +1,6 @@
 //! librdkafka's own tests: built from the sources that the rdkafka-sys crate carries.
 
 mod certificates;
-mod distance;
 mod rounds;
 mod runner;
 mod users;

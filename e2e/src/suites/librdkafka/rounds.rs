@@ -4,15 +4,16 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
+use std::time::Duration;
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::clients::security::{self, AUTHORIZER, SCRAM_LOGIN, Security, Way};
 use barnabas_testkit::cluster::{Cluster, Plan};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::ports;
+use barnabas_testkit::proxy::Proxy;
 use barnabas_testkit::system::System;
 
-use super::distance::Distance;
 use super::runner::{Runner, Test};
 use super::{certificates, users};
 
@@ -37,6 +38,9 @@ const GROUPS: [&str; 46] = [
 ];
 /// The ways with a name and a password, one for each mechanism of SASL that the tests can use.
 const PASSWORDS: [Way; 3] = [Way::Plain, Way::ScramSha256, Way::ScramSha512];
+/// Simulated network latency. Over loopback a broker can respond before the client starts to wait,
+/// and librdkafka then reports a rejected certificate as a broken connection.
+const LATENCY: Duration = Duration::from_millis(5);
 /// How long an authentication is good for, ms.
 const SESSION_MAX: &str = "4000";
 
@@ -150,7 +154,8 @@ fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test
 
 fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let security = Security::create(&runner.folder.join("certificates"))?;
-    let (requested, required) = (Distance::to(security.tls)?, Distance::to(security.mtls)?);
+    let (requested, required) =
+        (Proxy::with_delay(security.tls, LATENCY)?, Proxy::with_delay(security.mtls, LATENCY)?);
     let tests = vec![
         certificates::test(&security, "requested", &requested.address()),
         certificates::test(&security, "required", &required.address()),
@@ -173,13 +178,13 @@ fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 /// first before the second is sent.
 fn far_away(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let [port] = ports::free()?;
-    let distance = Distance::to(port)?;
-    let test = |number| Test::plaintext(number, &distance.address());
+    let proxy = Proxy::with_delay(port, LATENCY)?;
+    let test = |number| Test::plaintext(number, &proxy.address());
     let tests = vec![test("0045").with_consumer_protocol(), test("0115")];
     if !tests.iter().any(|test| runner.wants(test)) {
         return Ok(());
     }
-    let advertised = format!("advertised.listeners=PLAINTEXT://{}", distance.address());
+    let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
     let authorizer = format!("authorizer.class.name={AUTHORIZER}");
     let properties = [&[advertised.as_str(), authorizer.as_str()], PROPERTIES].concat();
     let folder = runner.folder.join("far-away");
