@@ -10,10 +10,8 @@ export CARGO_TARGET_DIR ?= $(CACHE)/target
 CARGO ?= cargo
 MUSL = x86_64-unknown-linux-musl
 CHECKED = $(CARGO_TARGET_DIR)/$(MUSL)/debug
-# What a target needs is built as all tests are (testkit/src/artifacts.rs has the same options): nothing
-# is compiled twice. The first build takes minutes: it says what it does.
-built = $(CARGO) build --config .cargo/checks.toml --workspace --locked \
-	--features barnabas-sim/seeded-bugs --test budgets --bin $(1) \
+# `ci-build` is an alias in .cargo/config.toml. The first build takes minutes, so it shows progress.
+built = $(CARGO) ci-build --bin $(1) \
 	$(if $(wildcard $(CHECKED)/$(1)),--quiet) && CARGO_MANIFEST_DIR='$(CURDIR)/xtask' '$(CHECKED)/$(1)'
 E2E = $(call built,barnabas-e2e)
 SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-sim),--quiet) \
@@ -30,10 +28,14 @@ export MAKE_STARTED_S := $(shell date +%s)
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-# What other checkouts have built is used again.
+# Reuses the build output of other checkouts. Cargo would miss a change to a layer's clippy.toml in
+# a new checkout, so such a change marks all sources as modified.
+LAYER_LINTS = $(CARGO_TARGET_DIR)/layer-lints
 .PHONY: times
 times:
+	@cat broker/crates/*/clippy.toml | cmp -s - '$(LAYER_LINTS)' || rm -f '$(CARGO_TARGET_DIR)/built-from'
 	@.cargo/times.sh '$(CARGO_TARGET_DIR)'
+	@cat broker/crates/*/clippy.toml >'$(LAYER_LINTS)'
 
 # What static binaries are made with.
 APT = DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300

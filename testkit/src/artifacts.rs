@@ -74,22 +74,11 @@ impl Architecture {
     }
 }
 
-/// The options of the one build that tests, lints, the simulator and the test bed share. The
-/// `Makefile` has to have the same, or all is built twice.
-const SHARED: &[&str] = &[
-    "--config",
-    ".cargo/checks.toml",
-    "--workspace",
-    "--locked",
-    "--features",
-    "barnabas-sim/seeded-bugs",
-];
-
 /// `cargo test` of all crates. Without `--tests`, rustdoc would read each crate once more, to look
 /// for tests in its comments: there are none.
 pub fn tests() -> Command {
     let mut cargo = cargo();
-    cargo.arg("test").args(SHARED).args(["--tests", "--no-fail-fast"]);
+    cargo.args(["ci-test", "--tests", "--no-fail-fast"]);
     cargo
 }
 
@@ -308,8 +297,7 @@ fn build<const N: usize>(names: [&str; N]) -> Result<[PathBuf; N]> {
     prepare(Architecture::Amd64)?;
     let programs = names.map(|name| target().join(MUSL).join("debug").join(name));
     let mut cargo = cargo();
-    // With any test come the features that only tests need.
-    cargo.arg("build").args(SHARED).args(["--test", "budgets"]);
+    cargo.arg("ci-build");
     cargo.args(names.iter().flat_map(|name| ["--bin", name]));
     // The first build takes minutes: it says what it does.
     if programs.iter().all(|program| program.exists()) {

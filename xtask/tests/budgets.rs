@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use serde_json::Value;
 use syn::spanned::Spanned;
 use syn::visit::Visit;
 
@@ -183,36 +184,14 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-xtask", &["bench", "e2e", "testkit"]),
 ];
 
-const PURE: &[&str] = &[
-    "wire",
-    "records",
-    "quorum",
-    "metadata",
-    "controller",
-    "replication",
-    "groups",
-    "properties",
-    "quotas",
-    "security",
-    "telemetry",
-    "transactions",
-    "shares",
-];
-
-/// What runs in the simulator, with tasks, threads and randomness of its own.
-const SHELL: &[&str] = &[
-    "runtime",
-    "metrics",
-    "tls",
-    "client",
-    "net",
-    "partitions",
-    "coordinators",
-    "dev-page",
-    "metadata-log",
-    "oauth",
-    "server",
-];
+/// The directories of `broker/crates`, lowest layer first.
+const LAYERS: &[&str] = &["common", "protocol", "core", "io", "node", "testing"];
+/// Layers without I/O, clocks or threads.
+const PURE: &[&str] = &["common", "protocol", "core"];
+/// Layers whose tasks, threads and randomness the simulator must control.
+const SHELL: &[&str] = &["io", "node"];
+/// Crates of [`SHELL`] that use the workspace's default lints.
+const DEFAULT_LINTS: &[&str] = &["disk", "http", "storage"];
 
 #[test]
 fn source_files_are_short() {
@@ -311,11 +290,8 @@ fn crates_depend_on_each_other_as_drawn() {
 
 #[test]
 fn pure_crates_have_no_runtime() {
-    for package in workspace_packages() {
-        let name = package["name"].as_str().unwrap().trim_start_matches("barnabas-");
-        if !PURE.contains(&name) {
-            continue;
-        }
+    for package in packages_in(PURE) {
+        let name = short_name(&package);
         for dependency in package["dependencies"].as_array().unwrap() {
             let on = dependency["name"].as_str().unwrap();
             let shell = ["tokio", "mio", "warp", "rustix", "socket2", "tracing"].contains(&on);
@@ -326,26 +302,82 @@ fn pure_crates_have_no_runtime() {
 
 #[test]
 fn pure_crates_have_the_strict_lints() {
-    let reference = read(Path::new("broker/crates/core/quorum/clippy.toml"));
+    let reference = read(Path::new("broker/crates/core/clippy.toml"));
     for method in ["Instant::now", "SystemTime::now", "thread::spawn", "fs::File"] {
         assert!(reference.contains(method), "the strict lints do not ban {method}");
     }
-    for name in PURE {
-        let path = format!("broker/crates/{name}/clippy.toml");
-        assert_eq!(read(Path::new(&path)), reference, "{path} differs from quorum's");
+    for package in packages_in(PURE) {
+        assert_eq!(clippy_config(&package), reference, "{}", package["name"]);
     }
 }
 
 #[test]
 fn the_shell_has_the_lints_of_the_simulator() {
-    let reference = read(Path::new("broker/crates/node/server/clippy.toml"));
+    let reference = read(Path::new("broker/crates/node/clippy.toml"));
     for method in ["tokio::spawn", "spawn_blocking", "thread::spawn", "rand::random"] {
         assert!(reference.contains(method), "the lints of the shell do not ban {method}");
     }
-    for name in SHELL {
-        let path = format!("broker/crates/{name}/clippy.toml");
-        assert_eq!(read(Path::new(&path)), reference, "{path} differs from the server's");
+    for package in packages_in(SHELL) {
+        if !DEFAULT_LINTS.contains(&short_name(&package)) {
+            assert_eq!(clippy_config(&package), reference, "{}", package["name"]);
+        }
     }
+}
+
+#[test]
+fn layers_depend_only_downward() {
+    let packages = workspace_packages();
+    let layers: BTreeMap<_, _> = packages.iter().map(|it| (short_name(it), layer(it))).collect();
+    for package in &packages {
+        let Some(own) = layer(package) else { continue };
+        for dependency in workspace_dependencies(package) {
+            // Only the simulator uses a crate outside the layers: it runs the whole broker.
+            let edge = (short_name(package), dependency);
+            let is_allowed = layers[dependency].map_or(edge == ("sim", "broker"), |it| it <= own);
+            assert!(is_allowed, "{} must not depend on {dependency}", edge.0);
+        }
+    }
+}
+
+#[test]
+fn client_does_not_depend_on_storage() {
+    let packages = workspace_packages();
+    let mut pending = vec!["client"];
+    while let Some(name) = pending.pop() {
+        let package = packages.iter().find(|package| short_name(package) == name).unwrap();
+        pending.extend(workspace_dependencies(package));
+        assert!(!pending.contains(&"storage"), "the client depends on storage through {name}");
+    }
+}
+
+fn short_name(package: &Value) -> &str {
+    package["name"].as_str().unwrap().trim_start_matches("barnabas-")
+}
+
+/// Short names of the direct dependencies within the workspace, without dev-dependencies.
+fn workspace_dependencies(package: &Value) -> impl Iterator<Item = &str> {
+    let dependencies = package["dependencies"].as_array().unwrap().iter();
+    dependencies.filter(|it| it["kind"] != "dev" && it["path"].is_string()).map(short_name)
+}
+
+/// The package's index in [`LAYERS`], or `None` outside `broker/crates`.
+fn layer(package: &Value) -> Option<usize> {
+    let (_, path) = package["manifest_path"].as_str().unwrap().rsplit_once("/broker/crates/")?;
+    let index = LAYERS.iter().position(|layer| Path::new(path).starts_with(layer));
+    Some(index.unwrap_or_else(|| panic!("{path} is in an unknown layer")))
+}
+
+fn packages_in(layers: &[&str]) -> Vec<Value> {
+    let mut packages = workspace_packages();
+    packages.retain(|package| layer(package).is_some_and(|index| layers.contains(&LAYERS[index])));
+    assert!(!packages.is_empty(), "no crates in {layers:?}");
+    packages
+}
+
+/// The nearest `clippy.toml` in the package's directory or above it, which is the one clippy uses.
+fn clippy_config(package: &Value) -> String {
+    let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+    manifest.ancestors().find_map(|dir| fs::read_to_string(dir.join("clippy.toml")).ok()).unwrap()
 }
 
 #[test]
