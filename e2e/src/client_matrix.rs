@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::clients;
-use barnabas_testkit::clients::security::{Security, Way};
+use barnabas_testkit::clients::security::{self, Security, Way};
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::{ensure, process};

@@ -9,6 +9,7 @@ use crate::ensure;
 use crate::error::Result;
 use crate::kafka::{self, Connection};
 
+/// The ID of the group that the members join.
 pub const GROUP: &str = "large";
 /// The first version in which a member without an id gets one, and is in.
 const JOIN_VERSION: i16 = 3;

@@ -1,4 +1,4 @@
-//! `barnabas-e2e`: the test bed, what runs on it, and `make`'s way to both.
+//! `barnabas-e2e`: the task runner behind the `make` targets.
 
 mod ci;
 mod deny;
@@ -25,7 +25,7 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::release::verify;
 
-/// Test bed, scenarios, client matrix and benchmark of Barnabas.
+/// Runs the checks, test clusters, benchmarks and release builds of Barnabas.
 #[derive(Parser)]
 #[command(version, max_term_width = 100)]
 struct Arguments {
