@@ -4,6 +4,7 @@
 //! step, drop unsynced writes and inject ENOSPC or EIO.
 
 mod error;
+mod file;
 #[cfg(target_os = "linux")]
 mod mounts;
 mod open_files;
@@ -13,12 +14,11 @@ mod volume;
 
 use std::any::Any;
 use std::fmt::Debug;
-use std::fs::File;
-use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
 
 pub use self::error::{DiskError, Severity};
+pub use self::file::DiskFile;
 pub use self::open_files::{Held, OpenFiles, Opened};
 pub use self::real::RealDisk;
 pub use self::sim::{CrashKind, Fault, FaultKind, SimDisk};
@@ -68,34 +68,6 @@ pub trait Disk: Debug + Send + Sync {
     fn open_files(&self) -> Arc<OpenFiles> {
         OpenFiles::of_process()
     }
-}
-
-/// An open file. Positions and lengths are bytes.
-pub trait DiskFile: Debug + Send + Sync {
-    /// Path at which the file was opened; it may have been renamed since.
-    fn path(&self) -> &Path;
-
-    /// Reads up to `buffer.len()` bytes; 0 means the end of the file.
-    fn read_at(&self, buffer: &mut [u8], position: u64) -> Result<usize, DiskError>;
-
-    /// Writes all slices one after the other, starting at `position`.
-    fn write_at(&self, slices: &[IoSlice<'_>], position: u64) -> Result<(), DiskError>;
-
-    /// Current length.
-    fn size(&self) -> Result<u64, DiskError>;
-
-    /// Truncates the file or extends it with zeros.
-    fn truncate(&self, size: u64) -> Result<(), DiskError>;
-
-    /// Makes the content and length durable. After a failure the content on disk is unknown and
-    /// must not be synced again (the kernel marks the pages clean).
-    fn sync(&self) -> Result<(), DiskError>;
-
-    /// Reserves space beyond the end without changing the length, where the file system can.
-    fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError>;
-
-    /// The operating system's file, for `sendfile`; `None` on a simulated disk.
-    fn os_file(&self) -> Option<&Arc<File>>;
 }
 
 /// How to open a file. All modes allow reads, and all except `Read` allow writes.
