@@ -6,7 +6,7 @@ file:
 # The chart with its defaults.
 - manifests/operator.yaml
 # What the operator makes for a cluster.
-- operator/src/cluster/build/snapshot.yaml
+- operator/src/cluster/resources/snapshot.yaml
 skip-check:
 # A limit on CPU slows a program down although nobody else needs the processor.
 - CKV_K8S_11

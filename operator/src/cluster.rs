@@ -1,6 +1,6 @@
 //! The controller of `KafkaCluster`.
 //!
-//! A pass reads the [`Facts`](facts::Facts), computes the [`Target`](target::Target) that the spec
+//! A pass reads the [`Facts`](state::Facts), computes the [`Target`](plan::desired::Target) that the spec
 //! allows now, and the [`Plan`](plan::Plan) that leads there. Then it takes the steps of the plan
 //! and writes the status. Only `dereference`, `events`, `certificates`, `ask`, `apply`, `carry_out`
 //! and `stored_status` do I/O.
@@ -13,67 +13,30 @@ use kube::{Client, ResourceExt};
 use crate::event::Events;
 use crate::key::Key;
 use crate::metrics::Metrics;
-use crate::resources::AuthorityEnds;
+use crate::resource_metrics::AuthorityEnds;
 
-mod addresses;
-mod admins;
+mod admin_clients;
 mod apply;
-mod ask;
-pub(crate) mod build;
-mod carry_out;
-mod certificates;
-mod claims;
 mod conflict;
 mod controller;
-mod cordon;
-mod defaults;
-mod dereference;
-mod disks;
-mod drain;
-mod events;
-mod exposure;
-mod facts;
-mod failures;
 #[cfg(test)]
 pub(crate) mod fixtures;
-mod given;
-mod image;
-mod image_history;
-mod internal_topics;
-mod live;
-mod nodes;
-mod objects;
-mod observed;
-mod owner;
-mod pass;
+mod observe;
+mod ownership;
 mod plan;
-mod pods;
-mod pools;
-mod quantity;
-mod quorum;
-mod quotas;
-mod racks;
-mod refusal;
-mod report;
-mod resize;
-mod roll;
-mod scale;
-mod security;
+mod reconcile;
+pub(crate) mod resources;
+mod retry;
+mod spec;
+mod state;
 mod status;
-mod step;
-mod stored_status;
-mod target;
-mod tls_configs;
-mod validate;
-mod views;
-mod voters;
 
-pub(crate) use admins::Admins;
-pub(crate) use certificates::Certificates;
+pub(crate) use admin_clients::Admins;
+pub(crate) use apply::certificates::Certificates;
 pub(crate) use controller::run;
-pub(crate) use failures::Failures;
-pub(crate) use validate::Defaults;
-pub(crate) use views::Views;
+pub(crate) use observe::cache::Views;
+pub(crate) use retry::Failures;
+pub(crate) use spec::Defaults;
 
 /// How long after a pass everything is looked at again, in case an event was lost.
 const AGAIN: Duration = Duration::from_secs(300);

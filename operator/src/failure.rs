@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::api_server::asked_to_wait;
+use crate::k8s::api_server::asked_to_wait;
 use crate::kafka;
 
 /// Why a pass has to be repeated.

@@ -8,8 +8,8 @@ use kube::Client;
 use kube::api::{Api, PostParams};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use crate::api_server::within;
 use crate::event::error_text;
+use crate::k8s::api_server::within;
 
 mod decision;
 

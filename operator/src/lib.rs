@@ -3,34 +3,32 @@
 //! Each controller is a pipeline: it reads what there is, plans the steps towards the specs, takes
 //! them, and writes how the resources stand. Whatever decides is pure.
 
-mod api_server;
 pub mod cli;
 mod cluster;
 mod condition;
+mod connections;
+mod dispatcher;
 mod event;
 mod failure;
 mod fingerprint;
 mod http;
+mod k8s;
 mod kafka;
 mod key;
 mod lease;
-mod member;
+mod managed;
 mod metrics;
 mod pkcs12;
 mod pki;
 mod placement;
 mod poison;
-mod reach;
 mod recheck;
-mod release;
-mod resources;
+mod resource_metrics;
 mod run;
 mod tenant;
 mod topic;
+mod uninstall;
 mod user;
-mod watch;
-mod workers;
-mod write;
 
 pub use run::{Error, release_topics, run};
 

@@ -7,7 +7,7 @@ use prometheus::{
 };
 
 use crate::key::Key;
-use crate::resources::Resources;
+use crate::resource_metrics::Resources;
 
 /// Counters of what the operator does. Cloning shares them.
 #[derive(Clone)]

@@ -6,12 +6,12 @@
 //! trusts the old authority any more.
 
 mod chain;
-mod parent;
-mod replacement;
+mod parent_ca;
+mod rotation;
 
 pub(crate) use chain::{ChainError, verify_server};
-pub(crate) use parent::{Parent, Unfit};
-pub(crate) use replacement::Replacement;
+pub(crate) use parent_ca::{Parent, Unfit};
+pub(crate) use rotation::Replacement;
 
 use std::net::IpAddr;
 

@@ -12,16 +12,16 @@ use kube::Client;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
-use crate::api_server::{answers, client};
 use crate::cli::{ReleaseTopics, Run};
 use crate::cluster::{self, Defaults};
+use crate::connections::Reach;
 use crate::event::{Events, error_text};
+use crate::k8s::api_server::{answers, client};
 use crate::key::Key;
 use crate::lease::{self, Election};
 use crate::metrics::Metrics;
-use crate::reach::Reach;
 use crate::tenant::{self, Tenants};
-use crate::{http, release, topic, user};
+use crate::{http, topic, uninstall, user};
 
 /// How long passes that have begun may take when the operator ends.
 const PASSES_END_MAX: Duration = Duration::from_secs(5);
@@ -144,7 +144,7 @@ async fn operate(
 /// is being deleted: Kubernetes deletes the pods there first, and waits for the finalizers
 /// afterwards.
 async fn leave(client: &Client, own: &str, namespaces: &[String]) {
-    match timeout(RELEASE_MAX, release::leave(client, own, &scopes(namespaces))).await {
+    match timeout(RELEASE_MAX, uninstall::leave(client, own, &scopes(namespaces))).await {
         Ok(Ok(0)) => {}
         Ok(Ok(released)) => tracing::info!(
             released,
@@ -175,7 +175,7 @@ pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
         let namespace = namespace.unwrap_or_else(|| client.default_namespace().to_owned());
         Election::new(client.clone(), &namespace, name, "").ended().await??;
     }
-    let released = release::release(&client, &scopes(&options.namespaces)).await?;
+    let released = uninstall::release(&client, &scopes(&options.namespaces)).await?;
     tracing::info!(released, "KafkaTopics and KafkaUsers can be deleted without the operator");
     Ok(())
 }

@@ -4,25 +4,25 @@
 //! which of its resources keep to that. What they use is written into the status of the
 //! KafkaTenant.
 
+mod admission;
 mod controller;
-mod directory;
-mod findings;
+mod diagnostics;
 mod grant;
 mod limits;
+mod namespace_cache;
 mod namespaces;
 mod overlap;
+mod registry;
 mod reserved;
-mod ruling;
 mod status;
-mod tenants;
 mod warning;
 
+pub(crate) use admission::{Asked, Rulings, rule};
 pub(crate) use controller::run;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;
 pub(crate) use grant::{Broken, Grant, Grants};
 pub(crate) use limits::{Amounts, ClaimState, Used};
+pub(crate) use registry::{Kind, Tenants};
 pub(crate) use reserved::never_gets_its_name;
-pub(crate) use ruling::{Asked, Rulings, rule};
-pub(crate) use tenants::{Kind, Tenants};
 pub(crate) use warning::{Warning, warn};

@@ -6,13 +6,13 @@
 
 mod apply;
 mod controller;
-mod guard;
+mod finalizer;
 mod observe;
 mod plan;
 mod status;
 mod step;
 mod tenancy;
-mod unclaimed;
+mod unmanaged;
 mod validate;
 mod worker;
 

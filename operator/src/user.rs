@@ -3,18 +3,19 @@
 //! As for topics, one worker for each Kafka cluster looks after all of its users, with one request
 //! of each kind however many users there are. A user without a KafkaUser is never touched.
 
-mod access;
 mod apply;
-mod claims;
+mod client_config;
 mod controller;
 mod credentials;
 #[cfg(test)]
 mod fake;
 mod groups;
-mod handover;
+mod keystores;
 mod ledger;
 mod observe;
+mod ownership;
 mod password;
+mod password_update;
 mod plan;
 mod restriction;
 mod rotation;
@@ -22,7 +23,6 @@ mod secret;
 mod secrets;
 mod status;
 mod step;
-mod stores;
 mod tenancy;
 mod validate;
 mod worker;

@@ -1,235 +1,246 @@
-//! Carries out a plan against the API server.
+//! Takes the steps of a pass, and reports them.
 
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
-use k8s_openapi::api::networking::v1::NetworkPolicy;
-use kube::api::{
-    Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions, PropagationPolicy,
-};
-use kube::core::Status;
-use kube::{Client, Error, ResourceExt};
-use serde_json::{Value, json};
+pub(crate) mod actions;
+pub(crate) mod certificates;
+pub(crate) mod dependencies;
 
-use super::build::{ADVERTISED, LEAVING, NO_RACK, QUORUM_FORMED, RACK, Rendered, VOTES_IN};
-use super::observed::Observed;
-use super::step::{Action, RESTARTED};
-use crate::MANAGER;
+use std::fmt::Display;
 
-/// Takes one step in Kubernetes. Done twice, it does nothing the second time.
+use barnabas_crds::KafkaCluster;
+use k8s_openapi::api::core::v1::ObjectReference;
+use kube::ResourceExt;
+use kube::runtime::events::EventType;
+
+use self::dependencies::{is_aside, waits_for};
+use super::plan::step::{Action, Request, Step};
+use super::spec::Cluster;
+use super::state::observed::Observed;
+use super::status::ROLLING;
+use super::status::store::rolls;
+use super::{Context, Error, key_of, retry};
+use crate::condition::Health;
+use crate::event::namespace_ends;
+use crate::kafka::{self, Admin};
+
+/// The steps of a pass that were refused.
+#[derive(Debug, Default)]
+pub(super) struct Refusals {
+    /// Why the first step was refused that others may rely on.
+    pub halted: Option<Health>,
+    /// Why the first step was refused that no other relies on.
+    pub aside: Option<Health>,
+    /// Whether the API server refused a step that others may rely on.
+    pub by_kubernetes: bool,
+}
+
+impl Refusals {
+    /// These refusals together with the `earlier` ones of the same pass.
+    #[must_use]
+    pub(super) fn or(self, earlier: Self) -> Self {
+        Self {
+            halted: self.halted.or(earlier.halted),
+            aside: self.aside.or(earlier.aside),
+            by_kubernetes: self.by_kubernetes || earlier.by_kubernetes,
+        }
+    }
+}
+
+/// Why a step was not taken.
+enum Undone {
+    /// The namespace ends: nothing can be made in it any more.
+    Ending,
+    /// Somebody else created the object first, so the plan is outdated.
+    Outdated(Health),
+    /// It was refused.
+    Refused(Health),
+}
+
+/// Takes the steps in order, but none that has to wait for one that was refused.
 ///
 /// # Errors
-/// The API server refused it or did not answer.
-pub(super) async fn apply(
-    client: &Client,
-    namespace: &str,
+/// The API server did not answer.
+pub(super) async fn carry_out(
+    context: &Context,
+    cluster: &KafkaCluster,
+    steps: &[Step],
+    (valid, observed): (&Cluster, &Observed),
+) -> Result<Refusals, Error> {
+    let admin = context.admins.of(&key_of(cluster));
+    let mut refusals = Refusals::default();
+    let mut refused: Vec<&Step> = Vec::new();
+    for step in steps {
+        if refused.iter().any(|refused| waits_for(step, refused, valid, observed)) {
+            continue;
+        }
+        let taken = match step {
+            Step::Kafka(request) => in_kafka(context, cluster, &admin, request).await,
+            Step::Kubernetes(action) => in_kubernetes(context, cluster, action, observed).await?,
+        };
+        match taken {
+            Ok(()) => {}
+            Err(Undone::Ending) => break,
+            Err(Undone::Outdated(health)) => {
+                refusals.halted.get_or_insert(still_rolling(cluster, health));
+                refusals.by_kubernetes = true;
+                break;
+            }
+            Err(Undone::Refused(health)) if is_aside(step) => {
+                refusals.aside.get_or_insert(health);
+            }
+            Err(Undone::Refused(health)) => {
+                refusals.halted.get_or_insert(still_rolling(cluster, health));
+                refusals.by_kubernetes |= matches!(step, Step::Kubernetes(_));
+                refused.push(step);
+            }
+        }
+    }
+    Ok(refusals)
+}
+
+/// Keeps the reason `RollingUpdate` when a step fails at the end of a rolling update: the next pass
+/// learns only from the status that the update is not finished.
+pub(super) fn still_rolling(cluster: &KafkaCluster, mut halted: Health) -> Health {
+    if rolls(cluster) && halted.reconciling.is_some() {
+        halted.reconciling = Some(ROLLING);
+    }
+    halted
+}
+
+async fn in_kubernetes(
+    context: &Context,
+    cluster: &KafkaCluster,
     action: &Action,
     observed: &Observed,
-) -> kube::Result<()> {
-    let manager = PatchParams::apply(MANAGER).force();
-    match action {
-        Action::Apply(rendered) => {
-            let api: Api<DynamicObject> =
-                Api::namespaced_with(client.clone(), namespace, &rendered.api);
-            api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await?;
+) -> Result<Result<(), Undone>, Error> {
+    let namespace = cluster.namespace().unwrap_or_default();
+    let title = action.title();
+    match actions::apply(&context.client, &namespace, action, observed).await {
+        Ok(()) => {
+            let (reason, about) = event(&namespace, action);
+            report_step(context, cluster, &title, reason, about).await;
+            Ok(Ok(()))
         }
-        Action::ResizeClaim { name, .. }
-        | Action::MarkClaim { name, .. }
-        | Action::MarkLeaving { name, .. } => {
-            let claim = observed.claims.get(name);
-            patch_claim(client, namespace, claim, claim_patch(action)).await?;
-        }
-        Action::DropClaim { name, uid, version, pod } => {
-            let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, Some(version)), PropagationPolicy::Background).await?;
-            if let Some((pod, uid)) = pod {
-                restart(client, namespace, pod, uid).await?;
+        Err(error) if namespace_ends(&error) => Ok(Err(Undone::Ending)),
+        Err(kube::Error::Api(answer)) => {
+            let message = format!("{title}: refused: {}", answer.message);
+            let lasting = context.failures.note(&key_of(cluster), &answer);
+            let mut health = retry::health(&answer, &message, lasting);
+            if let (Action::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
+                "StorageCannotGrow".clone_into(reason);
             }
+            let is_new = matches!(action, Action::Apply(object) if object.is_new());
+            let is_outdated = is_new && answer.code == 409;
+            Ok(Err(if is_outdated { Undone::Outdated(health) } else { Undone::Refused(health) }))
         }
-        Action::DropPool { name, uid } => {
-            let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
-            let api: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
-            match api.delete(name, &DeleteParams::default()).await {
-                Err(Error::Api(status)) if status.code == 404 => {}
-                other => other.map(|_| ())?,
-            }
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn in_kafka(
+    context: &Context,
+    cluster: &KafkaCluster,
+    admin: &Admin,
+    request: &Request,
+) -> Result<(), Undone> {
+    let (reason, result) = match request {
+        Request::Elect(partitions) => match admin.elect_preferred(partitions).await {
+            // Brokers without this API elect the preferred leaders by themselves, later.
+            Err(kafka::Error::Unsupported(_)) => (None, Ok(Ok(()))),
+            other => (None, other.map(Ok)),
+        },
+        Request::Unregister(id) => (Some("UnregisteringBroker"), admin.unregister(*id).await),
+        Request::SetDefaults(change) => (Some("SettingDefaults"), admin.set_defaults(change).await),
+        Request::SetDefaultQuotas { change, exempt } => {
+            (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)
         }
-        Action::DropPolicy { name, uid } => {
-            let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
+        Request::ExemptFromQuotas(users) => {
+            (Some("SettingDefaultQuotas"), admin.exempt_from_quotas(users).await)
         }
-        Action::DropWay { api, name, uid } => {
-            let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, api);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
+        Request::Cordon { brokers, leaving } => {
+            let reason = if *leaving { "RemovingBrokers" } else { "KeepingBrokers" };
+            (Some(reason), admin.cordon(brokers, *leaving).await)
         }
-        Action::Replace { name, uid, successor } => {
-            try_out(client, namespace, successor).await?;
-            let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Orphan).await?;
+        Request::Replicate(topics) | Request::Drain(topics) => {
+            let refused = |answers: kafka::Answers<()>| answers.into_values().collect();
+            let drains = matches!(request, Request::Drain(_));
+            let reason = if drains { "DrainingBrokers" } else { "AddingReplicas" };
+            (Some(reason), admin.reassign(topics).await.map(refused))
         }
-        Action::KeepRestarted { name, at } => {
-            let annotations = json!({"metadata": {"annotations": {RESTARTED: at}}});
-            let patch = Patch::Merge(json!({"spec": {"template": annotations}}));
-            // As from kubectl: what the operator had written, its next apply would take away.
-            let manager = Some("kubectl-rollout".to_owned());
-            let manager = PatchParams { field_manager: manager, ..PatchParams::default() };
-            let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-            api.patch(name, &manager, &patch).await?;
+        Request::RemoveVoter { id, directory } => {
+            (Some("RemovingVoter"), admin.remove_voter(*id, *directory).await)
         }
-        Action::Restart { pod, uid, .. } => restart(client, namespace, pod, uid).await?,
-        Action::SetRack { pod, uid, rack } => {
-            let rack = if rack.is_empty() { NO_RACK } else { rack };
-            annotate(client, namespace, (pod, uid), (RACK, rack)).await?;
+    };
+    let title = request.title();
+    match result {
+        Ok(Ok(())) => report_step(context, cluster, &title, reason, None).await,
+        // The steps after this one rely on the cordon.
+        Ok(Err(refusal)) if matches!(request, Request::Cordon { .. }) => {
+            return Err(trying_again(&title, &refusal));
         }
-        Action::SetAddresses { pod, uid, addresses } => {
-            annotate(client, namespace, (pod, uid), (ADVERTISED, addresses)).await?;
+        // The next pass plans the request again if it is still needed.
+        Ok(Err(refusal)) => {
+            tracing::warn!(cluster = cluster.name_any(), %refusal, title, "refused by kafka");
+        }
+        Err(error) => {
+            context.metrics.failures.with_label_values(&["KafkaCluster"]).inc();
+            return Err(trying_again(&title, &error));
         }
     }
     Ok(())
 }
 
-/// Writes an annotation on exactly the pod that was seen.
-async fn annotate(
-    client: &Client,
-    namespace: &str,
-    (pod, uid): (&str, &str),
-    (name, value): (&str, &str),
-) -> kube::Result<()> {
-    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    let patch = json!({"metadata": {"uid": uid, "annotations": {name: value}}});
-    match api.patch(pod, &PatchParams::default(), &Patch::Merge(&patch)).await {
-        Err(Error::Api(status)) if is_another(&status) => Ok(()),
-        other => other.map(|_| ()),
+fn trying_again(title: &str, why: &dyn Display) -> Undone {
+    let message = format!("{title}: {why}; trying again");
+    Undone::Refused(Health::reconciling("TryingAgain", message))
+}
+
+/// Logs a step that was taken; one with a `reason` is an Event, too.
+async fn report_step(
+    context: &Context,
+    cluster: &KafkaCluster,
+    title: &str,
+    reason: Option<&'static str>,
+    about: Option<ObjectReference>,
+) {
+    let namespace = cluster.namespace().unwrap_or_default();
+    tracing::info!(cluster = cluster.name_any(), namespace, "{title}");
+    if let Some(reason) = reason {
+        let kind = (EventType::Normal, reason);
+        context.events.publish_about(cluster, about, kind, title).await;
     }
 }
 
-/// Deletes a pod, which its StatefulSet makes again. In the background: a foreground deletion lets
-/// some networks cut the pod off before it has shut down.
-async fn restart(client: &Client, namespace: &str, pod: &str, uid: &str) -> kube::Result<()> {
-    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    delete(&api, pod, (uid, None), PropagationPolicy::Background).await
-}
-
-/// Whether a change with a uid was refused because that object is gone, or another has its name: a
-/// uid cannot change, which makes such a patch invalid.
-fn is_another(status: &Status) -> bool {
-    let causes = status.details.iter().flat_map(|details| &details.causes);
-    let other_uid = || causes.into_iter().any(|cause| cause.field == "metadata.uid");
-    matches!(status.code, 404 | 409) || status.code == 422 && other_uid()
-}
-
-/// Asks whether an object would be taken while the one before it still has its name: under another
-/// name, and nothing is made.
-async fn try_out(client: &Client, namespace: &str, rendered: &Rendered) -> kube::Result<()> {
-    let name = format!("{}-next", rendered.name);
-    let mut object = rendered.value.clone();
-    object["metadata"]["name"] = json!(name);
-    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
-    let manager = PatchParams::apply(MANAGER).force().dry_run();
-    match api.patch(&name, &manager, &Patch::Apply(&object)).await {
-        // There is no room for two, and there will not be two.
-        Err(Error::Api(status)) if status.message.contains("exceeded quota") => Ok(()),
-        other => other.map(|_| ()),
-    }
-}
-
-/// Whether applying an object would make it another than `live`. Nothing is changed.
-///
-/// # Errors
-/// The API server did not answer.
-pub(super) async fn would_change(
-    api: &Api<DynamicObject>,
-    rendered: &Rendered,
-    live: &Value,
-) -> kube::Result<bool> {
-    let manager = PatchParams::apply(MANAGER).force().dry_run();
-    let after = match api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await {
-        Ok(after) => serde_json::to_value(&after).map_err(Error::SerdeError)?,
-        // The real apply reports the refusal.
-        Err(Error::Api(_)) => return Ok(true),
-        Err(error) => return Err(error),
+/// The reason of a step's Event, and the part of the cluster that it is about.
+fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<ObjectReference>) {
+    let about = |kind: &str, name: &str, uid: Option<&String>| {
+        Some(ObjectReference {
+            api_version: Some("v1".to_owned()),
+            kind: Some(kind.to_owned()),
+            name: Some(name.to_owned()),
+            namespace: Some(namespace.to_owned()),
+            uid: uid.cloned(),
+            ..ObjectReference::default()
+        })
     };
-    let decided = |object: &Value| {
-        let mut object = object.clone();
-        object["status"] = Value::Null;
-        for field in ["managedFields", "resourceVersion"] {
-            object["metadata"][field] = Value::Null;
+    match action {
+        Action::Apply(_)
+        | Action::MarkClaim { .. }
+        | Action::MarkLeaving { .. }
+        | Action::KeepRestarted { .. }
+        | Action::SetRack { .. }
+        | Action::SetAddresses { .. } => (None, None),
+        Action::DropPolicy { .. } => (Some("DeletingNetworkPolicy"), None),
+        Action::DropWay { .. } => (Some("RemovingAddress"), None),
+        Action::ResizeClaim { name, .. } => {
+            (Some("GrowingStorage"), about("PersistentVolumeClaim", name, None))
         }
-        object
-    };
-    Ok(decided(&after) != decided(live))
-}
-
-/// What a step changes of a claim.
-fn claim_patch(action: &Action) -> Value {
-    let annotations = match action {
-        Action::ResizeClaim { size, .. } => {
-            return json!({"spec": {"resources": {"requests": {"storage": size}}}});
+        Action::DropClaim { name, uid, .. } => {
+            (Some("DeletingClaim"), about("PersistentVolumeClaim", name, Some(uid)))
         }
-        Action::MarkClaim { votes_in, .. } => json!({QUORUM_FORMED: "true", VOTES_IN: votes_in}),
-        Action::MarkLeaving { mark, .. } => json!({LEAVING: mark}),
-        _ => Value::Null,
-    };
-    json!({"metadata": {"annotations": annotations}})
-}
-
-/// Changes exactly the claim that was seen: the marks of a disk are not for the next, empty one.
-async fn patch_claim(
-    client: &Client,
-    namespace: &str,
-    claim: Option<&PersistentVolumeClaim>,
-    mut patch: Value,
-) -> kube::Result<()> {
-    let Some(claim) = claim else { return Ok(()) };
-    let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
-    if let Some(uid) = claim.uid() {
-        patch["metadata"]["uid"] = json!(uid);
-    }
-    match api.patch(&claim.name_any(), &PatchParams::default(), &Patch::Merge(&patch)).await {
-        Err(Error::Api(status)) if is_another(&status) => Ok(()),
-        other => other.map(|_| ()),
-    }
-}
-
-/// Deletes exactly the object that was seen, in exactly that version if one is given; one that is
-/// gone or is another by now is left alone.
-async fn delete<K>(
-    api: &Api<K>,
-    name: &str,
-    (uid, version): (&str, Option<&str>),
-    propagation: PropagationPolicy,
-) -> kube::Result<()>
-where
-    K: Clone + serde::de::DeserializeOwned + std::fmt::Debug,
-{
-    let parameters = DeleteParams {
-        propagation_policy: Some(propagation),
-        preconditions: Some(Preconditions {
-            uid: Some(uid.to_owned()),
-            resource_version: version.map(str::to_owned),
-        }),
-        ..DeleteParams::default()
-    };
-    match api.delete(name, &parameters).await {
-        Err(Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(()),
-        other => other.map(|_| ()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_change_of_what_was_replaced_meanwhile_is_no_refusal() {
-        let refused = |code: u16, field: &str| {
-            let cause = json!({"reason": "FieldValueInvalid", "message": "", "field": field});
-            let status = json!({"code": code, "message": "", "details": {"causes": [cause]}});
-            is_another(&serde_json::from_value(status).unwrap())
-        };
-        // Another object has the name: the uid of the patch is invalid there.
-        assert!(refused(422, "metadata.uid"));
-        assert!(refused(404, "") && refused(409, ""));
-        assert!(!refused(422, "metadata.annotations") && !refused(403, ""));
+        Action::DropPool { .. } => (Some("RemovingPool"), None),
+        Action::Replace { .. } => (Some("ReplacingStatefulSet"), None),
+        Action::Restart { pod, uid, .. } => {
+            (Some("RestartingBroker"), about("Pod", pod, Some(uid)))
+        }
     }
 }

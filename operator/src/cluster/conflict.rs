@@ -1,6 +1,6 @@
 //! What is in the way of a spec.
 
-use super::given::Unusable;
+use super::resources::custom_certificates::Unusable;
 
 /// What is in the way of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -14,11 +14,11 @@ use kube::runtime::reflector::{self, ObjectRef};
 use kube::runtime::{Controller, PredicateConfig, WatchStreamExt, watcher};
 use kube::{Resource, ResourceExt};
 
-use super::build::labels;
-use super::pass::{reconcile, report_failure};
+use super::reconcile::{reconcile, report_failure};
+use super::resources::labels;
 use super::{Context, Error, forget, key_of};
-use crate::api_server::{api, watching};
 use crate::fingerprint;
+use crate::k8s::api_server::{api, watching};
 use crate::key::Key;
 
 /// Events that come together make one pass.

@@ -6,9 +6,9 @@ use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetStatus};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use serde_json::json;
 
-use super::build::build;
-use super::observed::Observed;
-use super::validate::{Cluster, Defaults, Spec, validate};
+use super::resources::build;
+use super::spec::{Cluster, Defaults, Spec, validate};
+use super::state::observed::Observed;
 
 /// Kafka's id of the cluster.
 pub(crate) const ID: &str = "4L6g3nShT-eMCtK--X86sw";

@@ -1,24 +1,44 @@
 //! All that a pass does, in order: pure.
 
+pub(crate) mod addresses;
+pub(crate) mod cordon;
+pub(crate) mod desired;
+pub(crate) mod drain;
+pub(crate) mod image_history;
+pub(crate) mod internal_topics;
+pub(crate) mod nodes;
+pub(crate) mod objects;
+pub(crate) mod pools;
+pub(crate) mod quorum;
+pub(crate) mod quotas;
+pub(crate) mod racks;
+pub(crate) mod resize;
+pub(crate) mod roll;
+pub(crate) mod scale;
+pub(crate) mod step;
+pub(crate) mod tls_migration;
+pub(crate) mod unbound_claims;
+pub(crate) mod voters;
+
 use std::collections::BTreeSet;
 
-use super::build::Rendered;
+use self::desired::Target;
+use self::nodes::nodes;
+use self::objects::{changes, current_revision};
+use self::roll::{Next, Node};
+use self::step::{Action, Request, Step};
+use self::voters::Change;
 use super::conflict::Conflict;
-use super::facts::Facts;
-use super::live::Live;
-use super::nodes::nodes;
-use super::objects::{changes, current_revision};
-use super::observed::Observed;
-use super::roll::{self, Next, Node};
-use super::step::{Action, Request, Step};
-use super::target::Target;
-use super::validate::{Cluster, Pool};
-use super::voters::{self, Change};
-use super::{addresses, cordon, defaults, internal_topics, quorum, quotas, racks, scale};
+use super::resources::Rendered;
+use super::spec::defaults;
+use super::spec::{Cluster, Pool};
+use super::state::Facts;
+use super::state::live::Live;
+use super::state::observed::Observed;
 
 /// What a pass does.
 #[derive(Clone, Debug)]
-pub(super) struct Plan {
+pub(crate) struct Plan {
     /// The steps, in order.
     pub steps: Vec<Step>,
     /// How far a roll is.
@@ -31,7 +51,7 @@ pub(super) struct Plan {
 
 /// The steps towards a target.
 #[must_use]
-pub(super) fn plan(target: &Target, facts: &Facts) -> Plan {
+pub(crate) fn plan(target: &Target, facts: &Facts) -> Plan {
     let (cluster, observed, live) = (&target.cluster, &facts.observed, facts.live.as_ref());
     let mut nodes = nodes(cluster, observed);
     racks::learn(&mut nodes, cluster, observed, live);
@@ -55,7 +75,7 @@ pub(super) fn plan(target: &Target, facts: &Facts) -> Plan {
 ///
 /// # Errors
 /// An object of the same name belongs to somebody else, or the disks are those of another cluster.
-pub(super) fn decide(
+pub(crate) fn decide(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,

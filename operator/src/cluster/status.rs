@@ -1,5 +1,9 @@
 //! How a cluster stands, from what was observed and what was planned: pure.
 
+pub(crate) mod exposure;
+pub(crate) mod report;
+pub(crate) mod store;
+
 use std::time::Duration;
 
 use barnabas_crds::KafkaClusterStatus;
@@ -7,21 +11,22 @@ use barnabas_crds::cluster::{ListenerStatus, NodePoolStatus, NodeState, NodeStat
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
-use super::build::{BUDGET, labels};
-use super::live::Live;
-use super::objects::{current_revision, in_the_way, runs};
-use super::observed::Observed;
-use super::resize::{self, Growth};
-use super::roll::{self, Next, Node, Phase};
-use super::step::{Action, Request, Step};
-use super::validate::{Cluster, Pool};
-use super::{addresses, claims, exposure, nodes, pods, quotas, voters};
+use super::plan::objects::{current_revision, in_the_way, runs};
+use super::plan::resize::{self, Growth};
+use super::plan::roll::{self, Next, Node, Phase};
+use super::plan::step::{Action, Request, Step};
+use super::plan::{addresses, nodes, quotas, unbound_claims, voters};
+use super::resources::{BUDGET, labels};
+use super::spec::{Cluster, Pool};
+use super::state::live::Live;
+use super::state::observed::Observed;
 use crate::condition::Health;
+use crate::k8s::pods;
 
 /// The reason of `Reconciling` while a roll goes on.
-pub(super) const ROLLING: &str = "RollingUpdate";
+pub(crate) const ROLLING: &str = "RollingUpdate";
 /// The reason of `Reconciling` while a roll does not go on because of a danger.
-pub(super) const PAUSED: &str = "RollPaused";
+pub(crate) const PAUSED: &str = "RollPaused";
 
 /// The reason of `Reconciling` while objects in Kubernetes change.
 const APPLYING: &str = "Applying";
@@ -32,7 +37,7 @@ const VOTERS: &str = "ChangingVoters";
 
 /// What a pass has seen of a cluster.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seen<'a> {
+pub(crate) struct Seen<'a> {
     /// In Kubernetes.
     pub observed: &'a Observed,
     pub nodes: &'a [Node],
@@ -42,7 +47,7 @@ pub(super) struct Seen<'a> {
 
 /// The status without its conditions, which follow from [`health`].
 #[must_use]
-pub(super) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
+pub(crate) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
     let pools: Vec<NodePoolStatus> =
         cluster.pools.iter().map(|pool| pool_status(cluster, pool, seen.observed)).collect();
     let nodes = nodes::statuses(cluster, seen.nodes, seen.observed, seen.live);
@@ -111,14 +116,14 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
         updated_replicas: count(&|pod| revision.is_some_and(|revision| runs(pod, revision))),
         node_ids: pool.node_ids().collect(),
         label_selector: labels::selector_text(cluster, Some(pool)),
-        disks: Some(claims::disks(pool, observed)),
+        disks: Some(unbound_claims::disks(pool, observed)),
         disk_size: Some(resize::asked(pool, observed).0),
     }
 }
 
 /// How the cluster stands while `steps` are taken.
 #[must_use]
-pub(super) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -> Health {
+pub(crate) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -> Health {
     let mut health = not_serving(cluster, seen)
         .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers serve"));
     if cluster.quorum_formed && seen.nodes.len() > 1 {
@@ -299,7 +304,7 @@ fn trouble(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, Stri
 
 /// Why a claim gets no disk, and what to do, if it never got one.
 fn without_disk(name: &str, observed: &Observed) -> Option<String> {
-    let claim = observed.claims.get(name).filter(|claim| claims::never_bound(claim))?;
+    let claim = observed.claims.get(name).filter(|claim| unbound_claims::never_bound(claim))?;
     if claim.spec.as_ref()?.storage_class_name.is_none() {
         return Some(format!(
             "; claim {name} has no StorageClass, and Kubernetes has no default one: set \

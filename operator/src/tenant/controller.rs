@@ -16,16 +16,16 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Client, ResourceExt};
 use tokio::time::{Instant, interval_at};
 
-use super::findings;
+use super::diagnostics;
 use super::namespaces::Namespaces;
+use super::registry::Tenants;
 use super::status::{Seen, status};
-use super::tenants::Tenants;
 use super::warning::Warning;
 use crate::condition::timeless;
 use crate::event::error_text;
+use crate::k8s::patch;
+use crate::k8s::watch::watch;
 use crate::key::Key;
-use crate::watch::watch;
-use crate::write;
 
 /// How often statuses are compared with what is used.
 const STATUS_EVERY: Duration = Duration::from_secs(5);
@@ -98,7 +98,7 @@ async fn write_statuses(
             continue;
         }
         let api: Api<KafkaTenant> = Api::namespaced(client.clone(), &namespace);
-        if let Err(error) = write::status(&api, &*tenant, &status).await {
+        if let Err(error) = patch::status(&api, &*tenant, &status).await {
             let (name, error) = (tenant.name_any(), error_text(&error));
             tracing::warn!(namespace, name, error, "status of a KafkaTenant not written");
         }
@@ -129,7 +129,7 @@ async fn warnings(
             directory.insert(name, facts);
         }
     }
-    findings::warnings(&own, key, &directory, &tenants.owner_topics(key))
+    diagnostics::warnings(&own, key, &directory, &tenants.owner_topics(key))
 }
 
 fn is_same(a: &KafkaTenantStatus, b: &KafkaTenantStatus) -> bool {

@@ -12,7 +12,7 @@ use kube::Client;
 use kube::api::Api;
 use tokio::time::Instant;
 
-use super::directory::{Facts, is_namespace_name};
+use super::namespace_cache::{Facts, is_namespace_name};
 use crate::event::error_text;
 
 /// How often a namespace is read.

@@ -19,8 +19,8 @@ use std::sync::Arc;
 use barnabas_crds::KafkaTenant;
 use barnabas_crds::tenant::NAMESPACE;
 
-use super::directory::{Directory, Facts, is_namespace_name};
 use super::grant::{Grant, Scope};
+use super::namespace_cache::{Directory, Facts, is_namespace_name};
 use crate::key::Key;
 
 /// One of these follows `{namespace}` in a prefix. No namespace has them in its name.
@@ -147,9 +147,9 @@ fn rivals<'a>(
 mod tests {
     use serde_json::json;
 
-    use super::super::directory::tests::directory;
     use super::super::grant::tests::{key, tenant};
     use super::*;
+    use crate::tenant::namespace_cache::tests::directory;
 
     /// The grants of namespaces that were created in this order.
     fn grants(tenants: &[Arc<KafkaTenant>], names: &[&str]) -> Vec<Grant> {

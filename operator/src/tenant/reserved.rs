@@ -11,9 +11,9 @@ use barnabas_crds::KafkaUser;
 use barnabas_crds::condition::STALLED;
 use kube::ResourceExt;
 
-use super::directory::is_namespace_name;
+use super::admission::Rulings;
 use super::grant::Broken;
-use super::ruling::Rulings;
+use super::namespace_cache::is_namespace_name;
 use super::warning::Warning;
 use crate::key::Key;
 

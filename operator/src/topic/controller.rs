@@ -10,13 +10,13 @@ use kube::runtime::watcher;
 use tokio::sync::mpsc;
 
 use super::worker::Worker;
+use crate::connections::Reach;
+use crate::dispatcher;
 use crate::event::Events;
 use crate::key::Key;
-use crate::member::{Context, Name};
+use crate::managed::{Context, Name};
 use crate::metrics::Metrics;
-use crate::reach::Reach;
 use crate::tenant::Tenants;
-use crate::workers;
 
 /// Reconciles topics until `stop` is done.
 ///
@@ -29,8 +29,8 @@ pub(crate) async fn run(
     (events, metrics): (Events, Metrics),
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
-    let topics = (work as workers::Work<KafkaTopic>, metrics.topics.clone());
-    workers::run(topics, client, namespaces, site, (events, metrics), stop).await
+    let topics = (work as dispatcher::Work<KafkaTopic>, metrics.topics.clone());
+    dispatcher::run(topics, client, namespaces, site, (events, metrics), stop).await
 }
 
 fn work(

@@ -20,17 +20,17 @@ use super::apply::apply;
 use super::observe::{Layout, Observed, moves, observe};
 use super::plan;
 use super::step::{Step, TRYING_AGAIN};
-use super::unclaimed::{TenantTopics, claimed};
+use super::unmanaged::{TenantTopics, claimed};
 use super::validate::{Intent, Topic, superseded, validate};
-use super::{FINALIZER, guard, status, tenancy};
+use super::{FINALIZER, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNSEEN_MAX};
 use crate::failure::{Failure, Outage};
+use crate::k8s::patch;
 use crate::kafka::{self, Admin, Metadata};
 use crate::key::Key;
-use crate::member::{Context, Member, Name};
+use crate::managed::{Context, Member, Name};
 use crate::recheck::Recheck;
 use crate::tenant::{Amounts, Grant, Grants, Kind, Rulings, Used, rule};
-use crate::write;
 
 /// How often everything is compared with Kafka: drift is reverted within this and a pass.
 const FULL_PASS_EVERY: Duration = Duration::from_secs(3);
@@ -382,7 +382,7 @@ impl Worker {
         let write = |topic: &&Topic| {
             let (resource, name) = (Arc::clone(&topic.resource), topic.name.clone());
             let api = self.context.api_of(&resource);
-            async move { (name, write::finalizer(&api, &*resource, FINALIZER, true).await) }
+            async move { (name, patch::finalizer(&api, &*resource, FINALIZER, true).await) }
         };
         let writes: Vec<_> = created.map(write).collect();
         let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
@@ -396,7 +396,7 @@ impl Worker {
                     unmade.insert(name, Step::Release);
                 }
                 Err(error) => {
-                    unmade.insert(name, guard::refused(&write::lasting(error)?));
+                    unmade.insert(name, finalizer::refused(&patch::lasting(error)?));
                 }
             }
         }
@@ -596,12 +596,12 @@ fn same(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
 async fn write(api: &Api<KafkaTopic>, outcome: &TopicReport) -> kube::Result<()> {
     let resource = &*outcome.topic.resource;
     if let Some(wanted) = outcome.finalizer_change() {
-        write::finalizer(api, resource, FINALIZER, wanted).await?;
+        patch::finalizer(api, resource, FINALIZER, wanted).await?;
     }
     if outcome.release {
         return Ok(());
     }
-    write::status(api, resource, &outcome.status).await
+    patch::status(api, resource, &outcome.status).await
 }
 
 #[cfg(test)]

@@ -10,13 +10,13 @@ use kube::runtime::watcher;
 use tokio::sync::mpsc;
 
 use super::worker::Worker;
+use crate::connections::Reach;
+use crate::dispatcher;
 use crate::event::Events;
 use crate::key::Key;
-use crate::member::{Context, Name};
+use crate::managed::{Context, Name};
 use crate::metrics::Metrics;
-use crate::reach::Reach;
 use crate::tenant::Tenants;
-use crate::workers;
 
 /// Reconciles users until `stop` is done.
 ///
@@ -29,8 +29,8 @@ pub(crate) async fn run(
     (events, metrics): (Events, Metrics),
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
-    let users = (work as workers::Work<KafkaUser>, metrics.users.clone());
-    workers::run(users, client, namespaces, site, (events, metrics), stop).await
+    let users = (work as dispatcher::Work<KafkaUser>, metrics.users.clone());
+    dispatcher::run(users, client, namespaces, site, (events, metrics), stop).await
 }
 
 fn work(

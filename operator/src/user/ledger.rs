@@ -20,10 +20,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::claims::{Claim, Rival, Thing};
+use super::ownership::{Claim, Rival, Thing};
+use crate::MANAGER;
 use crate::event::namespace_ends;
+use crate::k8s::patch;
 use crate::key::Key;
-use crate::{MANAGER, write};
 
 /// Label of the ConfigMaps, with the name of the KafkaCluster.
 const LABEL: &str = "kafka.barnabas.dev/users-of";
@@ -296,7 +297,7 @@ impl Ledger {
     }
 
     fn note_rejection(&mut self, error: Error) -> kube::Result<()> {
-        let reason = write::lasting(error)?;
+        let reason = patch::lasting(error)?;
         if self.rejection.is_none() {
             let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
             tracing::warn!(

@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
 
-use super::access::Access;
+use super::client_config::Access;
 use super::password::{self, Password};
 use super::step::{Step, TRYING_AGAIN};
 use crate::pki::Identity;

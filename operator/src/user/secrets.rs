@@ -16,17 +16,18 @@ use kube::{Client, Error, ResourceExt};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::access::{NO_LISTENER, access, marks};
+use super::client_config::{NO_LISTENER, access, marks};
+use super::keystores;
 use super::password::{self, Password};
 use super::plan::{self, Expected, Observed};
 use super::rotation::{Turn, rotate};
 use super::secret::{self, Proof, secret};
 use super::step::{Step, TRYING_AGAIN};
-use super::stores;
 use super::validate::User;
+use crate::MANAGER;
+use crate::connections::Trust;
+use crate::k8s::patch;
 use crate::pki::Identity;
-use crate::reach::Trust;
-use crate::{MANAGER, write};
 
 /// Secrets that are read or written at the same time.
 const REQUESTS: usize = 16;
@@ -293,7 +294,7 @@ async fn prepare(
         turn.note(&mut wanted);
         PasswordTurn::new(turn, resource.spec.authentication.rotation.as_ref(), now)
     });
-    if let Err(error) = stores::add(&mut wanted, found.as_ref(), rand::random) {
+    if let Err(error) = keystores::add(&mut wanted, found.as_ref(), rand::random) {
         return Ok(Err(unmade(&error)));
     }
     let is_written = found.as_ref().is_some_and(|found| secret::holds(found, &wanted));
@@ -441,7 +442,7 @@ fn refused(name: &str, error: Error) -> kube::Result<Step> {
         let message = format!("somebody else has just made Secret {name}");
         return Ok(Step::Wait { reason: TRYING_AGAIN, message });
     }
-    let words = write::lasting(error)?;
+    let words = patch::lasting(error)?;
     let message = format!("Kubernetes refuses the operator Secret {name}: {words}. Allow it");
     Ok(Step::stall("SecretRefused", message))
 }
@@ -452,11 +453,11 @@ mod tests {
     use serde_json::json;
 
     use super::super::FINALIZER;
-    use super::super::access::Access;
     use super::super::plan::tests::resource;
     use super::super::step::Change;
     use super::super::validate::validate;
     use super::*;
+    use crate::user::client_config::Access;
 
     #[test]
     fn a_secret_that_somebody_makes_meanwhile_holds_up_one_user_only() {

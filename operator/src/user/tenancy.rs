@@ -6,7 +6,7 @@ use barnabas_crds::user::AuthenticationType;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use super::claims::{Claim, Rival, Thing};
+use super::ownership::{Claim, Rival, Thing};
 use super::password::is_marked;
 use super::plan::Observed;
 use super::restriction::DENY;
@@ -14,7 +14,7 @@ use super::step::{Change, Step};
 use super::validate::{User, entries};
 use crate::condition::Health;
 use crate::kafka::AclEntry;
-use crate::member::Member;
+use crate::managed::Member;
 use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings, never_gets_its_name};
 
 /// `ResourceType.TOPIC`.
@@ -267,11 +267,11 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::super::FINALIZER;
-    use super::super::claims::claims;
     use super::super::plan::tests::resource;
     use super::super::validate::validate;
     use super::*;
     use crate::tenant::{Grants, tenant};
+    use crate::user::ownership::claims;
 
     fn grant(spec: &Value) -> Grant {
         Grant::new(tenant("a", spec), "shop")

@@ -15,8 +15,8 @@ use barnabas_security::sasl::ScramMechanism;
 use kube::ResourceExt;
 
 use super::FINALIZER;
-use super::claims::{Claim, Lost, Owner, Thing};
 use super::groups::{Group, Groups, may_join};
+use super::ownership::{Claim, Lost, Owner, Thing};
 use super::step::Step;
 use crate::kafka::{AclEntry, Quotas};
 use crate::tenant::Warning;

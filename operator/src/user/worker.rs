@@ -19,18 +19,18 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::records::has_finalizer;
 use self::report::{Report, same};
-use super::claims::{self, Rival, Thing};
 use super::ledger::Ledger;
+use super::ownership::{self, Rival, Thing};
 use super::secrets::Secrets;
 use super::validate::{User, users};
 use super::{FINALIZER, status, tenancy};
 use crate::condition::{Health, UNSEEN_MAX};
 use crate::failure::{Failure, Outage};
+use crate::k8s::patch;
 use crate::kafka::Admin;
 use crate::key::Key;
-use crate::member::{Context, Member, Name};
+use crate::managed::{Context, Member, Name};
 use crate::tenant::{Amounts, Grant, Kind, Rulings, rule};
-use crate::write;
 
 /// How often everything is compared with Kafka: drift is reverted within this and a pass.
 const FULL_PASS_EVERY: Duration = Duration::from_secs(3);
@@ -165,8 +165,8 @@ impl Worker {
             .collect();
         rivals.extend(others);
         let competing = || rivals.iter().filter(|rival| tenancy::competes(rival, rulings));
-        let lost = claims::lost(competing());
-        let heirs = claims::heirs(competing(), &lost);
+        let lost = ownership::lost(competing());
+        let heirs = ownership::heirs(competing(), &lost);
         rivals.truncate(own);
         for rival in &mut rivals {
             if rival.resource.metadata.uid.as_ref().is_some_and(|uid| heirs.contains(uid)) {
@@ -178,7 +178,7 @@ impl Worker {
     }
 
     fn rival(&self, resource: &Arc<KafkaUser>, rulings: &Rulings) -> Rival {
-        let claims = claims::claims(resource, self.said(resource), self.is_adopted(resource));
+        let claims = ownership::claims(resource, self.said(resource), self.is_adopted(resource));
         let claims = tenancy::admitted(resource, claims, rulings);
         Rival { resource: Arc::clone(resource), claims, had_access: self.had_access(resource) }
     }
@@ -291,7 +291,7 @@ impl Worker {
         reports.retain(|it| it.user.resource.uid().is_none_or(|uid| !self.gone.contains(&uid)));
         for report in &mut reports {
             let resource = &report.user.resource;
-            claims::carry(&mut report.status, resource, self.said(resource), &report.given_back);
+            ownership::carry(&mut report.status, resource, self.said(resource), &report.given_back);
         }
         let changed = reports.into_iter().filter(|report| self.says_something_new(report));
         let writes = changed.map(|report| {
@@ -303,10 +303,10 @@ impl Worker {
             async move {
                 let resource = &*report.user.resource;
                 if report.release {
-                    let released = write::finalizer(&api, resource, FINALIZER, false).await;
+                    let released = patch::finalizer(&api, resource, FINALIZER, false).await;
                     return (released.map(|_| ()), report);
                 }
-                let result = write::status(&api, resource, &report.status).await;
+                let result = patch::status(&api, resource, &report.status).await;
                 if result.is_ok() {
                     let now = &report.status.conditions;
                     events.stall(resource, &before.unwrap_or_default(), now).await;

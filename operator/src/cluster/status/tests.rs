@@ -4,17 +4,17 @@ use barnabas_crds::cluster::NodeState;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::super::build::build;
-use super::super::events::refused;
 use super::super::fixtures::{cluster, running, three};
-use super::super::live::Live;
-use super::super::nodes::nodes;
-use super::super::observed::Observed;
-use super::super::roll::Next;
-use super::super::roll::tests::well;
-use super::super::step::{Action, Step};
-use super::super::validate::Cluster;
 use super::{Seen, health, status};
+use crate::cluster::observe::events::refused;
+use crate::cluster::plan::nodes::nodes;
+use crate::cluster::plan::roll::Next;
+use crate::cluster::plan::roll::tests::well;
+use crate::cluster::plan::step::{Action, Step};
+use crate::cluster::resources::build;
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::live::Live;
+use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 
 const NOON: &str = "2026-11-21T12:00:00Z";

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use warp::Filter;
 
 use super::*;
+use crate::connections::Reach;
 use crate::event::Events;
 use crate::metrics::Metrics;
-use crate::reach::Reach;
 use crate::tenant::Tenants;
 
 /// The bodies of all writes.

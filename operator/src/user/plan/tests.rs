@@ -4,9 +4,9 @@ use barnabas_crds::KafkaUser;
 use serde_json::{Value, json};
 
 use super::super::FINALIZER;
-use super::super::claims::{Lost, claims};
 use super::super::validate::{users, validate};
 use super::*;
+use crate::user::ownership::{Lost, claims};
 
 const PASSWORD: Expected =
     Expected { iterations: 5000, is_chosen: false, is_swapped: false, last: None };

@@ -11,24 +11,24 @@ use kube::runtime::events::EventType;
 use rand::seq::SliceRandom;
 
 use super::super::apply::apply;
-use super::super::claims::{self, Thing};
 use super::super::credentials::{Credentials, compute};
-use super::super::handover::{hand_over, lessons};
 use super::super::observe::observe;
 use super::super::plan::{self, Observed, Requests};
 use super::super::restriction::restriction;
 use super::super::secrets::{AllPrepared, CHECKED, Known, Site, valid_passwords};
 use super::super::step::{Change, Step, TRYING_AGAIN, gives};
 use super::super::validate::User;
-use super::super::{FINALIZER, access, groups, tenancy};
 use super::records::{has_finalizer, is_deleted};
 use super::report::{Report, taken};
 use super::{WRITES, Worker};
 use crate::condition::Health;
 use crate::failure::Failure;
-use crate::member::Member;
+use crate::k8s::patch;
+use crate::managed::Member;
 use crate::tenant::Rulings;
-use crate::write;
+use crate::user::ownership::{self, Thing};
+use crate::user::password_update::{hand_over, lessons};
+use crate::user::{FINALIZER, client_config, groups, tenancy};
 
 /// By name in Kafka.
 type Steps = BTreeMap<String, Step>;
@@ -221,8 +221,10 @@ impl Worker {
             let unadopted = is_unproven.then(|| User { is_adopted: false, ..user.clone() });
             let user = unadopted.as_ref().unwrap_or(user);
             let type_ = user.resource.spec.authentication.type_;
-            match (access::listener(cluster, type_), prepared.get(&user.name)) {
-                (Err(message), _) if !user.is_leaving => Step::stall(access::NO_LISTENER, message),
+            match (client_config::listener(cluster, type_), prepared.get(&user.name)) {
+                (Err(message), _) if !user.is_leaving => {
+                    Step::stall(client_config::NO_LISTENER, message)
+                }
                 (_, Some(Err(step))) => step.clone(),
                 (_, Some(Ok(prepared))) => plan::plan(user, observed, prepared.expected()),
                 (_, None) => plan::plan(user, observed, self.secrets.expected(user)),
@@ -240,7 +242,7 @@ impl Worker {
             let resource = Arc::clone(&user.resource);
             let api = self.context.api_of(&resource);
             async move {
-                let written = write::finalizer(&api, &*resource, FINALIZER, true).await;
+                let written = patch::finalizer(&api, &*resource, FINALIZER, true).await;
                 (resource.uid(), written)
             }
         });
@@ -252,7 +254,7 @@ impl Worker {
                 // The resource is gone.
                 Ok(false) => Step::Release,
                 Err(error) => {
-                    let words = write::lasting(error)?;
+                    let words = patch::lasting(error)?;
                     let message = format!(
                         "Kubernetes rejects the finalizer, without which the user would outlive \
                          the resource: {words}. Allow it"
@@ -290,10 +292,10 @@ impl Worker {
             }
         }
         let writes = all.into_iter().filter_map(|(uid, (resource, has))| {
-            let status = claims::ahead(&resource, self.said(&resource), &has)?;
+            let status = ownership::ahead(&resource, self.said(&resource), &has)?;
             let api = self.context.api_of(&resource);
             Some(async move {
-                let written = write::status(&api, &*resource, &status).await;
+                let written = patch::status(&api, &*resource, &status).await;
                 (uid, written.map(|()| status))
             })
         });
@@ -308,7 +310,7 @@ impl Worker {
                 Err(error) => error,
             };
             // A rejected status blocks only its own resource.
-            let words = write::lasting(error)?;
+            let words = patch::lasting(error)?;
             let message = format!("Kubernetes rejects the status of the resource: {words}");
             let wait = Step::Wait { reason: TRYING_AGAIN, message };
             let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));

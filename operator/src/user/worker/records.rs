@@ -11,16 +11,16 @@ use kube::{Api, ResourceExt};
 use tokio::time::Instant;
 
 use super::super::FINALIZER;
-use super::super::claims::{self, Rival};
 use super::super::ledger::{Entry, REJECTED_RETRY};
 use super::super::validate::User;
 use super::report::Report;
 use super::{WRITES, Worker};
-use crate::api_server::may_pass;
 use crate::condition::Health;
 use crate::failure::Failure;
-use crate::member::Member;
+use crate::k8s::api_server::may_pass;
+use crate::managed::Member;
 use crate::tenant::{Rulings, Warning, warn};
+use crate::user::ownership::{self, Rival};
 
 /// Most resources whose deletion one reconciliation confirms.
 const CONFIRMED_MAX: usize = 100;
@@ -51,7 +51,7 @@ impl Worker {
     pub(super) fn record(&mut self, resource: &KafkaUser) {
         let uid = resource.uid().unwrap_or_default();
         let id = self.cluster_id().or_else(|| self.ledger.get(&uid)?.cluster_id.clone());
-        let claims = claims::claims(resource, self.said(resource), true);
+        let claims = ownership::claims(resource, self.said(resource), true);
         self.ledger.put(&uid, Entry::new(resource, claims, id));
     }
 
@@ -137,7 +137,7 @@ impl Worker {
     /// with the finalizer, and names all that the entry has. Its clients must keep working.
     fn is_restored(&self, uid: &str, found: &KafkaUser) -> bool {
         let Some(old) = self.ledger.get(uid) else { return false };
-        let new = Entry::new(found, claims::claims(found, self.said(found), true), None);
+        let new = Entry::new(found, ownership::claims(found, self.said(found), true), None);
         found.metadata.uid.as_deref() != Some(uid)
             && found.key() == self.key
             && has_finalizer(found)

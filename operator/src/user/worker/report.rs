@@ -7,13 +7,13 @@ use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use jiff::Timestamp;
 use kube::ResourceExt;
 
-use super::super::claims::{Owner, Thing};
 use super::super::plan::{self, Observed};
 use super::super::status;
 use super::super::step::{Step, TRYING_AGAIN};
 use super::super::validate::User;
 use crate::condition::{self, Health};
 use crate::tenant::Rulings;
+use crate::user::ownership::{Owner, Thing};
 
 /// How a user stands after a pass, or a resource with all of its users.
 pub(super) struct Report {

@@ -24,9 +24,9 @@ use warp::http::{Method, StatusCode};
 
 use super::super::plan::tests::resource;
 use super::*;
+use crate::connections::{Reach, Trust};
 use crate::event::Events;
 use crate::metrics::Metrics;
-use crate::reach::{Reach, Trust};
 use crate::tenant::Tenants;
 
 /// What was asked of Kubernetes and of Kafka, in order, with the bodies of writes.

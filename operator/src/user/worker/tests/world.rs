@@ -11,12 +11,12 @@ use kube::runtime::watcher::Event;
 use serde_json::{Value, json};
 
 use super::super::Worker;
+use crate::connections::{Reach, Trust};
 use crate::event::Events;
 use crate::failure::Failure;
 use crate::key::Key;
-use crate::member::Context;
+use crate::managed::Context;
 use crate::metrics::Metrics;
-use crate::reach::{Reach, Trust};
 use crate::tenant::{Tenants, tenant};
 use crate::user::FINALIZER;
 use crate::user::fake::api::FakeApi;

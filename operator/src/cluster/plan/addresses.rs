@@ -1,0 +1,235 @@
+//! Where clients outside of Kubernetes reach brokers: pure.
+//!
+//! Ports of Kubernetes nodes and load balancers are made by Kubernetes, and a pod cannot ask for
+//! them. The operator writes the addresses of a broker on its pod, and the broker waits for that
+//! before it registers.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use barnabas_crds::cluster::{Listener, ListenerType};
+use jiff::SignedDuration;
+use k8s_openapi::api::core::v1::{Node as Host, Pod};
+use kube::ResourceExt;
+use serde_json::Value;
+
+use super::roll::{Node, Phase};
+use super::step::Action;
+use crate::cluster::resources::pod::CONFIG;
+use crate::cluster::resources::{ADVERTISED, broker_services, listeners};
+use crate::cluster::spec::{Cluster, Pool};
+use crate::cluster::state::observed::Observed;
+use crate::k8s::pods;
+
+/// Why a broker is restarted when it advertises outdated addresses.
+const MOVED: &str = "its addresses for clients changed";
+/// How long a broker is kept waiting for a load balancer. Without its address it serves clients
+/// inside of Kubernetes, and is restarted when it has one.
+const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
+/// How long a broker surely still reads what is written: it waits for a minute.
+const READS: SignedDuration = SignedDuration::from_secs(50);
+/// How many brokers `bootstrap.servers` names.
+const BOOTSTRAP_MAX: usize = 3;
+
+/// Host and port by which clients outside of Kubernetes reach a broker, if they are known.
+fn outside(
+    cluster: &Cluster,
+    listener: &Listener,
+    (id, pool): (i32, &Pool),
+    observed: &Observed,
+) -> Option<(String, i64)> {
+    let name = broker_services::name(cluster, listener, id);
+    let service = observed.objects.get(&("Service".to_owned(), name));
+    match listener.reach() {
+        ListenerType::Internal => None,
+        ListenerType::Sni => {
+            let (name, pod) = (listeners::name_of(listener), pool.pod(id));
+            let node = (id.to_string(), pod);
+            let (host, port) =
+                listeners::address(cluster, (&name, listener.port), (&node.0, &node.1));
+            Some((host, port.into()))
+        }
+        ListenerType::NodePort => {
+            let port = service?["spec"]["ports"][0]["nodePort"].as_i64()?;
+            let of_node = || host_of(observed.pods.get(&pool.pod(id))?, observed);
+            Some((listener.host.clone().or_else(of_node)?, port))
+        }
+        ListenerType::LoadBalancer => {
+            let pod = observed.pods.get(&pool.pod(id));
+            Some((balancer(listener, service?, pod)?, listener.port.into()))
+        }
+    }
+}
+
+/// The host of a load balancer. Some have several, which come and go with Kubernetes nodes. The
+/// host that the pod advertises is preferred, so that the broker need not restart.
+fn balancer(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<String> {
+    let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
+    let name = listeners::name_of(listener);
+    let is_advertised = |host: &&str| {
+        let address = format!("{name}://{}", joined(host, listener.port.into()));
+        annotation.is_some_and(|annotation| has(annotation, &address))
+    };
+    let ingress = service["status"]["loadBalancer"]["ingress"].as_array()?.iter();
+    let hosts = ingress.filter_map(|it| it["hostname"].as_str().or_else(|| it["ip"].as_str()));
+    let hosts: Vec<&str> = hosts.collect();
+    let host = hosts.iter().copied().find(is_advertised).or_else(|| hosts.first().copied())?;
+    Some(host.to_owned())
+}
+
+/// The address of the Kubernetes node that a pod runs on.
+fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
+    let node = pod.spec.as_ref()?.node_name.as_ref()?;
+    let own = || pod.status.as_ref()?.host_ip.clone();
+    observed.hosts.get(node).cloned().or_else(own)
+}
+
+/// The address by which a Kubernetes node is reached from the farthest.
+#[must_use]
+pub(crate) fn of_node(node: &Host) -> Option<String> {
+    let addresses = node.status.as_ref()?.addresses.as_ref()?;
+    let of_type = |type_: &str| addresses.iter().find(|address| address.type_ == type_);
+    let found = of_type("ExternalIP").or_else(|| of_type("InternalIP"))?;
+    Some(found.address.clone())
+}
+
+/// Whether addresses of Kubernetes nodes are needed.
+#[must_use]
+pub(crate) fn are_those_of_nodes(cluster: &Cluster) -> bool {
+    let mut listeners = cluster.listeners.iter();
+    listeners.any(|it| it.reach() == ListenerType::NodePort && it.host.is_none())
+}
+
+/// A broker's `advertised.listeners`, and whether all addresses are known. The address inside of
+/// Kubernetes replaces an unknown one.
+fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) -> (String, bool) {
+    let (number, pod) = (id.to_string(), pool.pod(id));
+    let mut is_complete = true;
+    let mut all = Vec::new();
+    for (name, port) in listeners::of_pool(cluster, pool) {
+        let listener = listeners::for_clients(cluster, &name).filter(|it| listeners::is_learnt(it));
+        let learnt = listener.and_then(|it| outside(cluster, it, (id, pool), observed));
+        is_complete &= listener.is_none() || learnt.is_some();
+        let (host, port) = learnt.unwrap_or_else(|| {
+            let (host, port) = listeners::address(cluster, (&name, port), (&number, &pod));
+            (host, port.into())
+        });
+        all.push(format!("{name}://{}", joined(&host, port)));
+    }
+    (all.join(","), is_complete)
+}
+
+/// Whether a list of addresses has this one.
+fn has(all: &str, address: &str) -> bool {
+    all.split(',').any(|it| it == address)
+}
+
+fn joined(host: &str, port: i64) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+/// The brokers that wait for their addresses, with their pools.
+fn learners(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
+    cluster.nodes().filter(move |(_, pool)| listeners::learns_addresses(cluster, pool))
+}
+
+/// Addresses that pods wait for.
+#[must_use]
+pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+    let action = |(id, pool): (i32, &Pool)| {
+        let pod = observed.pods.get(&pool.pod(id))?;
+        let has_addresses = pod.annotations().contains_key(ADVERTISED);
+        let is_placed = pod.spec.as_ref()?.node_name.is_some();
+        let ends = pod.metadata.deletion_timestamp.is_some();
+        // A pod of another spec may have other listeners, and would not start with these.
+        let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
+        let config = pod.annotations().get(CONFIG)?;
+        let is_alike = config.lines().any(|line| line == sockets);
+        if has_addresses || !is_placed || ends || !is_alike || pods::has_started(pod) {
+            return None;
+        }
+        let age = pods::runs_for(pod, observed.at).unwrap_or_default();
+        let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
+        let is_due = is_complete || age >= PATIENCE;
+        (is_due && age < READS).then(|| Action::SetAddresses {
+            pod: pod.name_any(),
+            uid: pod.uid().unwrap_or_default(),
+            addresses,
+        })
+    };
+    learners(cluster).filter_map(action).collect()
+}
+
+/// Marks brokers for a restart if they advertise outdated addresses.
+pub(crate) fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
+    for (id, pool) in learners(cluster) {
+        let node = nodes.iter_mut().find(|node| node.id == id);
+        let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
+        if pod.phase != Phase::Ready || pod.outdated.is_some() {
+            continue;
+        }
+        let current =
+            observed.pods.get(&pod.name).and_then(|pod| pod.annotations().get(ADVERTISED));
+        let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
+        if is_complete && current != Some(&addresses) {
+            pod.outdated = Some(MOVED);
+        }
+    }
+}
+
+/// `bootstrap.servers` for clients outside of Kubernetes, if any address is known. While a pod is
+/// made again, it has no Kubernetes node, and so no address: the previous value is kept. A client
+/// that begins with an address inside of Kubernetes would never find the cluster.
+#[must_use]
+pub(crate) fn bootstrap(
+    cluster: &Cluster,
+    listener: &Listener,
+    observed: &Observed,
+) -> Option<String> {
+    let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
+    let all: Vec<_> = brokers.map(|broker| outside(cluster, listener, broker, observed)).collect();
+    let mut known: Vec<String> =
+        all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
+    let is_away = listener.reach() == ListenerType::NodePort && known.len() < all.len();
+    let still_leads =
+        |previous: &&String| known.is_empty() || known.iter().any(|address| has(previous, address));
+    let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_away);
+    if let Some(previous) = previous.filter(still_leads) {
+        return Some(previous.clone());
+    }
+    known.truncate(BOOTSTRAP_MAX);
+    (!known.is_empty()).then(|| known.join(","))
+}
+
+/// The hosts that clients outside of Kubernetes connect to, as certificates name them.
+#[must_use]
+pub(crate) fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> {
+    let domains = cluster.listeners.iter().filter_map(listeners::domain);
+    let domains = domains.map(|domain| format!("*.{domain}"));
+    let learnt = broker_services::all(cluster).into_iter();
+    let learnt = learnt.filter(|(listener, ..)| listeners::is_learnt(listener));
+    let learnt = learnt.filter_map(|(listener, id, pool)| {
+        let (host, _) = outside(cluster, listener, (id, pool), observed)?;
+        // An address has one form in a certificate.
+        Some(host.parse::<IpAddr>().map_or(host, |address| address.to_string()))
+    });
+    domains.chain(learnt).collect()
+}
+
+/// Which load balancers have no address, in words.
+#[must_use]
+pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let balanced = broker_services::all(cluster).into_iter();
+    let mut balanced = balanced.filter(|(it, ..)| it.reach() == ListenerType::LoadBalancer);
+    let (listener, id, _) = balanced
+        .find(|(listener, id, pool)| outside(cluster, listener, (*id, pool), observed).is_none())?;
+    Some(format!(
+        "listener {} is not reached from outside yet: Service {} has no load balancer, which the \
+         platform has to make",
+        listener.name,
+        broker_services::name(cluster, listener, id)
+    ))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,178 @@
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::super::nodes::nodes;
+use super::*;
+use crate::cluster::fixtures::{cluster, running};
+
+/// The only broker of the cluster.
+const POD: &str = "events-brokers-0";
+
+/// A cluster with a listener for clients outside, which has `more` fields.
+fn open_to_outside(more: &Value) -> Cluster {
+    let mut listener = json!({
+        "name": "office", "port": 9095, "tls": true, "authentication": {"type": "scram-sha-512"},
+    });
+    let fields = more.as_object().unwrap().clone();
+    listener.as_object_mut().unwrap().extend(fields);
+    let add = |raw: &mut KafkaCluster| {
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+    };
+    cluster(add)
+}
+
+/// The cluster while its broker waits, `age` seconds after its container has begun. Kubernetes says
+/// of its Service what `service` has.
+fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
+    let mut observed = running(cluster);
+    observed.at = Timestamp::UNIX_EPOCH + SignedDuration::from_secs(age);
+    let template = observed.stateful_sets["events-brokers"].spec.clone().unwrap().template;
+    let pod = observed.pods.get_mut(POD).unwrap();
+    pod.metadata.annotations = template.metadata.unwrap().annotations;
+    pod.spec.as_mut().unwrap().node_name = Some("node-1".to_owned());
+    let begun = json!({"running": {"startedAt": "1970-01-01T00:00:00Z"}});
+    let status = json!({"hostIP": "172.18.0.3", "containerStatuses": [{
+        "name": "broker", "image": "i", "imageID": "i", "ready": false, "restartCount": 0,
+        "started": false, "state": begun,
+    }]});
+    pod.status = Some(serde_json::from_value(status).unwrap());
+    let name = ("Service".to_owned(), "events-0-office".to_owned());
+    if let Some(live) = observed.objects.get_mut(&name) {
+        live["status"] = service["status"].clone();
+        live["spec"]["ports"][0]["nodePort"] = service["nodePort"].clone();
+    }
+    observed
+}
+
+/// The address that the broker gets for the external listener, if it gets one.
+fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let actions = missing(cluster, observed);
+    let [Action::SetAddresses { addresses, .. }] = actions.as_slice() else {
+        assert_eq!(actions, []);
+        return None;
+    };
+    assert!(addresses.contains("CLIENTS://events-brokers-0.events-brokers.kafka.svc:9092,"));
+    Some(addresses.split_once("OFFICE://").unwrap().1.to_owned())
+}
+
+#[test]
+fn a_broker_gets_the_port_of_its_kubernetes_node() {
+    let cluster = open_to_outside(&json!({"type": "nodePort"}));
+    let mut observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("172.18.0.3:31234"));
+    observed.hosts.insert("node-1".to_owned(), "203.0.113.3".to_owned());
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("203.0.113.3:31234"));
+    assert_eq!(Vec::from_iter(hosts(&cluster, &observed)), ["203.0.113.3"]);
+    let bootstrap = bootstrap(&cluster, &cluster.listeners[1], &observed);
+    assert_eq!(bootstrap.as_deref(), Some("203.0.113.3:31234"));
+    observed.pods.get_mut(POD).unwrap().spec.as_mut().unwrap().node_name = None;
+    assert_eq!(new_address(&cluster, &observed), None, "it has no Kubernetes node yet");
+}
+
+#[test]
+fn bootstrap_servers_stay_the_same_while_a_pod_is_made_again() {
+    let listener = open_to_outside(&json!({"type": "nodePort"})).listeners[1].clone();
+    let servers = |before: &str, is_there: bool| {
+        let cluster = cluster(|raw| {
+            raw.spec.listeners.push(listener.clone());
+            let listeners = json!([{"name": "office", "bootstrapServers": before}]);
+            let listeners = serde_json::from_value(listeners).unwrap();
+            raw.status = Some(KafkaClusterStatus { listeners, ..KafkaClusterStatus::default() });
+        });
+        let mut observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
+        observed.pods.retain(|_, _| is_there);
+        bootstrap(&cluster, &listener, &observed).unwrap()
+    };
+    assert_eq!(servers("172.18.0.3:31234", false), "172.18.0.3:31234");
+    assert_eq!(servers("172.18.0.2:31234", true), "172.18.0.3:31234", "it has moved");
+}
+
+#[test]
+fn whoever_forwards_ports_chooses_them_and_says_where() {
+    let cluster =
+        open_to_outside(&json!({"type": "nodePort", "port": 30_050, "host": "localhost"}));
+    let service = broker_services::build(&cluster, &cluster.listeners[1], (0, &cluster.pools[0]));
+    let port = service.spec.unwrap().ports.unwrap()[0].node_port;
+    assert_eq!(port, Some(30_050));
+    let observed = waiting(&cluster, 0, &json!({"nodePort": port}));
+    assert_eq!(new_address(&cluster, &observed).as_deref(), Some("localhost:30050"));
+}
+
+#[test]
+fn a_load_balancer_is_waited_for_and_not_for_ever() {
+    let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
+    let balancer = json!({"status": {"loadBalancer": {"ingress": [{"ip": "fd00::9"}]}}});
+    assert_eq!(new_address(&cluster, &waiting(&cluster, 0, &balancer)).unwrap(), "[fd00::9]:9095");
+    assert_eq!(new_address(&cluster, &waiting(&cluster, 29, &json!({}))), None);
+    let late = waiting(&cluster, 30, &json!({}));
+    let inside = "events-brokers-0.events-brokers.kafka.svc:9095";
+    assert_eq!(new_address(&cluster, &late).as_deref(), Some(inside));
+    assert!(absent(&cluster, &late).unwrap().contains("Service events-0-office"));
+    assert_eq!(
+        new_address(&cluster, &waiting(&cluster, 55, &balancer)),
+        None,
+        "it may not read it"
+    );
+}
+
+/// Why a serving broker is restarted that advertises these `addresses`.
+fn restart(cluster: &Cluster, service: &Value, addresses: &str) -> Option<&'static str> {
+    let mut observed = waiting(cluster, 100, service);
+    let pod = observed.pods.get_mut(POD).unwrap();
+    let serves = json!({"hostIP": "172.18.0.3",
+                        "conditions": [{"type": "Ready", "status": "True"}]});
+    pod.status = Some(serde_json::from_value(serves).unwrap());
+    pod.annotations_mut().insert(ADVERTISED.to_owned(), addresses.to_owned());
+    let mut nodes = nodes(cluster, &observed);
+    learn(&mut nodes, cluster, &observed);
+    nodes[0].pod.as_ref().unwrap().outdated
+}
+
+#[test]
+fn a_broker_that_advertises_outdated_addresses_is_restarted() {
+    let cluster = open_to_outside(&json!({"type": "nodePort"}));
+    let observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
+    let (right, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
+    assert_eq!(restart(&cluster, &json!({"nodePort": 31_234}), &right), None);
+    assert_eq!(restart(&cluster, &json!({"nodePort": 31_235}), &right), Some(MOVED));
+    assert_eq!(restart(&cluster, &json!({}), &right), None, "nobody knows better");
+}
+
+#[test]
+fn a_broker_is_not_restarted_while_its_load_balancer_has_the_advertised_address() {
+    let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
+    let balancer = |addresses: &[&str]| {
+        let ingress: Vec<Value> = addresses.iter().map(|ip| json!({"ip": ip})).collect();
+        json!({"status": {"loadBalancer": {"ingress": ingress}}})
+    };
+    let observed = waiting(&cluster, 0, &balancer(&["10.0.0.2"]));
+    let (addresses, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
+    let more = balancer(&["10.0.0.1", "10.0.0.2"]);
+    assert_eq!(restart(&cluster, &more, &addresses), None);
+    assert_eq!(restart(&cluster, &balancer(&["10.0.0.1"]), &addresses), Some(MOVED));
+}
+
+#[test]
+fn the_names_of_a_domain_need_no_waiting() {
+    let cluster = open_to_outside(&json!({"type": "sni", "host": "kafka.example.com"}));
+    let observed = waiting(&cluster, 0, &json!({}));
+    assert_eq!(new_address(&cluster, &observed), None);
+    assert_eq!(Vec::from_iter(hosts(&cluster, &observed)), ["*.kafka.example.com"]);
+    let bootstrap = bootstrap(&cluster, &cluster.listeners[1], &observed);
+    assert_eq!(bootstrap.as_deref(), Some("broker-0.kafka.example.com:443"));
+    let set = &observed.objects[&("StatefulSet".to_owned(), "events-brokers".to_owned())];
+    let arguments = set["spec"]["template"]["spec"]["containers"][0]["args"].to_string();
+    assert!(arguments.contains("OFFICE://broker-$(NODE_ID).kafka.example.com:443"), "{arguments}");
+    assert!(!arguments.contains("--advertised-file"), "{arguments}");
+}
+
+#[test]
+fn a_pod_with_other_listeners_gets_no_addresses() {
+    let old = open_to_outside(&json!({"type": "nodePort", "name": "home"}));
+    let new = open_to_outside(&json!({"type": "nodePort"}));
+    let mut observed = waiting(&new, 0, &json!({"nodePort": 31_234}));
+    assert!(new_address(&new, &observed).is_some());
+    observed.pods = waiting(&old, 0, &json!({})).pods;
+    assert_eq!(new_address(&new, &observed), None);
+}

@@ -1,0 +1,115 @@
+use serde_json::json;
+
+use super::super::roll::tests::well;
+use super::super::scale;
+use super::*;
+use crate::cluster::fixtures::{running, three};
+
+/// Three running brokers, of which the `marked` were to go before.
+fn with_disks(marked: &[i32]) -> Observed {
+    with_marks(marked, GOES)
+}
+
+fn with_marks(marked: &[i32], mark: &str) -> Observed {
+    let mut observed = running(&three());
+    let claim = |id: i32| {
+        let name = format!("data-events-brokers-{id}");
+        let mark = if marked.contains(&id) { json!({LEAVING: mark}) } else { json!({}) };
+        let claim = json!({"metadata": {"name": name, "annotations": mark}});
+        (name, serde_json::from_value(claim).unwrap())
+    };
+    observed.claims = (0..3).map(claim).collect();
+    observed
+}
+
+/// A cluster that is to have so many brokers.
+fn wanted(brokers: i32, observed: &Observed) -> Cluster {
+    let mut cluster = three();
+    cluster.pools[0].replicas = brokers;
+    cluster.leaving = scale::leaving(&cluster, observed);
+    cluster
+}
+
+fn cordoned(cordoned: bool) -> Live {
+    Live { cordoned, ..well() }
+}
+
+fn mark(id: i32, leaving: bool) -> Step {
+    mark_as(id, leaving.then_some(GOES))
+}
+
+fn mark_as(id: i32, mark: Option<&'static str>) -> Step {
+    Step::Kubernetes(Action::MarkLeaving { name: format!("data-events-brokers-{id}"), mark })
+}
+
+fn cordon(id: i32, leaving: bool) -> Step {
+    Step::Kafka(Request::Cordon { brokers: vec![id], leaving })
+}
+
+#[test]
+fn a_broker_goes_in_a_later_pass_than_it_is_cordoned_in() {
+    let pass = |marked: &[i32], live: &Live| {
+        let observed = with_disks(marked);
+        let mut cluster = wanted(2, &observed);
+        let waits = hold(&mut cluster, &observed, Some(live));
+        assert_eq!(cluster.brokers(), if waits.is_some() { 3 } else { 2 });
+        assert!(cluster.voters.contains(&2));
+        (waits, steps(&cluster, &observed, Some(live)))
+    };
+    let waits = Some("brokers 2 go as soon as they get no new replicas".to_owned());
+    let first = vec![mark(2, true), cordon(2, true)];
+    assert_eq!(pass(&[], &cordoned(false)), (waits.clone(), first.clone()));
+    // Another broker may get none for a reason of its own.
+    assert_eq!(pass(&[], &cordoned(true)), (waits.clone(), first));
+    assert_eq!(pass(&[2], &cordoned(false)), (waits, vec![cordon(2, true)]));
+    assert_eq!(pass(&[2], &cordoned(true)), (None, vec![]));
+}
+
+#[test]
+fn a_broker_that_never_came_up_goes_like_others() {
+    let pass = |marked: &[i32]| {
+        let observed = with_disks(marked);
+        let mut cluster = wanted(2, &observed);
+        let mut live = cordoned(true);
+        live.brokers.remove(&2);
+        let waits = hold(&mut cluster, &observed, Some(&live));
+        (waits.is_some(), steps(&cluster, &observed, Some(&live)))
+    };
+    assert_eq!(pass(&[]), (true, vec![mark(2, true)]));
+    assert_eq!(pass(&[2]), (false, vec![]));
+}
+
+#[test]
+fn a_broker_that_stays_gets_new_replicas_again() {
+    let observed = with_disks(&[2]);
+    let mut cluster = wanted(3, &observed);
+    assert_eq!(hold(&mut cluster, &observed, Some(&well())), None);
+    let again = [cordon(2, false), mark(2, false)];
+    assert_eq!(steps(&cluster, &observed, Some(&well())), again);
+    let mut live = well();
+    live.brokers.remove(&2);
+    assert_eq!(steps(&cluster, &observed, Some(&live)), [], "it has not come back yet");
+    assert_eq!(steps(&cluster, &observed, None), []);
+    assert_eq!(steps(&cluster, &with_disks(&[]), Some(&well())), []);
+}
+
+#[test]
+fn a_drained_broker_stays_and_gets_no_new_replicas() {
+    let observed = with_disks(&[]);
+    let mut cluster = wanted(3, &observed);
+    cluster.drained = [1].into();
+    assert_eq!(hold(&mut cluster, &observed, Some(&well())), None);
+    let first = [mark_as(1, Some(DRAINED)), cordon(1, true)];
+    assert_eq!(steps(&cluster, &observed, Some(&well())), first);
+    assert_eq!(steps(&cluster, &with_marks(&[1], DRAINED), Some(&cordoned(true))), []);
+}
+
+#[test]
+fn the_disk_of_a_drained_broker_says_so_when_it_is_to_go() {
+    let observed = with_marks(&[2], DRAINED);
+    let mut cluster = wanted(2, &observed);
+    cluster.drained = [2].into();
+    let live = cordoned(true);
+    assert!(hold(&mut cluster, &observed, Some(&live)).is_some());
+    assert_eq!(steps(&cluster, &observed, Some(&live)), [mark(2, true), cordon(2, true)]);
+}

@@ -1,0 +1,270 @@
+//! Brokers that somebody drains: pure. They get no new replicas (see [`cordon`](super::cordon)),
+//! and those that they have move to other brokers, some partitions at a time.
+//!
+//! A partition keeps the number of its replicas, and to the placement of its KafkaTopic.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_crds::Placement;
+
+use crate::cluster::spec::{Cluster, Pool};
+use crate::cluster::state::live::Live;
+use crate::kafka::{Assignment, Partition};
+use crate::placement::{Brokers, EligibleBrokers, settle};
+
+/// Most partitions that move at a time.
+const MOVING_MAX: usize = 50;
+
+/// Where the topics of KafkaTopics may be, by their names in Kafka.
+pub(crate) type Placements = BTreeMap<String, Placement>;
+
+/// What becomes of the replicas of drained brokers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Drain {
+    /// The partitions that move now, with the replicas that they are to have.
+    pub moves: BTreeMap<String, Assignment>,
+    /// How far it is, until it is done.
+    pub waits: Option<String>,
+    /// Why the rest cannot move, and what to do.
+    pub held: Option<String>,
+}
+
+/// Whether partitions can leave drained brokers now.
+#[must_use]
+pub(crate) fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
+    let Some(live) = live.filter(|live| room(live) > 0) else { return false };
+    live.partitions.iter().any(|it| is_on_drained(it, cluster) && can_move(it, cluster))
+}
+
+/// Which brokers are drained, for people.
+#[must_use]
+pub(crate) fn status_note(cluster: &Cluster) -> Option<String> {
+    (!cluster.drained.is_empty())
+        .then(|| format!("drained brokers get no replicas: {}", ids(cluster)))
+}
+
+/// How many partitions a drained broker still has. `None` while it has none and may get some: the
+/// controllers hear of its drain with its next heartbeat.
+#[must_use]
+pub(crate) fn partitions_left(id: i32, live: &Live) -> Option<usize> {
+    let left = live.partitions.iter().filter(|it| it.replicas.contains(&id)).count();
+    (left > 0 || live.cordoned).then_some(left)
+}
+
+/// What becomes of the replicas of drained brokers next.
+#[must_use]
+pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placements) -> Drain {
+    let Some(live) = live else { return Drain::default() };
+    let is_left = |partition: &&Partition| is_on_drained(partition, cluster);
+    let left = live.partitions.iter().filter(is_left).count();
+    if left == 0 {
+        let is_open = !cluster.drained.is_empty() && !live.cordoned;
+        let waits = is_open.then(|| {
+            format!("brokers {} are drained as soon as they get no new replicas", ids(cluster))
+        });
+        return Drain { waits, ..Drain::default() };
+    }
+    let mut topics: BTreeMap<&str, Vec<&Partition>> = BTreeMap::new();
+    for partition in &live.partitions {
+        topics.entry(&partition.topic).or_default().push(partition);
+    }
+    topics.retain(|_, partitions| partitions.iter().any(|it| is_on_drained(it, cluster)));
+    let mut room = room(live);
+    let mut moves = BTreeMap::new();
+    let mut stuck = Vec::new();
+    for (topic, partitions) in topics {
+        if room == 0 {
+            break;
+        }
+        let eligible = eligible(cluster, live, placements.get(topic));
+        let Some(found) = of_topic(&partitions, cluster, &eligible) else {
+            stuck.push(topic);
+            continue;
+        };
+        let found: Assignment = found.into_iter().take(room).collect();
+        room -= found.len();
+        if !found.is_empty() {
+            moves.insert(topic.to_owned(), found);
+        }
+    }
+    let ids = ids(cluster);
+    let held = stuck.first().map(|topic| {
+        format!(
+            "brokers {ids} cannot be drained: {} topics, such as {topic}, have no other broker \
+             that may take their replicas. Add brokers, or end it with `barnabas uncordon`",
+            stuck.len()
+        )
+    });
+    let waits = format!("brokers {ids} are drained: {left} partitions are left on them");
+    Drain { moves, waits: Some(waits), held }
+}
+
+/// How many more partitions may move now.
+fn room(live: &Live) -> usize {
+    let moving = live.partitions.iter().filter(|partition| !partition.adding.is_empty());
+    MOVING_MAX.saturating_sub(moving.count())
+}
+
+/// The partitions of a topic that can move now. `None` if there are not enough brokers for them.
+fn of_topic(
+    all: &[&Partition],
+    cluster: &Cluster,
+    eligible: &EligibleBrokers,
+) -> Option<Assignment> {
+    // Those that have as many replicas are placed together, and spread over the brokers.
+    let mut alike: BTreeMap<usize, Vec<Partition>> = BTreeMap::new();
+    for partition in all.iter().filter(|partition| can_move(partition, cluster)) {
+        alike.entry(partition.replicas.len()).or_default().push((*partition).clone());
+    }
+    let mut moves = Assignment::new();
+    for (replicas, partitions) in alike {
+        let mut settled = settle(&partitions, replicas, eligible)?;
+        let moved = partitions.iter().filter(|partition| is_on_drained(partition, cluster));
+        moves.extend(moved.filter_map(|partition| settled.remove_entry(&partition.index)));
+    }
+    Some(moves)
+}
+
+fn ids(cluster: &Cluster) -> String {
+    let ids: Vec<String> = cluster.drained.iter().map(i32::to_string).collect();
+    ids.join(", ")
+}
+
+fn is_on_drained(partition: &Partition, cluster: &Cluster) -> bool {
+    partition.replicas.iter().any(|id| cluster.drained.contains(id))
+}
+
+/// Whether a partition is not being moved, and lacks no replica but those that are to go.
+fn can_move(partition: &Partition, cluster: &Cluster) -> bool {
+    partition.leader.is_some()
+        && partition.adding.is_empty()
+        && partition.missing().all(|id| cluster.drained.contains(&id))
+}
+
+/// The brokers that may take replicas of a topic.
+fn eligible(cluster: &Cluster, live: &Live, placement: Option<&Placement>) -> EligibleBrokers {
+    let serve = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
+    let serve = serve.filter(|(id, _)| !cluster.is_cordoned(**id));
+    let brokers: Brokers = serve.map(|(id, broker)| (*id, broker.rack.clone())).collect();
+    let (pools, racks) = placement.map(|it| (&it.pools[..], &it.racks[..])).unwrap_or_default();
+    let is_named = |pool: &&Pool| pools.contains(&pool.name);
+    let mut members: BTreeSet<i32> = if pools.is_empty() {
+        live.brokers.keys().copied().collect()
+    } else {
+        cluster.pools.iter().filter(is_named).flat_map(Pool::node_ids).collect()
+    };
+    members.retain(|id| !cluster.drained.contains(id));
+    EligibleBrokers::new(&brokers, Some(members), &racks.iter().cloned().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_crds::cluster::DRAIN;
+
+    use super::super::roll::tests::well;
+    use super::*;
+    use crate::cluster::fixtures::cluster;
+    use crate::kafka::Broker;
+
+    /// Four brokers, of which some are drained. The first three have the partitions of a topic `t`.
+    fn four(drained: &[i32]) -> (Cluster, Live) {
+        let mut cluster = cluster(|raw| raw.spec.node_pools[0].replicas = 3);
+        cluster.pools[0].replicas = 4;
+        cluster.drained = drained.iter().copied().collect();
+        let mut live = well();
+        live.brokers.insert(3, Broker { rack: Some("zone-3".to_owned()), fenced: false });
+        (cluster, live)
+    }
+
+    fn drain(drained: &[i32], edit: impl FnOnce(&mut Live)) -> Drain {
+        let (cluster, mut live) = four(drained);
+        live.cordoned = true;
+        edit(&mut live);
+        next(&cluster, Some(&live), &Placements::new())
+    }
+
+    #[test]
+    fn annotations_say_which_brokers_are_drained() {
+        let cluster = cluster(|raw| {
+            let all = [("0", "false"), ("1", "true"), ("x", "true")];
+            let all = all.map(|(id, value)| (format!("{DRAIN}{id}"), value.to_owned()));
+            raw.metadata.annotations = Some(all.into());
+        });
+        assert_eq!(cluster.drained, BTreeSet::from([1]), "also one that is to go");
+        assert_eq!(status_note(&cluster).unwrap(), "drained brokers get no replicas: 1");
+    }
+
+    #[test]
+    fn replicas_move_to_a_broker_that_has_none() {
+        let drain = drain(&[1], |_| {});
+        let expected = [(0, vec![0, 3, 2]), (1, vec![3, 2, 0]), (2, vec![2, 0, 3])];
+        assert_eq!(drain.moves, BTreeMap::from([("t".to_owned(), Assignment::from(expected))]));
+        assert!(drain.waits.unwrap().contains("3 partitions are left"));
+        assert_eq!(drain.held, None);
+    }
+
+    #[test]
+    fn a_broker_without_replicas_is_drained() {
+        assert_eq!(drain(&[3], |_| {}), Drain::default());
+        assert_eq!(drain(&[], |_| {}), Drain::default());
+        assert_eq!(next(&four(&[1]).0, None, &Placements::new()), Drain::default());
+    }
+
+    #[test]
+    fn a_broker_is_not_drained_while_new_topics_may_get_replicas_on_it() {
+        let left = |id: i32, cordoned: bool| partitions_left(id, &Live { cordoned, ..four(&[]).1 });
+        assert_eq!((left(3, false), left(3, true)), (None, Some(0)));
+        assert_eq!(left(1, false), Some(3));
+        let early = drain(&[3], |live| live.cordoned = false);
+        let waits = "brokers 3 are drained as soon as they get no new replicas".to_owned();
+        assert_eq!(early, Drain { waits: Some(waits), ..Drain::default() });
+        assert_eq!(drain(&[], |live| live.cordoned = false), Drain::default());
+    }
+
+    #[test]
+    fn what_moves_or_lacks_another_replica_waits() {
+        let drain = drain(&[1], |live| {
+            // The first is on its way, and the second has lost one more.
+            live.partitions[0].replicas.push(3);
+            live.partitions[0].adding = vec![3];
+            live.partitions[1].isr = vec![1, 2];
+        });
+        assert_eq!(drain.moves["t"].keys().collect::<Vec<_>>(), [&2]);
+    }
+
+    #[test]
+    fn a_broker_that_is_down_can_be_drained() {
+        let drain = drain(&[1], |live| {
+            live.brokers.get_mut(&1).unwrap().fenced = true;
+            for partition in &mut live.partitions {
+                partition.leader = Some(0);
+                partition.isr = vec![0, 2];
+            }
+        });
+        assert_eq!(drain.moves["t"].len(), 3);
+    }
+
+    #[test]
+    fn replicas_stay_while_no_other_broker_may_have_them() {
+        let both = drain(&[1, 3], |_| {});
+        assert!(both.moves.is_empty());
+        let held = both.held.unwrap();
+        assert!(held.contains("such as t"), "{held}");
+        let (cluster, live) = four(&[1]);
+        let racks = Vec::from(["zone-0", "zone-1", "zone-2"].map(str::to_owned));
+        let placement = Placement { pools: Vec::new(), racks };
+        let placements = Placements::from([("t".to_owned(), placement)]);
+        let placed = next(&cluster, Some(&live), &placements);
+        assert!(placed.moves.is_empty() && placed.held.is_some());
+    }
+
+    #[test]
+    fn only_some_partitions_move_at_a_time() {
+        let drain = drain(&[1], |live| {
+            let first = live.partitions[0].clone();
+            let more = (3..200).map(|index| Partition { index, ..first.clone() });
+            live.partitions.extend(more);
+        });
+        assert_eq!(drain.moves["t"].len(), MOVING_MAX);
+    }
+}

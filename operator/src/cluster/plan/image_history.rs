@@ -1,0 +1,152 @@
+//! What StatefulSets remember of their images: pure.
+
+use crate::cluster::spec::Cluster;
+use crate::cluster::spec::image::{ARCHITECTURE, defaults, of, own_architecture};
+use crate::cluster::state::observed::Observed;
+
+/// How many images are remembered: a roll may be overtaken by the next upgrade.
+const DEFAULTS_MAX: usize = 4;
+
+/// Takes over from the StatefulSets what their images were, and where they run.
+pub(crate) fn carry_over(cluster: &mut Cluster, observed: &Observed) {
+    for pool in &mut cluster.pools {
+        let Some(set) = observed.stateful_sets.get(&pool.full_name) else { continue };
+        let Some(pod) = set.spec.as_ref().and_then(|set| set.template.spec.as_ref()) else {
+            continue;
+        };
+        let image = of(pod);
+        if image == Some(&cluster.image) {
+            let place = pod.node_selector.as_ref().and_then(|nodes| nodes.get(ARCHITECTURE));
+            pool.own_architecture = place.is_some_and(|place| place == own_architecture());
+        }
+        let mut images = defaults(set);
+        if images.is_empty() && !cluster.image_given {
+            // Of an operator that remembered none.
+            images.extend(image.cloned());
+        }
+        if !cluster.image_given {
+            images.retain(|image| *image != cluster.image);
+            images.insert(0, cluster.image.clone());
+        }
+        images.truncate(DEFAULTS_MAX);
+        pool.default_images = images;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use serde::Deserialize;
+    use serde_json::{Value, json};
+
+    use super::super::objects::changes;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, running};
+    use crate::cluster::resources::build;
+    use crate::cluster::spec::image::node_selector;
+
+    fn with_image(image: Option<&str>) -> Cluster {
+        cluster(|raw| raw.spec.image = image.map(str::to_owned))
+    }
+
+    /// The StatefulSet of `with_image(None)` as the operator of the first release made it.
+    fn of_first_release() -> Value {
+        let snapshot = "c0544891e4f86477130f96183547974ec6920500:\
+                        operator/src/cluster/build/snapshot.yaml";
+        let output = Command::new("git").args(["show", snapshot]).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let objects = serde_yaml::Deserializer::from_slice(&output.stdout);
+        let mut objects = objects.map(|object| Value::deserialize(object).unwrap());
+        objects.find(|object| object["kind"] == "StatefulSet").unwrap()
+    }
+
+    #[test]
+    #[ignore = "needs git and the history of the repository"]
+    fn an_upgrade_from_the_first_release_restarts_nobody_whose_image_stays() {
+        let before = of_first_release();
+        let mut observed = running(&with_image(None));
+        let set = serde_json::from_value(before.clone()).unwrap();
+        observed.stateful_sets.insert("events-brokers".to_owned(), set);
+        for image in [None, Some("barnabas/broker:test")] {
+            let mut cluster = with_image(image);
+            carry_over(&mut cluster, &observed);
+            let objects = build(&cluster);
+            let after = objects.iter().find(|it| it.api.kind == "StatefulSet").unwrap();
+            assert_eq!(after.value["spec"]["template"], before["spec"]["template"]);
+        }
+    }
+
+    /// Where the pods of a cluster may run, after what there is.
+    fn place(mut cluster: Cluster, observed: &Observed) -> Option<String> {
+        carry_over(&mut cluster, observed);
+        let pool = &cluster.pools[0];
+        node_selector(&pool.template, pool.own_architecture).remove(ARCHITECTURE)
+    }
+
+    #[test]
+    fn brokers_run_where_their_image_does() {
+        let own = Some(own_architecture().to_owned());
+        let nothing = Observed::default();
+        assert_eq!(place(with_image(None), &nothing), own);
+        assert_eq!(place(with_image(Some("mine")), &nothing), None);
+        let says = cluster(|raw| {
+            let selector = [(ARCHITECTURE.to_owned(), "riscv64".to_owned())].into();
+            raw.spec.node_pools[0].template.get_or_insert_default().node_selector = selector;
+        });
+        assert_eq!(place(says, &nothing).as_deref(), Some("riscv64"));
+        let says = cluster(|raw| {
+            let terms = json!({"nodeAffinity": {
+                "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{
+                    "matchExpressions": [{"key": ARCHITECTURE, "operator": "Exists"}],
+                }]},
+            }});
+            let affinity = serde_json::from_value(terms).unwrap();
+            raw.spec.node_pools[0].template.get_or_insert_default().affinity = Some(affinity);
+        });
+        assert_eq!(place(says, &nothing), None);
+    }
+
+    #[test]
+    fn nobody_is_restarted_for_the_place_alone() {
+        // An earlier operator did not say where; the image is the same.
+        let mut old = running(&with_image(None));
+        let set = old.stateful_sets.get_mut("events-brokers").unwrap();
+        let template = set.spec.as_mut().unwrap().template.spec.as_mut().unwrap();
+        template.node_selector = None;
+        assert_eq!(place(with_image(None), &old), None);
+        // Somebody names the image that the brokers have, to keep it.
+        let running = running(&with_image(None));
+        let named = with_image(Some("barnabas/broker:test"));
+        assert_eq!(place(named, &running), Some(own_architecture().to_owned()));
+    }
+
+    #[test]
+    fn nothing_changes_in_kubernetes_as_long_as_the_spec_does_not() {
+        let mut cluster = with_image(None);
+        let observed = running(&cluster);
+        carry_over(&mut cluster, &observed);
+        assert_eq!(changes(&cluster, &build(&cluster), &observed), Ok(Vec::new()));
+    }
+
+    #[test]
+    fn images_are_remembered_that_the_spec_did_not_name() {
+        let images = |cluster: &Cluster, observed: &Observed| {
+            let mut cluster = cluster.clone();
+            carry_over(&mut cluster, observed);
+            cluster.pools[0].default_images.clone()
+        };
+        let before = running(&with_image(None));
+        let named = with_image(Some("typo"));
+        assert_eq!(images(&named, &before), ["barnabas/broker:test"]);
+        let mut upgraded = with_image(None);
+        upgraded.image = "barnabas/broker:newer".to_owned();
+        let both = ["barnabas/broker:newer", "barnabas/broker:test"];
+        assert_eq!(images(&upgraded, &before), both);
+        // The operator before this one remembered nothing.
+        let mut older = before;
+        older.stateful_sets.get_mut("events-brokers").unwrap().metadata.annotations = None;
+        assert_eq!(images(&upgraded, &older), both);
+        assert_eq!(images(&named, &older), [""; 0]);
+    }
+}

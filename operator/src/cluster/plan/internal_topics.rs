@@ -1,0 +1,118 @@
+//! The topics in which brokers keep groups, transactions and share groups: pure.
+//!
+//! Each is made when somebody first needs it, with as many replicas as there are brokers for then.
+//! A cluster that grew would lose what it keeps with the first broker; so it gets more replicas,
+//! and never fewer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::cluster::spec::Cluster;
+use crate::cluster::spec::defaults::{
+    self, OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS,
+};
+use crate::cluster::state::live::Live;
+use crate::kafka::{Assignment, Partition};
+use crate::placement::{Brokers, EligibleBrokers, settle};
+
+/// Their names, and the configs that say how many replicas they have.
+const TOPICS: [(&str, &str); 3] = [
+    ("__consumer_offsets", OFFSETS_REPLICAS),
+    ("__share_group_state", SHARES_REPLICAS),
+    ("__transaction_state", TRANSACTIONS_REPLICAS),
+];
+
+/// Where the replicas should be, of partitions that have too few. Nothing of a topic moves while a
+/// replica of it is missing, or a broker that is needed for it does not serve.
+#[must_use]
+pub(crate) fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, Assignment> {
+    let live = live.filter(|live| live.quorum.leader.is_some());
+    let Some(live) = live else { return BTreeMap::new() };
+    let serve = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
+    let serve = serve.filter(|(id, _)| !cluster.is_cordoned(**id));
+    let brokers: Brokers = serve.map(|(id, broker)| (*id, broker.rack.clone())).collect();
+    let eligible = EligibleBrokers::new(&brokers, None, &BTreeSet::new());
+    let more = TOPICS.iter().filter_map(|(topic, config)| {
+        let wanted = defaults::internal_replicas(cluster, config)?;
+        Some(((*topic).to_owned(), short_of(topic, wanted, live, &eligible)?))
+    });
+    more.collect()
+}
+
+fn short_of(
+    topic: &str,
+    wanted: usize,
+    live: &Live,
+    eligible: &EligibleBrokers,
+) -> Option<Assignment> {
+    let own: Vec<Partition> =
+        live.partitions.iter().filter(|partition| &*partition.topic == topic).cloned().collect();
+    if own.iter().any(Partition::under_replicated) {
+        return None;
+    }
+    let short: Vec<Partition> =
+        own.into_iter().filter(|partition| partition.replicas.len() < wanted).collect();
+    let more = settle(&short, wanted, eligible)?;
+    (!more.is_empty()).then_some(more)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::roll::tests::well;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, three};
+
+    /// A cluster whose internal topics have one partition each, with these replicas.
+    fn with_internal(replicas: &[i32], isr: &[i32]) -> Live {
+        let mut live = well();
+        live.partitions.extend(TOPICS.map(|(topic, _)| Partition {
+            topic: topic.into(),
+            index: 0,
+            leader: replicas.first().copied(),
+            replicas: replicas.to_vec(),
+            isr: isr.to_vec(),
+            adding: Vec::new(),
+        }));
+        live
+    }
+
+    /// How many replicas each topic is to have, of those that get more.
+    fn replicas(cluster: &Cluster, live: &Live) -> Vec<(String, usize)> {
+        let short = short(cluster, Some(live)).into_iter();
+        short.map(|(topic, more)| (topic, more[&0].len())).collect()
+    }
+
+    fn with_factors(factors: &[(&str, i32)]) -> Cluster {
+        cluster(|raw| {
+            raw.spec.node_pools[0].replicas = 3;
+            for (name, factor) in factors {
+                let factor = serde_json::from_str(&factor.to_string()).unwrap();
+                raw.spec.config.insert((*name).to_owned(), factor);
+            }
+        })
+    }
+
+    #[test]
+    fn internal_topics_get_as_many_replicas_as_new_ones() {
+        let live = with_internal(&[0], &[0]);
+        let all = |factor: usize| TOPICS.map(|(topic, _)| (topic.to_owned(), factor));
+        assert_eq!(replicas(&three(), &live), all(3));
+        assert_eq!(short(&three(), Some(&live))["__transaction_state"][&0], [0, 1, 2]);
+        assert!(replicas(&cluster(|_| {}), &live).is_empty());
+        assert!(replicas(&three(), &with_internal(&[0, 1, 2], &[0, 1, 2])).is_empty());
+        assert_eq!(replicas(&with_factors(&[(OFFSETS_REPLICAS, 2)]), &live), all(2));
+        let own = with_factors(&[(OFFSETS_REPLICAS, 1), (TRANSACTIONS_REPLICAS, 3)]);
+        assert_eq!(replicas(&own, &live), [("__transaction_state".to_owned(), 3)]);
+    }
+
+    #[test]
+    fn nothing_moves_in_troubled_times() {
+        assert!(replicas(&three(), &with_internal(&[0, 1], &[0])).is_empty());
+        let mut live = with_internal(&[0], &[0]);
+        live.brokers.get_mut(&2).unwrap().fenced = true;
+        assert!(replicas(&three(), &live).is_empty());
+        live = with_internal(&[0], &[0]);
+        live.quorum.leader = None;
+        assert!(replicas(&three(), &live).is_empty());
+        assert!(short(&three(), None).is_empty());
+    }
+}

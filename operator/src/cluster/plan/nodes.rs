@@ -1,0 +1,113 @@
+//! The nodes of a cluster as their pods show them: pure.
+
+use barnabas_crds::cluster::{NodeState, NodeStatus};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+
+use super::drain::partitions_left;
+use super::objects::{current_revision, runs, why};
+use super::roll::{Node, NodePod, Phase};
+use crate::cluster::resources::RESTART;
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::live::Live;
+use crate::cluster::state::observed::Observed;
+use crate::k8s::pods::{has_started, phase};
+
+/// Every node that the cluster is to have, by id.
+#[must_use]
+pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
+    let node = |(id, pool): (i32, &crate::cluster::spec::Pool)| {
+        let set = observed.stateful_sets.get(&pool.full_name);
+        let pod = observed.pods.get(&pool.pod(id)).map(|pod| {
+            let revision = set.and_then(current_revision);
+            let outdated = set.zip(revision).filter(|(_, revision)| !runs(pod, revision));
+            NodePod {
+                name: pod.name_any(),
+                uid: pod.uid().unwrap_or_default(),
+                phase: phase(pod, observed.at),
+                outdated: outdated.map(|(set, _)| why(cluster, set, pod)).or(asked(pod)),
+            }
+        });
+        Node {
+            id,
+            broker: pool.broker,
+            controller: pool.controller,
+            pool: pool.name.clone(),
+            refused: observed.refused_pods.contains_key(&pool.pod(id)),
+            pod,
+        }
+    };
+    cluster.nodes().map(node).collect()
+}
+
+/// Why a pod that runs the spec has to be replaced all the same.
+fn asked(pod: &Pod) -> Option<&'static str> {
+    let asks = pod.annotations().get(RESTART).is_some_and(|value| value == "true");
+    asks.then_some("somebody asked for its restart")
+}
+
+/// The nodes for the status.
+#[must_use]
+pub(crate) fn statuses(
+    cluster: &Cluster,
+    nodes: &[Node],
+    observed: &Observed,
+    live: Option<&Live>,
+) -> Vec<NodeStatus> {
+    let status = |(node, (_, pool)): (&Node, (i32, &crate::cluster::spec::Pool))| NodeStatus {
+        id: node.id,
+        pod: pool.pod(node.id),
+        rack: live
+            .and_then(|live| live.brokers.get(&node.id))
+            .map_or_else(|| pool.rack.clone(), |broker| broker.rack.clone()),
+        state: state(node, observed.pods.get(&pool.pod(node.id)), live),
+        restart: node.pod.as_ref().and_then(|pod| pod.outdated).map(str::to_owned),
+        partitions_left: live
+            .filter(|_| cluster.drained.contains(&node.id))
+            .and_then(|live| i32::try_from(partitions_left(node.id, live)?).ok()),
+    };
+    nodes.iter().zip(cluster.nodes()).map(status).collect()
+}
+
+fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
+    let lacks = |live: &Live| {
+        live.under_replicated().any(|partition| partition.missing().any(|id| id == node.id))
+    };
+    match node.pod.as_ref().map(|pod| pod.phase) {
+        None => NodeState::Missing,
+        Some(Phase::Stopping | Phase::Lost) => NodeState::Stopping,
+        Some(Phase::Stuck | Phase::Unplaced) => NodeState::Failed,
+        Some(_) if is_fenced(node, pod, live) => NodeState::Fenced,
+        Some(Phase::Starting | Phase::Held) => NodeState::Starting,
+        Some(Phase::Ready) if live.is_some_and(lacks) => NodeState::CatchingUp,
+        Some(Phase::Ready) => NodeState::Running,
+    }
+}
+
+/// Whether the controllers keep clients away from a broker that runs.
+#[must_use]
+pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
+    let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
+    broker.is_some_and(|broker| broker.fenced) && pod.is_some_and(has_started)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::fixtures::{running, three};
+
+    #[test]
+    fn a_node_is_restarted_when_somebody_asks_for_it() {
+        let cluster = three();
+        let mut observed = running(&cluster);
+        let mut restarts = |value: &str| {
+            let pod = observed.pods.get_mut("events-brokers-1").unwrap();
+            pod.annotations_mut().insert(RESTART.to_owned(), value.to_owned());
+            let nodes = nodes(&cluster, &observed).into_iter();
+            let outdated = nodes.filter(|node| node.pod.as_ref().unwrap().outdated.is_some());
+            outdated.map(|node| node.id).collect::<Vec<i32>>()
+        };
+        assert_eq!(restarts("true"), [1]);
+        assert!(restarts("false").is_empty());
+    }
+}

@@ -1,0 +1,253 @@
+//! Observed and desired objects in, ordered actions out: pure. Which pod is restarted, and when, is
+//! decided by [`roll`](super::roll).
+//!
+//! What destroys something (a pod, a StatefulSet without its pods) is an action of its own, and
+//! comes only from what was observed.
+
+use std::cmp::Ordering;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{Pod, Service};
+use kube::ResourceExt;
+use kube::core::ApiResource;
+use serde_json::Value;
+
+use super::step::{Action, RESTARTED};
+use super::unbound_claims::requested;
+use super::{resize, unbound_claims};
+use crate::cluster::conflict::Conflict;
+use crate::cluster::ownership::belongs;
+use crate::cluster::resources::broker_services::LISTENER;
+use crate::cluster::resources::pod::{ASKED, CONFIG};
+use crate::cluster::resources::{APPLIED, Rendered, routes, stage_of};
+use crate::cluster::spec::image;
+use crate::cluster::spec::{Cluster, Pool, Stage};
+use crate::cluster::state::observed::Observed;
+use crate::k8s::quantity;
+
+/// The steps from what is to what should be.
+///
+/// # Errors
+/// An object of the same name belongs to somebody else.
+pub(crate) fn changes(
+    cluster: &Cluster,
+    wanted: &[Rendered],
+    observed: &Observed,
+) -> Result<Vec<Action>, Conflict> {
+    let mut actions: Vec<Action> = drop_policy(cluster, observed).into_iter().collect();
+    actions.extend(drop_ways(cluster, wanted, observed));
+    // Pools are created in the order of their names. If two clusters want the same names, the one
+    // that creates the first object gets all of them.
+    let mut wanted: Vec<&Rendered> = wanted.iter().collect();
+    let is_of_pool = |it: &Rendered| matches!(it.api.kind.as_str(), "ConfigMap" | "StatefulSet");
+    wanted.sort_by_key(|object| is_of_pool(object).then_some(&object.name));
+    for rendered in wanted {
+        let Some(live) = observed.object(rendered) else {
+            let is_set = rendered.api.kind == "StatefulSet";
+            let is_its = |pool: &&Pool| is_set && pool.full_name == rendered.name;
+            let pool = cluster.pools.iter().find(is_its);
+            if pool.is_none_or(|pool| in_the_way(pool, observed).is_none()) {
+                actions.push(Action::Apply(rendered.clone().only_if_new()));
+                actions.extend(pool.and_then(|pool| keep_restarted(pool, observed)));
+            }
+            continue;
+        };
+        belongs(cluster, &rendered.title(), live)?;
+        if !live["metadata"]["deletionTimestamp"].is_null() {
+            continue;
+        }
+        match observed.stateful_sets.get(&rendered.name) {
+            Some(set) if rendered.api.kind == "StatefulSet" => {
+                actions.extend(stateful_set(cluster, rendered, set, live, observed));
+            }
+            _ if differs(rendered, live, observed) => actions.push(Action::Apply(rendered.clone())),
+            _ => {}
+        }
+    }
+    Ok(actions)
+}
+
+/// Deletes the NetworkPolicy if the spec leaves connections to the platform.
+fn drop_policy(cluster: &Cluster, observed: &Observed) -> Option<Action> {
+    let live = observed.objects.get(&("NetworkPolicy".to_owned(), cluster.name.clone()))?;
+    let is_ours = belongs(cluster, "NetworkPolicy", live).is_ok();
+    let uid = live["metadata"]["uid"].as_str()?.to_owned();
+    (!cluster.network_policy && is_ours)
+        .then(|| Action::DropPolicy { name: cluster.name.clone(), uid })
+}
+
+/// Deletes what led to listeners and brokers that there are no more: load balancers cost money.
+fn drop_ways(cluster: &Cluster, wanted: &[Rendered], observed: &Observed) -> Vec<Action> {
+    let gone = |((kind, name), live): (&(String, String), &Value)| {
+        let metadata = &live["metadata"];
+        let is_wanted = wanted.iter().any(|it| it.api.kind == *kind && it.name == *name);
+        let stays = is_wanted || !metadata["deletionTimestamp"].is_null();
+        if stays || !metadata["labels"][LISTENER].is_string() {
+            return None;
+        }
+        belongs(cluster, name, live).ok()?;
+        let service = ApiResource::erase::<Service>(&());
+        let api = routes().into_iter().chain([service]).find(|api| api.kind == *kind)?;
+        let uid = metadata["uid"].as_str()?.to_owned();
+        Some(Action::DropWay { api, name: name.clone(), uid })
+    };
+    // Routes first: they are looked for only where there are Services.
+    let is_service = |((kind, _), _): &(&(String, String), &Value)| kind == "Service";
+    let (services, others): (Vec<_>, Vec<_>) = observed.objects.iter().partition(is_service);
+    others.into_iter().chain(services).filter_map(gone).collect()
+}
+
+/// A pod or disk of an earlier cluster that has to be gone before the pool's StatefulSet is
+/// created. Until then Kubernetes would refuse the new pods, and the StatefulSet controller would
+/// retry with pauses that grow to 16 minutes.
+#[must_use]
+pub(crate) fn in_the_way<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
+    let lacks = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
+    let names = pool.node_ids().filter(lacks).flat_map(|id| [pool.pod(id), pool.claim(id)]);
+    names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
+}
+
+fn keep_restarted(pool: &Pool, observed: &Observed) -> Option<Action> {
+    let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
+    let at = pods.filter_map(|pod| pod.annotations().get(RESTARTED)).max()?;
+    Some(Action::KeepRestarted { name: pool.full_name.clone(), at: at.clone() })
+}
+
+fn stateful_set(
+    cluster: &Cluster,
+    rendered: &Rendered,
+    set: &StatefulSet,
+    live: &Value,
+    observed: &Observed,
+) -> Vec<Action> {
+    let Some(pool) = cluster.pools.iter().find(|pool| pool.full_name == rendered.name) else {
+        return Vec::new();
+    };
+    let mut actions = resize::steps(pool, observed);
+    // If the spec is the one that was applied last, the API server caused the difference.
+    let other_disks = asks_for_other_disks(set, rendered);
+    if !is_last_applied(rendered, live) && other_disks {
+        // Its pods keep running. The next pass creates the StatefulSet again, and it adopts them.
+        let (name, uid) = (rendered.name.clone(), set.uid().unwrap_or_default());
+        actions.push(Action::Replace { name, uid, successor: rendered.clone() });
+        return actions;
+    }
+    if differs(rendered, live, observed) {
+        actions.push(Action::Apply(rendered.clone()));
+    }
+    if !other_disks {
+        actions.extend(unbound_claims::wrong(pool, set, observed));
+    }
+    actions
+}
+
+/// The revision that pods should run, when the StatefulSet's controller has seen the last change.
+#[must_use]
+pub(crate) fn current_revision(set: &StatefulSet) -> Option<&str> {
+    let status = set.status.as_ref()?;
+    let seen = status.observed_generation >= set.metadata.generation;
+    seen.then_some(status.update_revision.as_deref()).flatten()
+}
+
+/// Whether a pod was made from a revision of its StatefulSet.
+#[must_use]
+pub(crate) fn runs(pod: &Pod, revision: &str) -> bool {
+    pod.labels().get("controller-revision-hash").is_some_and(|running| running == revision)
+}
+
+/// Why a pod that runs an older revision has to be replaced.
+#[must_use]
+pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
+    let template = set.spec.as_ref().map(|spec| &spec.template);
+    let wanted = |name: &str| {
+        let annotations = template?.metadata.as_ref()?.annotations.as_ref()?;
+        annotations.get(name)
+    };
+    let differs = |name: &str| wanted(name) != pod.annotations().get(name);
+    let wants = template.and_then(|template| image::of(template.spec.as_ref()?));
+    let runs = pod.spec.as_ref().and_then(image::of);
+    let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
+    // The user's part of the spec is unchanged, so the operator caused the difference.
+    let upgraded = !differs(ASKED);
+    let stage = |config: Option<&String>| config.map_or(Stage::Open, |config| stage_of(config));
+    let turn = stage(wanted(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
+    match (wants != runs, upgraded) {
+        (true, true) if !cluster.image_given && was_default => {
+            "the operator was upgraded, and its image with it"
+        }
+        (true, _) => "its image changed",
+        (false, true) if differs(RESTARTED) => "kubectl rollout restart asked for it",
+        (false, true) => match turn {
+            Ordering::Greater => "nodes go over to mutual TLS among themselves",
+            Ordering::Less => "nodes go back to plaintext among themselves",
+            Ordering::Equal => "the operator was upgraded",
+        },
+        (false, false) if differs(CONFIG) => "its configuration changed",
+        (false, false) => "its pod template changed",
+    }
+}
+
+/// Whether an object has to be applied: its fields are no longer what the operator wants, or the
+/// operator wants fewer fields than it applied last.
+fn differs(rendered: &Rendered, live: &Value, observed: &Observed) -> bool {
+    !is_last_applied(rendered, live)
+        || was_changed(rendered, live) && !observed.is_settled(rendered)
+}
+
+/// Whether the object differs from what the operator applied last: somebody changed it by hand, or
+/// admission changes it each time.
+#[must_use]
+pub(crate) fn was_changed(rendered: &Rendered, live: &Value) -> bool {
+    is_last_applied(rendered, live) && !holds(live, &rendered.value)
+}
+
+fn is_last_applied(rendered: &Rendered, live: &Value) -> bool {
+    let applied = |object: &Value| object["metadata"]["annotations"][APPLIED].clone();
+    applied(live) == applied(&rendered.value)
+}
+
+/// Whether `live` has every field of `wanted` with its value. The API server adds fields, also
+/// within the items of lists.
+fn holds(live: &Value, wanted: &Value) -> bool {
+    match (live, wanted) {
+        (Value::Null, wanted) => empty(wanted),
+        (Value::Object(live), Value::Object(wanted)) => wanted.iter().all(|(name, wanted)| {
+            live.get(name).map_or_else(|| empty(wanted), |live| holds(live, wanted))
+        }),
+        (Value::Array(live), Value::Array(wanted)) => {
+            live.len() == wanted.len() && live.iter().zip(wanted).all(|(l, w)| holds(l, w))
+        }
+        (Value::String(live), Value::String(wanted)) => {
+            live == wanted || quantity::same(live, wanted)
+        }
+        _ => live == wanted,
+    }
+}
+
+/// What the API server leaves out.
+fn empty(wanted: &Value) -> bool {
+    match wanted {
+        Value::Null => true,
+        Value::String(text) => text.is_empty(),
+        Value::Object(fields) => fields.values().all(empty),
+        Value::Array(items) => items.is_empty(),
+        _ => false,
+    }
+}
+
+/// Whether the claim templates differ, which cannot be changed.
+fn asks_for_other_disks(set: &StatefulSet, wanted: &Rendered) -> bool {
+    let wanted = serde_json::from_value::<StatefulSet>(wanted.value.clone());
+    let template = |set: &StatefulSet| {
+        let claim = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?.clone();
+        let class = claim.spec.as_ref()?.storage_class_name.clone();
+        Some(((claim.metadata.labels.clone(), class), requested(&claim)?.clone()))
+    };
+    let templates = wanted.ok().as_ref().and_then(template).zip(template(set));
+    templates.is_some_and(|((wanted, size), (live, live_size))| {
+        wanted != live || !quantity::same(&size.0, &live_size.0)
+    })
+}
+
+#[cfg(test)]
+mod tests;

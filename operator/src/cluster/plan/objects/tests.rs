@@ -1,0 +1,513 @@
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::NetworkPolicyMode;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use kube::ResourceExt;
+use serde_json::json;
+
+use super::super::nodes::nodes;
+use super::super::step::Step;
+use super::{Action, Conflict, RESTARTED, changes};
+use crate::cluster::fixtures::{cluster, pod, running, separate};
+use crate::cluster::plan::decide;
+use crate::cluster::resources::{RACK, Rendered, build};
+use crate::cluster::spec::image;
+use crate::cluster::spec::{Cluster, Stage};
+use crate::cluster::state::observed::Observed;
+
+fn steps(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+    let nodes = nodes(cluster, observed);
+    let (steps, _) = decide(cluster, &build(cluster), observed, (&nodes, None), false).unwrap();
+    let in_kubernetes = |step| match step {
+        Step::Kubernetes(action) => action,
+        Step::Kafka(request) => panic!("nobody can be asked for {request:?}"),
+    };
+    steps.into_iter().map(in_kubernetes).collect()
+}
+
+fn applied(actions: &[Action]) -> Vec<String> {
+    let title = |action: &Action| match action {
+        Action::Apply(rendered) => Some(rendered.title()),
+        _ => None,
+    };
+    actions.iter().filter_map(title).collect()
+}
+
+#[test]
+fn everything_is_applied_where_nothing_is_and_the_stateful_set_last() {
+    let cluster = cluster(|_| {});
+    let titles = applied(&steps(&cluster, &Observed::default()));
+    assert_eq!(titles.len(), 7);
+    assert_eq!(titles.last().unwrap(), "StatefulSet events-brokers");
+}
+
+#[test]
+fn clusters_that_want_the_same_pools_create_them_in_the_same_order() {
+    let cluster = separate();
+    let actions = changes(&cluster, &build(&cluster), &Observed::default()).unwrap();
+    let titles = applied(&actions);
+    let of_pools = [
+        "ConfigMap events-brokers",
+        "StatefulSet events-brokers",
+        "ConfigMap events-control",
+        "StatefulSet events-control",
+    ];
+    assert_eq!(titles[titles.len() - 4..], of_pools);
+}
+
+#[test]
+fn a_new_stateful_set_waits_for_what_an_earlier_one_left_to_go() {
+    let cluster = cluster(|_| {});
+    let made = |observed: &Observed| {
+        applied(&steps(&cluster, observed)).contains(&"StatefulSet events-brokers".to_owned())
+    };
+    for left in ["events-brokers-0", "data-events-brokers-0"] {
+        let mut observed = Observed::default();
+        observed.leaving.insert(left.to_owned());
+        assert!(!made(&observed), "{left}");
+        // A disk that is in use goes with its pod, and that waits for the StatefulSet.
+        observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "one"));
+        assert!(made(&observed), "{left}");
+    }
+}
+
+#[test]
+fn nothing_is_done_where_everything_is() {
+    let cluster = cluster(|_| {});
+    assert_eq!(steps(&cluster, &running(&cluster)), []);
+    let cluster = separate();
+    assert_eq!(steps(&cluster, &running(&cluster)), []);
+}
+
+#[test]
+fn a_pod_gets_its_rack_once_its_node_is_known() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let name = "events-brokers-0".to_owned();
+    let pod = observed.pods.get_mut(&name).unwrap();
+    pod.spec.as_mut().unwrap().node_name = Some("node-1".to_owned());
+    assert_eq!(steps(&cluster, &observed), []);
+    observed.racks.insert("node-1".to_owned(), Some("zone-a".to_owned()));
+    let set_rack = |rack: &str| {
+        let rack = rack.to_owned();
+        Action::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
+    };
+    assert_eq!(steps(&cluster, &observed), [set_rack("zone-a")]);
+    // Without a right to see nodes, what Kubernetes wrote on the pod has to do.
+    observed.racks.insert("node-1".to_owned(), None);
+    assert_eq!(steps(&cluster, &observed), [set_rack("")]);
+    let labels = observed.pods.get_mut(&name).unwrap().metadata.labels.as_mut().unwrap();
+    labels.insert("topology.kubernetes.io/zone".to_owned(), "zone-b".to_owned());
+    assert_eq!(steps(&cluster, &observed), [set_rack("zone-b")]);
+    let pod = observed.pods.get_mut(&name).unwrap();
+    pod.annotations_mut().insert(RACK.to_owned(), "zone-b".to_owned());
+    assert_eq!(steps(&cluster, &observed), []);
+}
+
+#[test]
+fn what_somebody_changed_is_applied_again() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let key = ("Service".to_owned(), "events-bootstrap".to_owned());
+    observed.objects.get_mut(&key).unwrap()["spec"]["ports"][0]["port"] = json!(1);
+    assert_eq!(applied(&steps(&cluster, &observed)), ["Service events-bootstrap"]);
+}
+
+#[test]
+fn what_admission_changes_each_time_is_left_alone() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
+    let container = "/spec/template/spec/containers/0/image";
+    *observed.objects.get_mut(&key).unwrap().pointer_mut(container).unwrap() = json!("mirror/b");
+    assert_eq!(applied(&steps(&cluster, &observed)), ["StatefulSet events-brokers"]);
+    observed.settled.insert(key);
+    assert_eq!(steps(&cluster, &observed), []);
+}
+
+#[test]
+fn empty_texts_that_the_api_server_leaves_out_are_no_difference() {
+    let cluster = cluster(|raw| {
+        let toleration = serde_json::from_value(json!({"key": "kafka", "value": ""})).unwrap();
+        raw.spec.node_pools[0].template.get_or_insert_default().tolerations = vec![toleration];
+    });
+    let mut observed = running(&cluster);
+    let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
+    let set = observed.objects.get_mut(&key).unwrap();
+    let toleration = set.pointer_mut("/spec/template/spec/tolerations/0").unwrap();
+    toleration.as_object_mut().unwrap().remove("value").unwrap();
+    assert_eq!(steps(&cluster, &observed), []);
+}
+
+#[test]
+fn whatever_a_template_leaves_empty_is_applied_once() {
+    let template = json!({
+        "metadata": {"labels": {}, "annotations": {"note": ""}},
+        "nodeSelector": {}, "tolerations": [{"operator": "Exists", "key": ""}],
+        "affinity": {
+            "nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": []},
+            "podAffinity": {},
+            "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{
+                "weight": 1,
+                "podAffinityTerm": {"topologyKey": "a", "labelSelector": {"matchLabels": {}}},
+            }]},
+        },
+        "topologySpreadConstraints": [],
+    });
+    let cluster = cluster(|raw| {
+        raw.spec.node_pools[0].template = Some(serde_json::from_value(template).unwrap());
+    });
+    for nothing in [None, Some(serde_json::Value::Null)] {
+        let mut observed = running(&cluster);
+        let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
+        let template = &mut observed.objects.get_mut(&key).unwrap()["spec"]["template"]["spec"];
+        store(template, nothing.as_ref());
+        assert_eq!(steps(&cluster, &observed), []);
+    }
+}
+
+/// Puts `nothing` in the place of what is empty, as the API server does with most fields.
+fn store(value: &mut serde_json::Value, nothing: Option<&serde_json::Value>) {
+    use serde_json::Value;
+    let is_empty = |value: &Value| match value {
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        _ => false,
+    };
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| store(item, nothing)),
+        Value::Object(fields) => {
+            fields.values_mut().for_each(|field| store(field, nothing));
+            for (_, field) in fields.iter_mut().filter(|(_, field)| is_empty(field)) {
+                *field = nothing.cloned().unwrap_or_default();
+            }
+            fields.retain(|_, field| nothing.is_some() || !field.is_null());
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn a_field_that_is_no_longer_wanted_is_noticed() {
+    let rack = |raw: &mut KafkaCluster| {
+        let selector = [("disk".to_owned(), "nvme".to_owned())].into();
+        raw.spec.node_pools[0].template.get_or_insert_default().node_selector = selector;
+    };
+    let observed = running(&cluster(rack));
+    assert_eq!(applied(&steps(&cluster(|_| {}), &observed)), ["StatefulSet events-brokers"]);
+}
+
+#[test]
+fn a_pod_of_an_older_revision_is_restarted_once() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
+    let restart = Action::Restart {
+        pod: "events-brokers-0".to_owned(),
+        uid: "pod".to_owned(),
+        why: "its configuration changed",
+        exposed: 0,
+    };
+    assert_eq!(steps(&cluster, &observed), [restart]);
+    let mut leaving = pod("events-brokers-0", "older");
+    leaving.metadata.deletion_timestamp =
+        Some(serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap());
+    observed.pods.insert("events-brokers-0".to_owned(), leaving);
+    assert_eq!(steps(&cluster, &observed), []);
+}
+
+#[test]
+fn a_restart_that_nobody_asked_for_says_how_nodes_talk_afterwards() {
+    let at = |stage: Stage| running(&Cluster { stage, ..cluster(|_| {}) });
+    let reason = |from: Stage, to: Stage| {
+        let mut observed = at(to);
+        let set = at(from).stateful_sets["events-brokers"].spec.clone().unwrap();
+        let mut old = pod("events-brokers-0", "older");
+        old.metadata.annotations = set.template.metadata.unwrap().annotations;
+        observed.pods.insert("events-brokers-0".to_owned(), old);
+        match steps(&Cluster { stage: to, ..cluster(|_| {}) }, &observed).as_slice() {
+            [Action::Restart { why, .. }] => *why,
+            other => panic!("{other:?}"),
+        }
+    };
+    let (there, back) = (reason(Stage::Open, Stage::Closed), reason(Stage::Closed, Stage::Open));
+    assert_eq!(there, "nodes go over to mutual TLS among themselves");
+    assert_eq!(back, "nodes go back to plaintext among themselves");
+}
+
+#[test]
+fn a_restart_for_nothing_but_a_newer_operator_says_so() {
+    let reason = |cluster: &Cluster, image: &str| {
+        let mut observed = running(cluster);
+        let defaults = "barnabas/broker:test barnabas/broker:older".to_owned();
+        let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
+        set.annotations_mut().insert(image::DEFAULTS.to_owned(), defaults);
+        let set = set.spec.clone().unwrap();
+        let mut old = pod("events-brokers-0", "older");
+        old.metadata.annotations = set.template.metadata.unwrap().annotations;
+        old.spec.as_mut().unwrap().containers[0].image = Some(image.to_owned());
+        observed.pods.insert("events-brokers-0".to_owned(), old);
+        match steps(cluster, &observed).as_slice() {
+            [Action::Restart { why, .. }] => *why,
+            other => panic!("{other:?}"),
+        }
+    };
+    let (new, old) = ("barnabas/broker:test", "barnabas/broker:older");
+    assert_eq!(reason(&cluster(|_| {}), new), "the operator was upgraded");
+    let both = "the operator was upgraded, and its image with it";
+    assert_eq!(reason(&cluster(|_| {}), old), both);
+    let given = cluster(|raw| raw.spec.image = Some(new.to_owned()));
+    assert_eq!(reason(&given, old), "its image changed");
+    // An image that the spec named for a while was not the operator's.
+    assert_eq!(reason(&cluster(|_| {}), "barnabas/broker:typo"), "its image changed");
+}
+
+#[test]
+fn a_restart_that_somebody_asked_for_says_so() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
+    let template = set.spec.as_mut().unwrap().template.metadata.as_mut().unwrap();
+    let annotations = template.annotations.as_mut().unwrap();
+    let mut old = pod("events-brokers-0", "older");
+    old.metadata.annotations = Some(annotations.clone());
+    annotations.insert(RESTARTED.to_owned(), "now".to_owned());
+    // Admission put a container before the broker's: that is no other image.
+    let containers = &mut old.spec.as_mut().unwrap().containers;
+    containers.insert(0, serde_json::from_value(json!({"name": "proxy", "image": "p"})).unwrap());
+    observed.pods.insert("events-brokers-0".to_owned(), old);
+    let steps = steps(&cluster, &observed);
+    let [Action::Restart { why, .. }] = steps.as_slice() else { panic!("{steps:?}") };
+    assert_eq!(*why, "kubectl rollout restart asked for it");
+}
+
+#[test]
+fn a_stateful_set_that_is_made_again_restarts_nobody_who_was_restarted() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let name = "events-brokers".to_owned();
+    observed.stateful_sets.remove(&name);
+    observed.objects.remove(&("StatefulSet".to_owned(), name.clone()));
+    assert!(matches!(steps(&cluster, &observed).as_slice(), [Action::Apply(_)]));
+    let pod = observed.pods.get_mut("events-brokers-0").unwrap();
+    let at = "2026-11-21T12:00:00Z".to_owned();
+    pod.metadata.annotations = Some([(RESTARTED.to_owned(), at.clone())].into());
+    let steps = steps(&cluster, &observed);
+    let [Action::Apply(_), kept] = steps.as_slice() else { panic!("{steps:?}") };
+    assert_eq!(kept, &Action::KeepRestarted { name, at });
+}
+
+#[test]
+fn no_pod_is_restarted_before_the_stateful_set_has_been_seen() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
+    let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
+    set.metadata.generation = Some(2);
+    assert_eq!(steps(&cluster, &observed), []);
+}
+
+/// The step that makes way for the StatefulSet of `cluster`.
+fn replaced(cluster: &Cluster) -> Action {
+    let mut wanted = build(cluster).into_iter();
+    let successor = wanted.find(|object| object.api.kind == "StatefulSet").unwrap();
+    Action::Replace { name: "events-brokers".to_owned(), uid: "set".to_owned(), successor }
+}
+
+#[test]
+fn a_larger_disk_grows_the_claim_and_replaces_the_stateful_set_without_its_pods() {
+    let observed = running(&cluster(|_| {}));
+    let larger = cluster(|raw| raw.spec.node_pools[0].storage.size = Quantity("2Gi".to_owned()));
+    let actions = steps(&larger, &observed);
+    assert_eq!(
+        actions,
+        [
+            Action::ResizeClaim {
+                name: "data-events-brokers-0".to_owned(),
+                size: Quantity("2Gi".to_owned()),
+            },
+            replaced(&larger),
+        ]
+    );
+}
+
+#[test]
+fn a_stateful_set_with_other_claims_is_replaced_once_and_not_for_what_admission_changed() {
+    let cluster = cluster(|_| {});
+    let with_size = |size: &str| {
+        let mut observed = running(&cluster);
+        let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
+        let claims = set.spec.as_mut().unwrap().volume_claim_templates.as_mut().unwrap();
+        let spec = claims[0].spec.as_mut().unwrap();
+        let requests = spec.resources.as_mut().unwrap().requests.as_mut().unwrap();
+        requests.insert("storage".to_owned(), Quantity(size.to_owned()));
+        observed
+    };
+    assert_eq!(steps(&cluster, &with_size("1100u")), [], "it was applied with this spec");
+    let mut older = with_size("1Gi");
+    let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
+    let set = older.objects.get_mut(&key).unwrap();
+    set["metadata"]["annotations"]["kafka.barnabas.dev/applied"] = json!("older");
+    assert_eq!(applied(&steps(&cluster, &older)), ["StatefulSet events-brokers"]);
+    let set = older.stateful_sets.get_mut("events-brokers").unwrap();
+    let claims = set.spec.as_mut().unwrap().volume_claim_templates.as_mut().unwrap();
+    claims[0].metadata.labels.as_mut().unwrap().insert("older".to_owned(), "yes".to_owned());
+    assert_eq!(steps(&cluster, &older), [replaced(&cluster)]);
+}
+
+#[test]
+fn an_object_of_somebody_else_is_left_alone() {
+    let cluster = cluster(|_| {});
+    let mut observed = running(&cluster);
+    let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
+    let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
+    owner["uid"] = json!("another");
+    let wanted: Vec<Rendered> = build(&cluster);
+    let conflict = changes(&cluster, &wanted, &observed);
+    let (object, owner) = ("ConfigMap events-brokers", "belongs to KafkaCluster events");
+    let foreign = Conflict::Foreign { object: object.to_owned(), owner: owner.to_owned() };
+    assert_eq!(conflict, Err(foreign));
+}
+
+#[test]
+fn connections_can_be_left_to_the_platform() {
+    let mut observed = running(&cluster(|_| {}));
+    let key = ("NetworkPolicy".to_owned(), "events".to_owned());
+    observed.objects.get_mut(&key).unwrap()["metadata"]["uid"] = json!("policy");
+    let unmanaged = cluster(|raw| raw.spec.network_policy = Some(NetworkPolicyMode::Unmanaged));
+    let (name, uid) = ("events".to_owned(), "policy".to_owned());
+    assert_eq!(steps(&unmanaged, &observed), [Action::DropPolicy { name, uid }]);
+    let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
+    owner["uid"] = json!("another");
+    assert_eq!(steps(&unmanaged, &observed), [], "it is that of the platform");
+    observed.objects.remove(&key);
+    assert_eq!(steps(&unmanaged, &observed), []);
+}
+
+#[test]
+fn what_is_not_there_is_made_and_never_replaced() {
+    let cluster = cluster(|_| {});
+    let is_new = |observed: &Observed| -> Vec<bool> {
+        let steps = steps(&cluster, observed);
+        let applied = steps.iter().filter_map(|action| match action {
+            Action::Apply(object) => Some(object.is_new()),
+            _ => None,
+        });
+        applied.collect()
+    };
+    assert_eq!(is_new(&Observed::default()), [true; 7]);
+    let mut observed = running(&cluster);
+    for object in observed.objects.values_mut() {
+        object["metadata"]["annotations"] = json!({});
+    }
+    assert_eq!(is_new(&observed), [false; 7]);
+}
+
+#[test]
+fn objects_that_a_backup_brought_back_get_their_owner_again() {
+    let old = cluster(|_| {});
+    let mut observed = running(&old);
+    for object in observed.objects.values_mut() {
+        object["metadata"].as_object_mut().unwrap().remove("ownerReferences").unwrap();
+    }
+    let restored = cluster(|raw| raw.metadata.uid = Some("restored".to_owned()));
+    let actions = steps(&restored, &observed);
+    assert_eq!(applied(&actions).len(), observed.objects.len());
+    assert_eq!(actions.len(), observed.objects.len(), "nothing is deleted: {actions:?}");
+}
+
+#[test]
+fn a_broken_node_gets_its_correction_while_another_pool_is_kept_from_its_spec() {
+    let cluster = separate();
+    let mut observed = running(&cluster);
+    let broken = |name: &str| {
+        let mut pod = pod(name, "older");
+        pod.status = serde_json::from_value(json!({"containerStatuses": [{
+            "name": "broker", "image": "i", "imageID": "i", "ready": false, "restartCount": 0,
+            "state": {"waiting": {"reason": "ImagePullBackOff"}},
+        }]}))
+        .unwrap();
+        pod
+    };
+    let restarts = |observed: &Observed| -> Vec<String> {
+        let restarted = |action: Action| match action {
+            Action::Restart { pod, .. } => Some(pod),
+            _ => None,
+        };
+        steps(&cluster, observed).into_iter().filter_map(restarted).collect()
+    };
+    // Kubernetes refuses the StatefulSet of the controllers.
+    observed.stateful_sets.remove("events-control");
+    observed.objects.remove(&("StatefulSet".to_owned(), "events-control".to_owned()));
+    let name = "events-brokers-11".to_owned();
+    observed.pods.insert(name.clone(), pod(&name, "older"));
+    assert_eq!(restarts(&observed), [""; 0], "it serves");
+    observed.pods.insert(name.clone(), broken(&name));
+    assert_eq!(restarts(&observed), [name]);
+    let name = "events-control-1".to_owned();
+    observed.pods.insert(name.clone(), broken(&name));
+    assert_eq!(restarts(&observed).len(), 1, "there is no StatefulSet that would make it again");
+}
+
+#[test]
+fn services_go_with_their_listener() {
+    let before = cluster(|raw| {
+        let listener = json!({
+            "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
+            "type": "loadBalancer",
+        });
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+    });
+    let mut observed = running(&before);
+    let name = "events-0-partners".to_owned();
+    let service = observed.objects.get_mut(&("Service".to_owned(), name.clone())).unwrap();
+    service["metadata"]["uid"] = json!("one");
+    let drops = |cluster: &Cluster| {
+        steps(cluster, &observed).iter().any(|step| match step {
+            Action::DropWay { api, name: gone, .. } => api.kind == "Service" && *gone == name,
+            _ => false,
+        })
+    };
+    assert!(drops(&cluster(|_| {})) && !drops(&before));
+}
+
+#[test]
+fn routes_go_before_the_service_that_they_lead_to() {
+    let before = cluster(|raw| {
+        let listener = json!({
+            "name": "world", "port": 9096, "tls": true, "authentication": {"type": "tls"},
+            "type": "sni", "host": "kafka.example.com", "gateway": "gateways/public",
+            "ingressClass": "nginx",
+        });
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+    });
+    let mut observed = running(&before);
+    let kinds = ["Ingress", "TLSRoute", "Service"];
+    for kind in kinds {
+        let name = (kind.to_owned(), "events-0-world".to_owned());
+        observed.objects.get_mut(&name).unwrap()["metadata"]["uid"] = json!("one");
+    }
+    let steps = steps(&cluster(|_| {}), &observed);
+    let dropped = steps.iter().filter_map(|step| match step {
+        Action::DropWay { api, .. } => Some(api.kind.as_str()),
+        _ => None,
+    });
+    assert_eq!(dropped.collect::<Vec<_>>(), kinds);
+}
+
+#[test]
+fn options_for_a_load_balancer_stay_on_its_service() {
+    let cluster = cluster(|raw| {
+        let listener = json!({
+            "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
+            "type": "loadBalancer",
+        });
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+    });
+    let mut observed = running(&cluster);
+    let name = ("Service".to_owned(), "events-0-partners".to_owned());
+    let service = observed.objects.get_mut(&name).unwrap();
+    service["metadata"]["annotations"]["example.com/internal"] = json!("true");
+    let steps = steps(&cluster, &observed);
+    assert!(!steps.iter().any(|step| matches!(step, Action::Apply(_))), "{steps:?}");
+}

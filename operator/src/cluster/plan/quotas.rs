@@ -1,0 +1,177 @@
+//! Reconciles the default user quotas with `spec.defaultUserQuotas`. No I/O.
+//!
+//! Defaults that were set with Kafka's tools stay as long as the spec has none. The status records
+//! whether the defaults are the operator's, so that they are removed together with the field.
+
+use barnabas_crds::cluster::{DefaultUserQuotas, DefaultUserQuotasStatus};
+
+use super::step::Request;
+use crate::cluster::spec::{Cluster, Stage};
+use crate::cluster::state::live::Live;
+use crate::kafka::{DefaultQuotaChange, DefaultQuotas, Quotas};
+
+/// Each quota by its name in the spec and in Kafka, in the order of [`values`].
+const NAMES: [(&str, &str); 4] = [
+    ("producerByteRate", "producer_byte_rate"),
+    ("consumerByteRate", "consumer_byte_rate"),
+    ("requestPercentage", "request_percentage"),
+    ("controllerMutationRate", "controller_mutation_rate"),
+];
+
+/// The request that makes the brokers' defaults match the spec, if they differ.
+#[must_use]
+pub(crate) fn request(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
+    let found = live.filter(|live| live.quorum.leader.is_some())?.default_quotas.as_ref()?;
+    if cluster.default_quotas.is_none() && !cluster.known_default_quotas.managed {
+        return None;
+    }
+    let wanted = cluster.default_quotas.as_ref().map(values).unwrap_or_default();
+    let change: DefaultQuotaChange = NAMES
+        .into_iter()
+        .zip(wanted)
+        .filter(|((_, key), value)| found.get(*key) != value.as_ref())
+        .map(|((_, key), value)| (key.to_owned(), value))
+        .collect();
+    let exempt = exempt_users(cluster).to_vec();
+    (!change.is_empty()).then_some(Request::SetDefaultQuotas { change, exempt })
+}
+
+/// The request that exempts the nodes and the operator from all default quotas. Without
+/// TLS between nodes they are anonymous, like clients, and cannot be exempted.
+#[must_use]
+pub(crate) fn exemption(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
+    let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
+    (cluster.stage != Stage::Open && !inherited.is_empty())
+        .then(|| Request::ExemptFromQuotas(inherited.clone()))
+}
+
+/// The users of the nodes and of the operator.
+#[must_use]
+pub(crate) fn exempt_users(cluster: &Cluster) -> [String; 2] {
+    [cluster.node_subject(), cluster.operator_subject()].map(|subject| format!("CN={subject}"))
+}
+
+/// The defaults that apply to a user with these quotas of its `own`.
+#[must_use]
+pub(crate) fn inherited(defaults: &DefaultQuotas, own: Option<&Quotas>) -> Vec<String> {
+    defaults.keys().filter(|key| own.is_none_or(|own| !own.contains_key(*key))).cloned().collect()
+}
+
+/// The defaults as the brokers report them, or as they were last known.
+#[must_use]
+pub(crate) fn status(cluster: &Cluster, live: Option<&Live>) -> DefaultUserQuotasStatus {
+    let known = &cluster.known_default_quotas;
+    let found = live.and_then(|live| live.default_quotas.as_ref());
+    let are_removed = found.is_some_and(DefaultQuotas::is_empty);
+    DefaultUserQuotasStatus {
+        effective: found.map(describe).or_else(|| known.effective.clone()),
+        managed: cluster.default_quotas.is_some() || (known.managed && !are_removed),
+    }
+}
+
+fn values(quotas: &DefaultUserQuotas) -> [Option<i64>; 4] {
+    // Kafka stores a double, so larger values would never be read back unchanged.
+    let exact = |rate: i64| rate.min(1 << f64::MANTISSA_DIGITS);
+    [
+        quotas.producer_byte_rate.map(exact),
+        quotas.consumer_byte_rate.map(exact),
+        quotas.request_percentage.map(i64::from),
+        quotas.controller_mutation_rate.map(i64::from),
+    ]
+}
+
+fn describe(found: &DefaultQuotas) -> String {
+    let one = |(field, key): (&str, &str)| match found.get(key) {
+        Some(value) => format!("{field} {value}"),
+        None => format!("{field} unlimited"),
+    };
+    NAMES.map(one).join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::super::nodes::nodes;
+    use super::super::roll::tests::well;
+    use super::super::step::Step;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, running};
+    use crate::cluster::plan::decide;
+    use crate::cluster::resources::build;
+
+    fn with_spec(quotas: Value, was_managed: bool) -> Cluster {
+        let mut cluster =
+            cluster(|raw| raw.spec.default_user_quotas = serde_json::from_value(quotas).unwrap());
+        cluster.known_default_quotas.managed = was_managed;
+        cluster
+    }
+
+    fn brokers_with(quotas: Value) -> Live {
+        Live { default_quotas: serde_json::from_value(quotas).unwrap(), ..well() }
+    }
+
+    fn change(cluster: &Cluster, live: &Live) -> Value {
+        match request(cluster, Some(live)) {
+            Some(Request::SetDefaultQuotas { change, exempt }) => {
+                assert_eq!(exempt, ["CN=events-node", "CN=events-operator"]);
+                json!(change)
+            }
+            _ => Value::Null,
+        }
+    }
+
+    #[test]
+    fn the_spec_replaces_the_defaults_of_the_brokers() {
+        let cluster = with_spec(json!({"requestPercentage": 50}), false);
+        let other = brokers_with(json!({"producer_byte_rate": 1024}));
+        let expected = json!({"producer_byte_rate": null, "request_percentage": 50});
+        assert_eq!(change(&cluster, &other), expected);
+        let observed = running(&cluster);
+        let nodes = nodes(&cluster, &observed);
+        let (steps, _) =
+            decide(&cluster, &build(&cluster), &observed, (&nodes, Some(&other)), false).unwrap();
+        assert!(steps.contains(&Step::Kafka(request(&cluster, Some(&other)).unwrap())));
+        let applied = brokers_with(json!({"request_percentage": 50}));
+        assert_eq!(change(&cluster, &applied), Value::Null);
+        assert_eq!(change(&cluster, &brokers_with(Value::Null)), Value::Null);
+    }
+
+    #[test]
+    fn only_the_operators_defaults_are_removed_with_the_field() {
+        let live = brokers_with(json!({"request_percentage": 50}));
+        let unmanaged = with_spec(Value::Null, false);
+        assert_eq!(change(&unmanaged, &live), Value::Null);
+        assert!(!status(&unmanaged, Some(&live)).managed);
+        let removed = with_spec(Value::Null, true);
+        assert_eq!(change(&removed, &live), json!({"request_percentage": null}));
+        assert!(status(&removed, None).managed, "an outage must not end the removal");
+        assert!(status(&removed, Some(&live)).managed);
+        assert!(!status(&removed, Some(&brokers_with(json!({})))).managed);
+    }
+
+    #[test]
+    fn the_operator_is_exempted_from_defaults_that_it_did_not_set() {
+        let mut cluster = with_spec(Value::Null, false);
+        cluster.stage = Stage::Closed;
+        let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
+        assert_eq!(exemption(&cluster, Some(&live)), None);
+        let own = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
+        let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&own));
+        assert_eq!(keys, ["request_percentage"]);
+        live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
+        let expected = Request::ExemptFromQuotas(live.inherited_quotas.clone());
+        assert_eq!(exemption(&cluster, Some(&live)), Some(expected));
+        cluster.stage = Stage::Open;
+        assert_eq!(exemption(&cluster, Some(&live)), None);
+    }
+
+    #[test]
+    fn the_status_shows_a_misspelt_quota_as_unlimited() {
+        let cluster = with_spec(json!({"requestPercentage": 50, "producerBytesRate": 1}), false);
+        let applied = brokers_with(change(&cluster, &brokers_with(json!({}))));
+        let expected = "producerByteRate unlimited, consumerByteRate unlimited, \
+                        requestPercentage 50, controllerMutationRate unlimited";
+        assert_eq!(status(&cluster, Some(&applied)).effective.as_deref(), Some(expected));
+    }
+}

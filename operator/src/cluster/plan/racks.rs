@@ -1,0 +1,150 @@
+//! The racks of brokers: pure.
+//!
+//! A broker may not ask Kubernetes where it runs. The operator writes the zone of the pod's node on
+//! the pod as soon as it is scheduled, and the broker waits for that before it registers.
+
+use kube::ResourceExt;
+
+use super::roll::{Node, Phase};
+use super::step::Action;
+use crate::cluster::resources::{NO_RACK, RACK};
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::live::Live;
+use crate::cluster::state::observed::Observed;
+
+/// Why a broker is restarted that is in no rack as far as the controllers know.
+const LATE: &str = "it started before its rack was known";
+
+/// Racks that pods wait for.
+#[must_use]
+pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+    let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
+    let rack = |pod: &k8s_openapi::api::core::v1::Pod| {
+        if pod.annotations().contains_key(RACK) || pod.metadata.deletion_timestamp.is_some() {
+            return None;
+        }
+        let node = pod.spec.as_ref()?.node_name.as_ref()?;
+        let rack = observed.racks.get(node)?.clone();
+        // Kubernetes may have copied the label by itself, which needs no rights on nodes.
+        let rack = rack.or_else(|| pod.labels().get(&cluster.topology_key).cloned());
+        Some(Action::SetRack {
+            pod: pod.name_any(),
+            uid: pod.uid().unwrap_or_default(),
+            rack: rack.unwrap_or_default(),
+        })
+    };
+    waiting.filter_map(|(id, pool)| rack(observed.pods.get(&pool.pod(id))?)).collect()
+}
+
+/// Which brokers are in no rack although the spec says where racks come from, in words.
+#[must_use]
+pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let none = |pod: &str| {
+        let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
+        rack.is_some_and(|rack| rack.is_empty() || rack == NO_RACK)
+    };
+    let waits = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
+    let without = waits.filter(|(id, pool)| none(&pool.pod(*id)));
+    let without: Vec<String> = without.map(|(id, _)| id.to_string()).collect();
+    (cluster.rack_asked && !without.is_empty()).then(|| {
+        format!(
+            "brokers {} are in no rack: their Kubernetes nodes show no label {}, which \
+             spec.rack.topologyKey names",
+            without.join(", "),
+            cluster.topology_key
+        )
+    })
+}
+
+/// Marks brokers for a restart that registered without a rack because no operator was there, if
+/// their pods have the rack by now. For the only broker of a cluster its rack changes nothing.
+pub(crate) fn learn(
+    nodes: &mut [Node],
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&Live>,
+) {
+    let Some(live) = live.filter(|_| cluster.brokers() > 1) else { return };
+    let named = |pod: &str| {
+        let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
+        rack.is_some_and(|rack| !rack.is_empty() && rack != NO_RACK)
+    };
+    // For a fenced broker the controllers may still have the rack of its previous process.
+    let lacks = |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
+    let waits = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
+    for (node, _) in nodes.iter_mut().zip(waits).filter(|(_, waits)| *waits) {
+        let Some(pod) = node.pod.as_mut().filter(|pod| pod.phase == Phase::Ready) else { continue };
+        if pod.outdated.is_none() && lacks(node.id) && named(&pod.name) {
+            pod.outdated = Some(LATE);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_crds::cluster::Rack;
+
+    use super::super::nodes::nodes;
+    use super::super::roll::tests::well;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, running, three};
+
+    /// The brokers that are restarted for their racks, of three that registered without any.
+    fn restarted(cluster: &Cluster, written: &str, edit: impl FnOnce(&mut Live)) -> Vec<i32> {
+        let mut observed = running(cluster);
+        for pod in observed.pods.values_mut() {
+            pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
+        }
+        let mut live = well();
+        for broker in live.brokers.values_mut() {
+            (broker.rack, broker.fenced) = (None, false);
+        }
+        edit(&mut live);
+        let mut nodes = nodes(cluster, &observed);
+        learn(&mut nodes, cluster, &observed, Some(&live));
+        let late = |node: &&Node| node.pod.as_ref().is_some_and(|p| p.outdated == Some(LATE));
+        nodes.iter().filter(late).map(|node| node.id).collect()
+    }
+
+    #[test]
+    fn a_broker_that_started_without_the_operator_learns_its_rack() {
+        let knows = |live: &mut Live| {
+            live.brokers.get_mut(&0).unwrap().rack = Some("zone-a".to_owned());
+            live.brokers.get_mut(&1).unwrap().fenced = true;
+        };
+        assert_eq!(restarted(&three(), "zone-a", knows), [2]);
+    }
+
+    #[test]
+    fn a_label_that_no_node_has_is_reported_when_the_spec_names_it() {
+        let reported = |key: Option<&str>, written: &str| {
+            let cluster = cluster(|raw| {
+                raw.spec.node_pools[0].replicas = 3;
+                let rack = |key: &str| Rack { topology_key: key.to_owned() };
+                raw.spec.rack = key.map(rack);
+            });
+            let mut observed = running(&cluster);
+            let pods = observed.pods.values_mut().take(2);
+            pods.for_each(|pod| {
+                pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
+            });
+            absent(&cluster, &observed)
+        };
+        let message = reported(Some("example.com/rakc"), NO_RACK).unwrap();
+        assert!(message.starts_with("brokers 0, 1 are in no rack"), "{message}");
+        assert!(message.contains("no label example.com/rakc"), "{message}");
+        assert_eq!(reported(Some("example.com/rack"), "a"), None);
+        assert_eq!(reported(None, NO_RACK), None, "a cluster in one zone is nothing to tell of");
+    }
+
+    #[test]
+    fn nobody_is_restarted_who_would_learn_nothing() {
+        assert!(restarted(&three(), NO_RACK, |_| {}).is_empty());
+        assert!(restarted(&cluster(|_| {}), "zone-a", |_| {}).is_empty());
+        let fixed = cluster(|raw| {
+            raw.spec.node_pools[0].replicas = 3;
+            raw.spec.node_pools[0].rack = Some("basement".to_owned());
+        });
+        assert!(restarted(&fixed, "zone-a", |_| {}).is_empty());
+    }
+}

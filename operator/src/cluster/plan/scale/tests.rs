@@ -1,0 +1,150 @@
+use barnabas_crds::cluster::Role;
+
+use super::super::roll::tests::well;
+use super::{forgotten, hold, wait_for_ids};
+use crate::cluster::fixtures::{cluster, running, separate};
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::live::Live;
+use crate::kafka::{Broker, Partition};
+
+/// A controller and `brokers` brokers, whose ids start at 10.
+fn with_brokers(brokers: i32) -> Cluster {
+    cluster(|raw| {
+        let pools = &mut raw.spec.node_pools;
+        pools.push(pools[0].clone());
+        pools[0].name = "control".to_owned();
+        pools[0].roles = vec![Role::Controller];
+        (pools[1].replicas, pools[1].first_node_id) = (brokers, 10);
+        pools[1].roles = vec![Role::Broker];
+    })
+}
+
+/// Brokers 10 to 12, of which 12 does not serve, and a topic on each of some.
+fn with_replicas_on(brokers: &[i32]) -> Live {
+    let mut live = well();
+    live.brokers = (10..13).map(|id| (id, Broker { rack: None, fenced: id == 12 })).collect();
+    let partition = |id: &i32| Partition {
+        topic: format!("t{id}").into(),
+        index: 0,
+        leader: Some(*id),
+        replicas: vec![*id],
+        isr: vec![*id],
+        adding: Vec::new(),
+    };
+    live.partitions = brokers.iter().map(partition).collect();
+    live
+}
+
+#[test]
+fn a_broker_stays_while_it_holds_replicas() {
+    let observed = running(&with_brokers(3));
+    let mut wanted = with_brokers(2);
+    let reason = hold(&mut wanted, &observed, Some(&with_replicas_on(&[10, 12]))).unwrap();
+    assert_eq!(wanted, with_brokers(3));
+    assert_eq!(
+        reason,
+        "brokers 12 of pool brokers cannot be removed: they hold replicas of 1 partitions (t12). \
+         Move them to other brokers with `barnabas drain` or kafka-reassign-partitions, or set \
+         replicas: 3 again"
+    );
+}
+
+#[test]
+fn nobody_is_asked_to_drain_a_broker_that_is_drained() {
+    let observed = running(&with_brokers(3));
+    let mut wanted = with_brokers(2);
+    wanted.drained = [12].into();
+    assert_eq!(hold(&mut wanted, &observed, Some(&with_replicas_on(&[12]))), None);
+    assert_eq!(wanted.brokers(), 3, "it goes when it is empty");
+}
+
+#[test]
+fn a_broker_stays_while_nobody_can_say_what_it_holds() {
+    let observed = running(&with_brokers(3));
+    let mut wanted = with_brokers(2);
+    assert!(hold(&mut wanted, &observed, None).is_some());
+    assert_eq!(wanted, with_brokers(3));
+}
+
+#[test]
+fn a_broker_stays_while_the_stateful_set_is_replaced() {
+    let mut observed = running(&with_brokers(3));
+    observed.stateful_sets.clear();
+    let mut wanted = with_brokers(2);
+    assert!(hold(&mut wanted, &observed, Some(&with_replicas_on(&[12]))).is_some());
+    assert_eq!(wanted, with_brokers(3));
+    let left = observed.pods.get_mut("events-brokers-12").unwrap();
+    left.metadata.deletion_timestamp =
+        Some(serde_json::from_str("\"2026-11-21T12:00:00Z\"").unwrap());
+    let mut wanted = with_brokers(2);
+    assert_eq!(hold(&mut wanted, &observed, None), None, "pods of an earlier cluster that end");
+}
+
+#[test]
+fn an_empty_broker_goes_and_is_forgotten_once_its_pod_is_gone() {
+    let mut observed = running(&with_brokers(3));
+    let live = with_replicas_on(&[10, 11]);
+    let mut wanted = with_brokers(2);
+    assert_eq!(hold(&mut wanted, &observed, Some(&live)), None);
+    assert_eq!(wanted, with_brokers(2));
+    assert_eq!(forgotten(&wanted, &observed, Some(&live)), Vec::<i32>::new());
+    observed.pods.remove("events-brokers-12");
+    assert_eq!(forgotten(&wanted, &observed, Some(&live)), [12]);
+    assert_eq!(forgotten(&with_brokers(3), &observed, Some(&live)), Vec::<i32>::new());
+    let holding = with_replicas_on(&[12]);
+    assert_eq!(forgotten(&wanted, &observed, Some(&holding)), Vec::<i32>::new());
+}
+
+#[test]
+fn growing_and_new_pools_need_no_leave() {
+    let mut wanted = separate();
+    assert_eq!(hold(&mut wanted, &running(&with_brokers(1)), None), None);
+    assert_eq!(wanted, separate());
+}
+
+/// The same with another pool, whose first broker has the id that the third of the other had.
+fn and_another_pool(brokers: i32) -> Cluster {
+    cluster(|raw| {
+        let pools = &mut raw.spec.node_pools;
+        pools.extend([pools[0].clone(), pools[0].clone()]);
+        (pools[0].name, pools[0].roles) = ("control".to_owned(), vec![Role::Controller]);
+        (pools[1].replicas, pools[1].first_node_id) = (brokers, 10);
+        (pools[2].name, pools[2].first_node_id) = ("more".to_owned(), 12);
+        (pools[1].roles, pools[2].roles) = (vec![Role::Broker], vec![Role::Broker]);
+    })
+}
+
+#[test]
+fn a_new_pool_waits_until_its_node_ids_are_free() {
+    let mut observed = running(&with_brokers(3));
+    let mut wanted = and_another_pool(2);
+    let reason = wait_for_ids(&mut wanted, &observed).unwrap();
+    assert_eq!(reason, "pool more waits for node id 12, which a node of pool brokers still has");
+    assert_eq!(wanted, with_brokers(2));
+
+    let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
+    set.spec.as_mut().unwrap().replicas = Some(2);
+    let shuts_down = wait_for_ids(&mut and_another_pool(2), &observed);
+    assert!(shuts_down.is_some());
+    observed.pods.remove("events-brokers-12");
+    let mut wanted = and_another_pool(2);
+    assert_eq!(wait_for_ids(&mut wanted, &observed), None);
+    assert_eq!(wanted, and_another_pool(2));
+    assert_eq!(wait_for_ids(&mut wanted, &running(&and_another_pool(2))), None);
+}
+
+#[test]
+fn controllers_of_a_pool_that_waits_do_not_vote_yet() {
+    let both = |replicas: [i32; 2]| {
+        cluster(|raw| {
+            let pools = &mut raw.spec.node_pools;
+            pools.push(pools[0].clone());
+            (pools[0].replicas, pools[1].replicas) = (replicas[0], replicas[1]);
+            (pools[1].name, pools[1].first_node_id) = ("more".to_owned(), replicas[0]);
+        })
+    };
+    let observed = running(&cluster(|raw| raw.spec.node_pools[0].replicas = 3));
+    let mut wanted = both([2, 1]);
+    assert!(wait_for_ids(&mut wanted, &observed).is_some());
+    assert_eq!(wanted.voters, [0, 1].into());
+}

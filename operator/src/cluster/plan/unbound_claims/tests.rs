@@ -1,0 +1,136 @@
+use serde_json::{Value, json};
+
+use super::super::objects::changes;
+use super::*;
+use crate::cluster::fixtures::{cluster, running, three};
+use crate::cluster::resources::build;
+
+const OLDEST: &str = "2026-11-21T11:59:59Z";
+const OLD: &str = "2026-11-21T12:00:00Z";
+const NEW: &str = "2026-11-21T12:10:00Z";
+
+fn with_class(class: Option<&str>) -> Cluster {
+    cluster(|raw| raw.spec.node_pools[0].storage.class = class.map(str::to_owned))
+}
+
+fn claim(name: &str, phase: &str, class: Option<&str>) -> PersistentVolumeClaim {
+    let claim = json!({
+        "metadata": {
+            "name": name, "uid": "claim", "resourceVersion": "7", "creationTimestamp": OLD,
+        },
+        "spec": {"storageClassName": class, "resources": {"requests": {"storage": "1Gi"}}},
+        "status": {"phase": phase},
+    });
+    serde_json::from_value(claim).unwrap()
+}
+
+/// What there is once a spec was applied, with a claim as given, and a pod that waits for it.
+fn waiting(cluster: &Cluster, claim: PersistentVolumeClaim, set_created: &str) -> Observed {
+    let mut observed = running(cluster);
+    let name = claim.name_any();
+    let pod = observed.pods.get_mut("events-brokers-0").unwrap();
+    pod.status = None;
+    observed.claims.insert(name, claim);
+    for set in observed.stateful_sets.values_mut() {
+        let at: Value = set_created.into();
+        set.metadata.creation_timestamp = Some(serde_json::from_value(at).unwrap());
+    }
+    observed
+}
+
+/// The claims that are deleted.
+fn dropped(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+    let steps = changes(cluster, &build(cluster), observed).unwrap();
+    steps.into_iter().filter(|step| matches!(step, Action::DropClaim { .. })).collect()
+}
+
+const CLAIM: &str = "data-events-brokers-0";
+
+#[test]
+fn a_claim_that_never_got_a_disk_is_made_again_as_the_spec_says() {
+    let fixed = with_class(Some("standard"));
+    // The spec may be corrected within the second in which the claim was made.
+    for (wrong, created) in [(Some("standart"), NEW), (None, NEW), (Some("standart"), OLD)] {
+        let observed = waiting(&fixed, claim(CLAIM, "Pending", wrong), created);
+        let expected = Action::DropClaim {
+            name: CLAIM.to_owned(),
+            uid: "claim".to_owned(),
+            version: "7".to_owned(),
+            pod: Some(("events-brokers-0".to_owned(), "pod".to_owned())),
+        };
+        assert_eq!(dropped(&fixed, &observed), [expected]);
+    }
+    // Kubernetes does not change the size of such a claim, either.
+    let larger = cluster(|raw| raw.spec.node_pools[0].storage.size.0 = "2Gi".to_owned());
+    let observed = waiting(&larger, claim(CLAIM, "Pending", None), NEW);
+    let steps = changes(&larger, &build(&larger), &observed).unwrap();
+    assert!(matches!(steps.as_slice(), [Action::DropClaim { .. }]), "{steps:?}");
+}
+
+#[test]
+fn a_claim_stays_that_may_have_data_or_is_as_it_has_to_be() {
+    let fixed = with_class(Some("standard"));
+    for (claim, created) in [
+        (claim(CLAIM, "Bound", Some("standart")), NEW),
+        (claim(CLAIM, "Lost", Some("standart")), NEW),
+        (PersistentVolumeClaim { status: None, ..claim(CLAIM, "", Some("standart")) }, NEW),
+        (claim(CLAIM, "Pending", Some("standard")), NEW),
+        // Its StatefulSet made it so: admission has changed it, and would again.
+        (claim(CLAIM, "Pending", Some("standart")), OLDEST),
+    ] {
+        assert_eq!(dropped(&fixed, &waiting(&fixed, claim, created)), []);
+    }
+    // The class that admission fills in is as good as any.
+    let any = with_class(None);
+    let observed = waiting(&any, claim(CLAIM, "Pending", Some("gp3")), NEW);
+    assert_eq!(dropped(&any, &observed), []);
+}
+
+#[test]
+fn another_class_replaces_the_stateful_set_first() {
+    let observed = waiting(&with_class(None), claim(CLAIM, "Pending", None), OLD);
+    let fixed = with_class(Some("standard"));
+    let steps = changes(&fixed, &build(&fixed), &observed).unwrap();
+    assert!(matches!(steps.as_slice(), [Action::Replace { .. }]), "{steps:?}");
+}
+
+#[test]
+fn a_pool_without_disks_goes_when_the_spec_does_not_have_it() {
+    let cluster = three();
+    let mut observed = running(&cluster);
+    observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
+    assert_eq!(abandoned(&cluster, &observed), Ok((Vec::new(), None)));
+    observed.sets.insert("two".to_owned(), "events-more".to_owned());
+    observed
+        .claims
+        .insert("data-events-more-9".to_owned(), claim("data-events-more-9", "Pending", None));
+    // That of another pool, whose name begins with the same letters.
+    let other = "data-events-more-disks-9";
+    observed.claims.insert(other.to_owned(), claim(other, "Bound", None));
+    let (steps, stays) = abandoned(&cluster, &observed).unwrap();
+    let [Action::DropPool { name, uid }, Action::DropClaim { name: claim_name, .. }] =
+        steps.as_slice()
+    else {
+        panic!("{steps:?}")
+    };
+    assert_eq!((name.as_str(), uid.as_str()), ("events-more", "two"));
+    assert_eq!((claim_name.as_str(), stays), ("data-events-more-9", None));
+    observed
+        .claims
+        .insert("data-events-more-9".to_owned(), claim("data-events-more-9", "Bound", None));
+    let (steps, stays) = abandoned(&cluster, &observed).unwrap();
+    assert_eq!((steps, stays.unwrap().reason()), (Vec::new(), "PoolHasDisks"));
+}
+
+#[test]
+fn other_node_ids_are_for_pools_without_disks() {
+    let before = cluster(|_| {});
+    let moved = cluster(|raw| raw.spec.node_pools[0].first_node_id = 10);
+    let mut observed = waiting(&before, claim(CLAIM, "Pending", None), OLD);
+    observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
+    let (steps, _) = abandoned(&moved, &observed).unwrap();
+    assert!(matches!(steps.as_slice(), [Action::DropPool { .. }, Action::DropClaim { .. }]));
+    observed.claims.insert(CLAIM.to_owned(), claim(CLAIM, "Bound", None));
+    let conflict = abandoned(&moved, &observed).unwrap_err().to_string();
+    assert!(conflict.contains("disk data-events-brokers-0 may hold their data"), "{conflict}");
+}

@@ -1,0 +1,697 @@
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use barnabas_crds::KafkaClusterStatus;
+use barnabas_crds::cluster::{Rack, Role};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::ByteString;
+use kube::runtime::controller::Action;
+use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
+use serde_json::{Value, json};
+use warp::Filter;
+use warp::http::{Method, StatusCode};
+
+use super::super::fixtures::{ID, cluster, resource, running, three};
+use super::super::status::{Seen, health};
+use super::super::{Admins, Certificates, Defaults, Failures, Views};
+use super::*;
+use crate::cluster::plan::nodes::nodes;
+use crate::cluster::plan::roll::Next;
+use crate::cluster::plan::roll::tests::well;
+use crate::cluster::resources::{NO_RACK, RACK, Rendered, build};
+use crate::cluster::spec::Stage;
+use crate::connections::Reach;
+use crate::event::Events;
+use crate::metrics::Metrics;
+use crate::pki::{Authorities, Identity};
+
+#[test]
+fn a_cluster_that_is_worked_on_is_looked_at_soon_however_many_nodes_it_has() {
+    let starts = Health::reconciling("Starting", "broker 0 is starting");
+    assert_eq!(again(&cluster(|_| {}), &starts), SOON);
+    assert_eq!(again(&three(), &starts), SOON);
+}
+
+#[test]
+fn what_does_not_change_is_looked_at_more_seldom() {
+    let pause = |second: u64| patient(SOON, Duration::from_secs(second));
+    assert_eq!([pause(0), pause(1), pause(50)], [CHANGING, SOON, SOON * 5]);
+    assert_eq!(pause(86_400), AT_REST);
+    assert_eq!(patient(AGAIN, Duration::from_secs(86_400)), AGAIN);
+}
+
+#[test]
+fn a_single_node_at_rest_causes_no_work() {
+    let cluster = cluster(|_| {});
+    let observed = running(&cluster);
+    let nodes = nodes(&cluster, &observed);
+    for live in [None, Some(well())] {
+        let seen = Seen { observed: &observed, nodes: &nodes, live: live.as_ref() };
+        let health = health(&cluster, &seen, &[], &Next::Done);
+        assert_eq!(again(&cluster, &health), AGAIN);
+    }
+    assert_eq!(again(&cluster, &Health::stalled("Unschedulable", "no node takes it")), LATER);
+}
+
+/// What was asked of an API server: method, path and body.
+type Asked = Arc<Mutex<Vec<(Method, String, Value)>>>;
+
+/// An API server that has nothing and answers writes as `answer` says.
+async fn serve<F>(answer: F) -> (Arc<Context>, Asked)
+where
+    F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
+{
+    serve_objects(BTreeMap::new(), answer).await
+}
+
+/// The same with some objects, each by the end of its path, and lists of them.
+async fn serve_objects<F>(objects: BTreeMap<String, Value>, answer: F) -> (Arc<Context>, Asked)
+where
+    F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
+{
+    let asked = Asked::default();
+    let log = Arc::clone(&asked);
+    let all = warp::method().and(warp::path::full()).and(warp::body::bytes()).map(
+        move |method: Method, path: warp::path::FullPath, body: bytes::Bytes| {
+            let path = path.as_str().to_owned();
+            let body = serde_json::from_slice(&body).unwrap_or_default();
+            let lists = ["statefulsets", "persistentvolumeclaims", "pods", "services"];
+            let found = objects.iter().find(|(end, _)| path.ends_with(end.as_str()));
+            let (code, reply) = match method {
+                Method::GET if found.is_some() => {
+                    let object = found.unwrap().1.clone();
+                    (if object["code"] == 403 { 403 } else { 200 }, object)
+                }
+                Method::GET if lists.iter().any(|kind| path.ends_with(kind)) => {
+                    (200, json!({"metadata": {}, "items": []}))
+                }
+                Method::GET => {
+                    (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"}))
+                }
+                _ => answer(&path, &body),
+            };
+            log.lock().unwrap().push((method, path, body));
+            let code = StatusCode::from_u16(code).unwrap();
+            warp::reply::with_status(warp::reply::json(&reply), code)
+        },
+    );
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(warp::serve(all).incoming(listener).run());
+    let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();
+    let context = Context {
+        namespaces: Vec::new(),
+        defaults: Defaults {
+            broker_image: "barnabas/broker:test".to_owned(),
+            assigned_users: false,
+            operator_namespace: Some("barnabas-system".to_owned()),
+        },
+        admins: Admins::new(Arc::new(Reach::new(Box::new(|_| "127.0.0.1:1".to_owned())))),
+        certificates: Certificates::default(),
+        failures: Failures::default(),
+        views: Views::default(),
+        events: Events::new(client.clone(), "test"),
+        metrics: Metrics::new().unwrap(),
+        client,
+    };
+    (Arc::new(context), asked)
+}
+
+/// A resource without a status, as the watch has it.
+fn read() -> Arc<KafkaCluster> {
+    let mut raw = resource();
+    raw.metadata.resource_version = Some("7".to_owned());
+    Arc::new(raw)
+}
+
+fn failure(code: u16, message: &str) -> (u16, Value) {
+    (code, json!({"status": "Failure", "code": code, "message": message}))
+}
+
+#[tokio::test]
+async fn a_cluster_id_that_another_pass_has_written_is_not_replaced() {
+    let (context, asked) = serve(|_, _| failure(409, "the object has been modified")).await;
+    assert_eq!(reconcile(read(), context).await.unwrap(), Action::requeue(SOON));
+    let asked = asked.lock().unwrap();
+    let writes: Vec<_> = asked.iter().filter(|(method, ..)| method != Method::GET).collect();
+    let [(_, path, body)] = writes.as_slice() else { panic!("{writes:?}") };
+    assert!(path.ends_with("/kafkaclusters/events/status"), "{path}");
+    assert_eq!(body["metadata"]["resourceVersion"], "7");
+}
+
+/// A resource of which the status was written, or another object that was.
+fn written(path: &str, body: &Value) -> (u16, Value) {
+    if !path.ends_with("/status") {
+        return (200, body.clone());
+    }
+    let mut written = serde_json::to_value(resource()).unwrap();
+    written["metadata"]["resourceVersion"] = json!("8");
+    written["status"] = body["status"].clone();
+    (200, written)
+}
+
+#[tokio::test]
+async fn what_admission_denies_is_reported_whatever_its_code() {
+    let (context, asked) = serve(|path, body| {
+        if !path.ends_with("/status") {
+            return failure(400, "admission webhook denied the request: no team label");
+        }
+        written(path, body)
+    })
+    .await;
+    let next = reconcile(read(), context).await.unwrap();
+    assert_eq!(next, Action::requeue(Duration::from_secs(2)));
+    let asked = asked.lock().unwrap();
+    let statuses = asked.iter().filter(|(_, path, _)| path.ends_with("/status"));
+    let statuses: Vec<&Value> = statuses.map(|(_, _, body)| body).collect();
+    let [first, last] = statuses.as_slice() else { panic!("{statuses:?}") };
+    assert_eq!(first["status"]["clusterId"], last["status"]["clusterId"]);
+    assert_eq!(last["metadata"]["resourceVersion"], "8");
+    let stalled = &last["status"]["conditions"][1];
+    assert_eq!((&stalled["type"], &stalled["reason"]), (&json!("Stalled"), &json!("Refused")));
+    assert!(stalled["message"].as_str().unwrap().ends_with("no team label"), "{stalled}");
+    let mut events = asked.iter().filter(|(_, path, _)| path.starts_with("/apis/events"));
+    let is_warning = |event: &Value| event["type"] == "Warning" && event["reason"] == "Refused";
+    assert!(events.any(|(_, _, event)| is_warning(event)), "{asked:?}");
+}
+
+/// What an API server has of a cluster that runs, each object by the end of its path.
+fn objects(wanted: &Cluster) -> BTreeMap<String, Value> {
+    let observed = running(wanted);
+    let object = |it: &Rendered| {
+        (format!("{}/{}", it.api.plural, it.name), observed.object(it).unwrap().clone())
+    };
+    let mut objects: BTreeMap<String, Value> = build(wanted).iter().map(object).collect();
+    let lists = [
+        ("statefulsets", json!(observed.stateful_sets.values().collect::<Vec<_>>())),
+        ("persistentvolumeclaims", json!(observed.claims.values().collect::<Vec<_>>())),
+        ("pods", json!(observed.pods.values().collect::<Vec<_>>())),
+    ];
+    objects
+        .extend(lists.map(|(kind, all)| (kind.to_owned(), json!({"metadata": {}, "items": all}))));
+    objects
+}
+
+/// A resource whose cluster has its id.
+fn begun(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
+    let mut raw = (*read()).clone();
+    let status = KafkaClusterStatus { cluster_id: Some(ID.to_owned()), ..Default::default() };
+    raw.status = Some(status);
+    edit(&mut raw);
+    Arc::new(raw)
+}
+
+#[tokio::test]
+async fn a_cluster_at_rest_is_read_once_until_something_changes() {
+    let (context, asked) = serve_objects(objects(&cluster(|_| {})), written).await;
+    let raw = begun(|_| {});
+    let reads = async || {
+        asked.lock().unwrap().clear();
+        reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
+        let asked = asked.lock().unwrap();
+        let (reads, writes): (Vec<_>, Vec<_>) =
+            asked.iter().partition(|(method, ..)| method == Method::GET);
+        let is_report = |path: &str| path.ends_with("/status") || path.starts_with("/apis/events");
+        assert!(writes.iter().all(|(_, path, _)| is_report(path)), "{writes:?}");
+        reads.len()
+    };
+    assert_eq!((reads().await, reads().await), (11, 0));
+    context.views.outdate(&key_of(&raw));
+    assert_eq!((reads().await, reads().await), (11, 0));
+}
+
+#[tokio::test]
+async fn the_history_of_fields_is_not_kept() {
+    let mut objects = objects(&cluster(|_| {}));
+    let history = json!([{"manager": "kubelet", "operation": "Update"}]);
+    let set = objects.get_mut("statefulsets/events-brokers").unwrap();
+    set["metadata"]["managedFields"] = history.clone();
+    objects.get_mut("pods").unwrap()["items"][0]["metadata"]["managedFields"] = history;
+    let (context, _) = serve_objects(objects, written).await;
+    let raw = begun(|_| {});
+    reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
+    let kept = format!("{:?}", context.views.last(&key_of(&raw), &raw).unwrap());
+    assert!(kept.contains("events-brokers-0") && !kept.contains("kubelet"), "{kept}");
+}
+
+#[tokio::test]
+async fn a_status_names_brokers_without_the_rack_that_the_spec_promises() {
+    let with_rack = |raw: &mut KafkaCluster| {
+        raw.spec.rack = Some(Rack { topology_key: "example.com/rakc".to_owned() });
+    };
+    let mut objects = objects(&cluster(with_rack));
+    let pod = &mut objects.get_mut("pods").unwrap()["items"][0];
+    pod["metadata"]["annotations"] = json!({RACK: NO_RACK});
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(begun(with_rack), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let (_, _, body) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let message = "brokers 0 are in no rack: their Kubernetes nodes show no label example.com/rakc";
+    assert!(body["status"].to_string().contains(message), "{body}");
+}
+
+/// The kinds that are applied to an empty API server that refuses objects of one kind, and the last
+/// condition of the status.
+async fn applied_without(refused: &'static str) -> (Vec<String>, Value) {
+    let (context, asked) = serve(move |path, body| {
+        if path.contains(refused) {
+            return failure(403, "denied by a policy");
+        }
+        written(path, body)
+    })
+    .await;
+    reconcile(read(), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let patches = || asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    let status = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let conditions = status.2["status"]["conditions"].as_array().unwrap();
+    let kinds = patches().map(|(_, _, body)| body["kind"].as_str().unwrap().to_owned());
+    (kinds.collect(), conditions.last().unwrap().clone())
+}
+
+#[tokio::test]
+async fn a_refused_object_holds_up_only_what_uses_it() {
+    let set = "StatefulSet".to_owned();
+    let (applied, condition) = applied_without("poddisruptionbudgets").await;
+    assert!(applied.contains(&set), "{applied:?}");
+    let message = condition["message"].as_str().unwrap();
+    assert!(message.ends_with("applied PodDisruptionBudget events: refused: denied by a policy"));
+    assert_eq!(condition["type"], "Reconciling", "the cluster has not failed: {condition}");
+    let (applied, condition) = applied_without("networkpolicies").await;
+    assert!(!applied.contains(&set), "{applied:?}");
+    assert!(applied.contains(&"PodDisruptionBudget".to_owned()), "{applied:?}");
+    assert_eq!((&condition["type"], &condition["reason"]), (&json!("Stalled"), &json!("Refused")));
+}
+
+#[tokio::test]
+async fn whoever_finds_a_name_taken_writes_nothing_else() {
+    let (context, asked) = serve(|path, body| {
+        if path.contains("configmaps") {
+            return failure(409, "the object has been modified");
+        }
+        written(path, body)
+    })
+    .await;
+    let next = reconcile(read(), context).await.unwrap();
+    assert_eq!(next, Action::requeue(Duration::from_secs(2)));
+    let asked = asked.lock().unwrap();
+    let patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    let kinds: Vec<&Value> = patches.map(|(_, _, body)| &body["kind"]).collect();
+    let [.., before_last, last] = kinds.as_slice() else { panic!("{kinds:?}") };
+    assert_eq!((*before_last, *last), (&json!("ConfigMap"), &json!("KafkaCluster")));
+}
+
+#[tokio::test]
+async fn certificates_are_there_before_the_pods_that_need_them_and_keys_stay_in_secrets() {
+    let (context, asked) = serve(written).await;
+    let raw = begun(|raw| {
+        raw.spec.listeners[0].tls = Some(true);
+        let status = raw.status.get_or_insert_default();
+        status.certificate_expires = Some("2026-11-21T00:00:00Z".to_owned());
+    });
+    reconcile(raw, Arc::clone(&context)).await.unwrap();
+    assert!(context.admins.reach().trust(&key_of(&resource())).is_some());
+    let asked = asked.lock().unwrap();
+    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    let first = |kind: &str| patches.iter().position(|(_, _, body)| body["kind"] == kind);
+    assert!(first("Secret").unwrap() < first("StatefulSet").unwrap());
+    let (_, _, patch) = patches.last().unwrap();
+    let expires = patch["status"]["certificateExpires"].as_str().unwrap();
+    assert!(expires.ends_with("T00:00:00Z"), "{expires}");
+    let mut reasons = asked.iter().map(|(_, _, body)| &body["reason"]);
+    assert!(reasons.any(|reason| reason == "CertificateReplaced"), "{asked:?}");
+    let metric = "expiration_timestamp_seconds{cluster=\"events\",namespace=\"kafka\"} ";
+    assert!(context.metrics.text().contains(metric), "{}", context.metrics.text());
+    let others = patches.iter().filter(|(_, _, body)| body["kind"] != "Secret");
+    for (_, path, body) in others {
+        assert!(!body.to_string().contains("PRIVATE"), "{path}");
+    }
+}
+
+/// The last status, and the pods' template, of what was written.
+fn status_and_template(asked: &Asked) -> (String, String) {
+    let asked = asked.lock().unwrap();
+    let patches = || asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    let (_, _, set) = patches().rfind(|(_, path, _)| path.contains("/statefulsets/")).unwrap();
+    let (_, _, patch) = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    (patch["status"].to_string(), set["spec"]["template"].to_string())
+}
+
+#[tokio::test]
+async fn nodes_of_a_new_cluster_use_tls_whatever_its_clients_do() {
+    let (context, asked) = serve(written).await;
+    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
+    reconcile(begun(ours), context).await.unwrap();
+    let (status, template) = status_and_template(&asked);
+    assert!(template.contains("CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT"), "{template}");
+    assert!(!template.contains("authorizer") && !template.contains("migration"), "{template}");
+    assert!(status.contains("certificateExpires"), "{status}");
+}
+
+#[tokio::test]
+async fn nodes_of_another_cluster_do_not_take_these_back_to_plaintext() {
+    let more = |raw: &mut KafkaCluster| {
+        let pools = &mut raw.spec.node_pools;
+        pools.push(pools[0].clone());
+        (pools[0].replicas, pools[1].first_node_id) = (3, 10);
+        (pools[1].name, pools[1].roles) = ("more".to_owned(), vec![Role::Broker]);
+    };
+    let name = "statefulsets/events-more";
+    let mut theirs = objects(&cluster(more)).remove(name).unwrap();
+    theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
+    let mut objects = objects(&Cluster { stage: Stage::Closed, ..three() });
+    objects.insert(name.to_owned(), theirs);
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(begun(more), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let mut patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    assert!(!patches.any(|(_, path, _)| path.contains("/statefulsets/")), "{asked:?}");
+}
+
+#[tokio::test]
+async fn nodes_that_cannot_get_certificates_go_on_as_they_are() {
+    let mut objects = objects(&cluster(|_| {}));
+    let somebodys = json!({"metadata": {"name": "events-tls"}, "data": {}});
+    objects.insert("secrets/events-tls".to_owned(), somebodys);
+    let (context, asked) = serve_objects(objects, written).await;
+    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
+    reconcile(begun(ours), Arc::clone(&context)).await.unwrap();
+    let (status, template) = status_and_template(&asked);
+    assert!(template.contains(crate::BROKER_IMAGE), "{template}");
+    assert!(!template.contains("SSL"), "{template}");
+    assert!(status.contains("Secret events-tls exists and belongs to nobody"), "{status}");
+    assert!(context.admins.reach().trust(&key_of(&resource())).is_some(), "topics go on, too");
+}
+
+#[tokio::test]
+async fn a_refused_secret_stops_no_cluster_that_runs_without() {
+    let (context, asked) = serve_objects(objects(&cluster(|_| {})), |path, body| {
+        if path.contains("/secrets/") {
+            return failure(403, "exceeded quota: secrets");
+        }
+        written(path, body)
+    })
+    .await;
+    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
+    reconcile(begun(ours), context).await.unwrap();
+    let (status, template) = status_and_template(&asked);
+    assert!(template.contains(crate::BROKER_IMAGE), "{template}");
+    assert!(!template.contains("SSL"), "{template}");
+    assert!(status.contains("exceeded quota: secrets"), "{status}");
+}
+
+#[tokio::test]
+async fn that_a_namespace_ends_is_no_trouble_with_certificates() {
+    let (context, asked) = serve(|path, body| {
+        if path.ends_with("/status") {
+            return written(path, body);
+        }
+        let (code, mut answer) = failure(403, "it is being terminated");
+        answer["details"] = json!({"causes": [{"reason": "NamespaceTerminating"}]});
+        (code, answer)
+    })
+    .await;
+    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+    reconcile(begun(with_tls), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    assert!(asked.iter().any(|(_, path, _)| path.contains("/secrets/")));
+    assert!(!asked.iter().any(|(_, _, body)| body.to_string().contains("Stalled")), "{asked:?}");
+}
+
+#[tokio::test]
+async fn damaged_certificates_of_nodes_that_run_hold_up_nothing_else() {
+    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+    let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
+    let mut objects = objects(&wanted);
+    let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
+    let damaged = json!({
+        "metadata": {"ownerReferences": [wanted.owner]},
+        "data": {"nodes-ca.key": ByteString(key.into())},
+    });
+    objects.insert("secrets/events-authorities".to_owned(), damaged);
+    objects.remove("services/events-bootstrap").unwrap();
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(begun(with_tls), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    assert!(patches.iter().any(|(_, _, body)| body["kind"] == "Service"), "{patches:?}");
+    let (_, _, patch) = patches.last().unwrap();
+    assert!(
+        patch["status"].to_string().contains("Secret events-authorities is damaged"),
+        "{patch}"
+    );
+}
+
+#[tokio::test]
+async fn a_cluster_that_is_created_again_gets_certificates_of_its_own() {
+    let (context, asked) = serve(written).await;
+    for uid in ["one", "two"] {
+        asked.lock().unwrap().clear();
+        let raw = begun(|raw| {
+            raw.spec.listeners[0].tls = Some(true);
+            raw.metadata.uid = Some(uid.to_owned());
+        });
+        reconcile(raw, Arc::clone(&context)).await.unwrap();
+        let asked = asked.lock().unwrap();
+        let mut patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
+        assert!(patches.any(|(_, path, _)| path.ends_with("/secrets/events-tls")), "{uid}");
+    }
+}
+
+/// A resource whose listener has the certificate of the Secret `web`.
+fn with_certificate() -> Arc<KafkaCluster> {
+    begun(|raw| {
+        raw.spec.listeners[0].tls = Some(true);
+        raw.spec.listeners[0].certificate = Some("web".to_owned());
+    })
+}
+
+/// A certificate that a company made at this time, and the Secret `web` with it.
+fn made_by_others(at: i64) -> (Identity, BTreeMap<String, Value>) {
+    let mut company = Authorities::default();
+    company.renew("company", at).unwrap();
+    let hosts = ["events-bootstrap.kafka.svc", "*.events-brokers.kafka.svc"].map(str::to_owned);
+    let own = company.issue("kafka", &hosts, at).unwrap();
+    let text = |text: &str| ByteString(text.into());
+    let data = json!({
+        "tls.crt": text(&own.certificate),
+        "tls.key": text(own.key.reveal()),
+        "ca.crt": text(&company.certificates()),
+    });
+    let web = json!({"metadata": {"name": "web"}, "data": data});
+    (own, BTreeMap::from([("secrets/web".to_owned(), web)]))
+}
+
+#[tokio::test]
+async fn a_listener_does_not_wait_for_the_certificate_that_somebody_else_makes() {
+    let (context, asked) = serve(written).await;
+    reconcile(with_certificate(), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    let is_of_nodes = |path: &str| path.ends_with("/secrets/events-tls");
+    let (_, _, secret) = patches.iter().find(|(_, path, _)| is_of_nodes(path)).unwrap();
+    assert!(secret["data"]["node.pem"].is_string());
+    assert_eq!(secret["data"]["listener-clients.pem"], secret["data"]["node.pem"]);
+    assert!(patches.iter().any(|(_, _, body)| body["kind"] == "StatefulSet"));
+    let status = patches.last().unwrap().2["status"].to_string();
+    let why = "Secret web, with the certificate of listener clients, does not exist";
+    assert!(status.contains(why), "{status}");
+}
+
+#[tokio::test]
+async fn a_status_says_when_the_certificate_that_somebody_else_makes_ends() {
+    let (own, objects) = made_by_others(Timestamp::now().as_second());
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(with_certificate(), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let (_, _, patch) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let expires = own.expires().unwrap().to_string();
+    assert_eq!(patch["status"]["listeners"][0]["certificateExpires"], expires, "{patch}");
+}
+
+#[tokio::test]
+async fn a_certificate_that_ends_soon_is_reported_once() {
+    let (now, year) = (Timestamp::now().as_second(), 365 * 24 * 60 * 60);
+    // It has five days left.
+    let (_, objects) = made_by_others(now - year + 5 * 24 * 60 * 60);
+    let (context, asked) = serve_objects(objects, written).await;
+    let raw = with_certificate();
+    for _ in 0..2 {
+        reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
+    }
+    let asked = asked.lock().unwrap();
+    let events: Vec<&Value> = asked
+        .iter()
+        .map(|(_, _, body)| body)
+        .filter(|body| body["reason"] == "CertificateExpires")
+        .collect();
+    let [event] = events.as_slice() else { panic!("{events:?}") };
+    assert!(event["note"].as_str().unwrap().contains("by listener: clients "), "{event}");
+}
+
+/// The Secret with the authorities of a cluster, of which somebody wants new ones.
+fn authorities_to_replace(wanted: &Cluster) -> (String, Value) {
+    let now = Timestamp::now().as_second();
+    let text = |text: &str| ByteString(text.into());
+    let mut data = BTreeMap::new();
+    for name in ["nodes", "clients"] {
+        let mut authorities = Authorities::default();
+        authorities.renew(name, now).unwrap();
+        data.insert(format!("{name}-ca.crt"), text(&authorities.certificates()));
+        data.insert(format!("{name}-ca.key"), text(authorities.keys().reveal()));
+    }
+    let metadata = json!({
+        "ownerReferences": [wanted.owner],
+        "annotations": {"kafka.barnabas.dev/replace": "true"},
+    });
+    ("secrets/events-authorities".to_owned(), json!({"metadata": metadata, "data": data}))
+}
+
+#[tokio::test]
+async fn the_date_by_which_clients_need_a_new_authority_is_reported() {
+    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+    let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
+    let mut objects = objects(&wanted);
+    objects.extend([authorities_to_replace(&wanted)]);
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(begun(with_tls), Arc::clone(&context)).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let last = |end: &str| {
+        let found = asked.iter().rfind(|(how, at, _)| how == Method::PATCH && at.ends_with(end));
+        found.unwrap().2.clone()
+    };
+    let authorities = last("/secrets/events-authorities");
+    let said = authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
+    let (_, since) = said.unwrap().split_once(" since ").unwrap();
+    let signs = since.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(14 * 24);
+    let expected = format!("need the new ca.crt before {}, when", &signs.to_string()[..10]);
+    let renewal = asked.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
+    let (_, _, event) = renewal.unwrap();
+    assert_eq!(event["type"], "Warning");
+    assert!(event["note"].as_str().unwrap().contains(&expected), "{event}");
+    // An Event is gone after an hour.
+    let ready = &last("/status")["status"]["conditions"][0];
+    assert_eq!((&ready["type"], &ready["status"]), (&json!("Ready"), &json!("True")));
+    assert!(ready["message"].as_str().unwrap().contains(&expected), "{ready}");
+    let metrics = context.metrics.text();
+    for authority in ["nodes", "clients"] {
+        let series = format!("barnabas_certificate_days_left{{authority=\"{authority}\",");
+        assert!(metrics.contains(&series), "{metrics}");
+    }
+}
+
+#[tokio::test]
+async fn people_have_authorities_replaced_by_an_annotation() {
+    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+    let objects = BTreeMap::from([authorities_to_replace(&cluster(with_tls))]);
+    let (context, asked) = serve_objects(objects, written).await;
+    reconcile(begun(with_tls), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let written = |end: &str| {
+        let found = asked.iter().find(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
+        found.unwrap().2.clone()
+    };
+    let authorities = written("/secrets/events-authorities");
+    let said = &authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
+    let said = said.as_str().unwrap();
+    assert!(said.starts_with("trusted since 2"), "{said}");
+    for key in ["nodes-ca.crt", "clients-ca.crt"] {
+        let trusted = written("/secrets/events-tls")["data"][key].clone();
+        let trusted: ByteString = serde_json::from_value(trusted).unwrap();
+        let trusted = String::from_utf8(trusted.0).unwrap();
+        assert_eq!(trusted.matches("BEGIN CERTIFICATE").count(), 2, "{key}");
+    }
+}
+
+#[tokio::test]
+async fn certificates_lead_to_the_authority_that_the_spec_names() {
+    let key = KeyPair::generate().unwrap();
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let company = params.self_signed(&key).unwrap().pem();
+    let text = |text: &str| ByteString(text.into());
+    let data = json!({"tls.crt": text(&company), "tls.key": text(&key.serialize_pem())});
+    let secret = json!({"metadata": {"name": "company"}, "data": data});
+    let there = BTreeMap::from([("secrets/company".to_owned(), secret)]);
+    for (objects, is_there) in [(there, true), (BTreeMap::new(), false)] {
+        let (context, asked) = serve_objects(objects, written).await;
+        let raw = begun(|raw| {
+            raw.spec.listeners[0].tls = Some(true);
+            raw.spec.authority = Some("company".to_owned());
+        });
+        reconcile(raw, context).await.unwrap();
+        let asked = asked.lock().unwrap();
+        let last = |end: &str| {
+            let found =
+                asked.iter().rfind(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
+            found.unwrap().2.clone()
+        };
+        let shown = last("/secrets/events-tls")["data"]["node.pem"].clone();
+        let shown: ByteString = serde_json::from_value(shown).unwrap();
+        assert_eq!(String::from_utf8(shown.0).unwrap().ends_with(&company), is_there);
+        let status = last("/status")["status"].clone();
+        let expires = &status["listeners"][0]["certificateExpires"];
+        assert_eq!(expires.as_str(), is_there.then_some("4096-01-01T00:00:00Z"), "{status}");
+        let why = "Secret company, with the authority of the cluster, does not exist: create it";
+        assert_eq!(status.to_string().contains(why), !is_there, "{status}");
+    }
+}
+
+#[tokio::test]
+async fn a_definition_that_is_older_than_the_operator_gets_the_status_that_it_knows() {
+    let (context, asked) = serve(|path, body| {
+        let status = &body["status"];
+        if path.ends_with("/status") && status["listeners"][0].get("openTo").is_some() {
+            return failure(
+                500,
+                "failed to create typed patch object (kafka/events; kafka.barnabas.dev/v1alpha1, \
+                 Kind=KafkaCluster): errors:\n  .status.certificateExpires: field not declared in \
+                 schema\n  .status.listeners[0].openTo: field not declared in schema",
+            );
+        }
+        written(path, body)
+    })
+    .await;
+    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+    reconcile(begun(with_tls), context).await.unwrap();
+    let asked = asked.lock().unwrap();
+    let request = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let status = &request.2["status"];
+    assert_eq!(status["listeners"][0]["name"], "clients", "{status}");
+    assert_eq!(status["listeners"][0].get("openTo"), None);
+    assert_eq!(status.get("certificateExpires"), None);
+    assert!(status["brokers"].is_string(), "{status}");
+}
+
+#[tokio::test]
+async fn a_drain_reads_the_placements_that_tenants_are_allowed() {
+    let topic = |namespace: &str, name: &str, id: Option<&str>| {
+        json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+            "metadata": {"name": name, "namespace": namespace},
+            "spec": {
+                "clusterRef": {"name": "events", "namespace": "kafka"},
+                "placement": {"pools": [namespace]},
+            },
+            "status": {"topicId": id},
+        })
+    };
+    let own = topic("kafka", "salaries", None);
+    let allowed = topic("shop", "shop.orders", Some("id"));
+    let rejected = topic("shop", "salaries", None);
+    let list = |items: &[&Value]| json!({"metadata": {}, "items": items});
+    let lists = [
+        ("v1alpha1/kafkatopics", list(&[&own, &allowed, &rejected])),
+        ("kafka/kafkatopics", list(&[&own])),
+        ("shop/kafkatopics", list(&[&allowed, &rejected])),
+        ("deleted/kafkatopics", failure(403, "forbidden").1),
+    ];
+    let lists = BTreeMap::from(lists.map(|(path, list)| (path.to_owned(), list)));
+    let (context, _) = serve_objects(lists, written).await;
+    let (raw, watched) = (resource(), ["deleted", "kafka", "shop"].map(str::to_owned));
+    for namespaces in [&watched[..], &[]] {
+        let found = observe::placements(&context.client, &raw, namespaces).await.unwrap();
+        assert_eq!(found["salaries"].pools, ["kafka"], "{namespaces:?}");
+        assert_eq!(found["shop.orders"].pools, ["shop"], "{namespaces:?}");
+    }
+}

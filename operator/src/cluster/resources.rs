@@ -1,0 +1,188 @@
+//! The Kubernetes objects of a cluster, as values: one file for each kind.
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
+use k8s_openapi::api::networking::v1::{Ingress, NetworkPolicy};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Resource;
+use kube::core::ApiResource;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::spec::{Cluster, Pool};
+use crate::fingerprint;
+
+mod bootstrap_service;
+pub(crate) mod broker_services;
+mod config_map;
+pub(crate) mod custom_certificates;
+mod headless_service;
+mod ingresses;
+pub(crate) mod labels;
+pub(crate) mod listeners;
+mod network_policy;
+pub(crate) mod pod;
+mod pod_disruption_budget;
+mod properties;
+mod quorum;
+mod security;
+mod service_account;
+mod stateful_set;
+mod tls_routes;
+
+pub(crate) use config_map::voters_of;
+pub(crate) use security::{CLIENTS_CA, GIVEN, NODE, NODES_CA, given_file, stage_of, trusted_file};
+
+/// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.
+pub(crate) const HTTP_PORT: i32 = 8080;
+/// Port of the listener among controllers.
+pub(crate) const CONTROLLER_PORT: i32 = 9090;
+/// Port of the listener among brokers, which the operator uses too.
+pub(crate) const REPLICATION_PORT: i32 = 9091;
+/// Kafka's log directory: below the mount point, where a file system may have `lost+found`.
+pub(crate) const DATA_DIR: &str = "/var/lib/barnabas/data";
+/// Annotation with the fingerprint of what was applied last.
+pub(crate) const APPLIED: &str = "kafka.barnabas.dev/applied";
+/// Annotation of disks with the id of the cluster whose data they hold.
+pub(crate) const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
+
+/// Annotation of disks whose node has voted about the metadata.
+pub(crate) const QUORUM_FORMED: &str = "kafka.barnabas.dev/quorum-formed";
+/// Annotation of disks whose node is a voter, with the namespace and name of its KafkaCluster.
+pub(crate) const VOTES_IN: &str = "kafka.barnabas.dev/votes-in";
+/// Annotation of disks whose broker the operator keeps new replicas away from.
+pub(crate) const LEAVING: &str = "kafka.barnabas.dev/leaving";
+/// Its value if the broker is to go.
+pub(crate) const GOES: &str = "true";
+/// Its value if the broker is drained, and stays.
+pub(crate) const DRAINED: &str = "drained";
+/// Annotation of pods with the rack of the node that they run on.
+pub(crate) const RACK: &str = "kafka.barnabas.dev/rack";
+/// Annotation of pods with the `advertised.listeners` of their broker.
+pub(crate) const ADVERTISED: &str = "kafka.barnabas.dev/advertised.listeners";
+/// Annotation with which people ask for the restart of a pod's node, if it is `true`. The next pod
+/// does not have it.
+pub(crate) const RESTART: &str = "kafka.barnabas.dev/restart";
+/// Value of [`RACK`] when the node has none; no label of Kubernetes can have it.
+pub(crate) const NO_RACK: &str = "-";
+
+/// The kind of what says how many nodes a drain may take.
+pub(crate) const BUDGET: &str = "PodDisruptionBudget";
+
+/// An object as the operator wants it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Rendered {
+    pub api: ApiResource,
+    pub name: String,
+    /// The fields that the operator decides, and no others.
+    pub value: Value,
+}
+
+impl Rendered {
+    /// Kind and name, for people.
+    #[must_use]
+    pub(crate) fn title(&self) -> String {
+        format!("{} {}", self.api.kind, self.name)
+    }
+
+    /// The same, to be made and not to replace one that somebody else has made meanwhile. No object
+    /// has this version, and where there is none, the API server does not look at it.
+    #[must_use]
+    pub(crate) fn only_if_new(mut self) -> Self {
+        self.value["metadata"]["resourceVersion"] = Value::from("1");
+        self
+    }
+
+    /// Whether it is to be made.
+    #[must_use]
+    pub(crate) fn is_new(&self) -> bool {
+        !self.value["metadata"]["resourceVersion"].is_null()
+    }
+}
+
+/// API and name of every object that a cluster may have.
+#[must_use]
+pub(crate) fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
+    let mut names = vec![
+        (api::<ServiceAccount>(), service_account::name(cluster)),
+        (api::<NetworkPolicy>(), cluster.name.clone()),
+        (api::<Service>(), cluster.headless_service()),
+        (api::<Service>(), cluster.bootstrap_service()),
+        (api::<PodDisruptionBudget>(), cluster.name.clone()),
+    ];
+    for (listener, id, _) in broker_services::all(cluster) {
+        let name = broker_services::name(cluster, listener, id);
+        names.push((api::<Service>(), name.clone()));
+        names.extend(listener.gateway.is_some().then(|| (tls_routes::api(), name.clone())));
+        names.extend(listener.ingress_class.is_some().then(|| (api::<Ingress>(), name)));
+    }
+    for pool in &cluster.pools {
+        names.push((api::<ConfigMap>(), pool.full_name.clone()));
+        names.push((api::<StatefulSet>(), pool.full_name.clone()));
+    }
+    names
+}
+
+/// The APIs of the objects that route traffic to single brokers: Ingresses and TLSRoutes.
+#[must_use]
+pub(crate) fn routes() -> [ApiResource; 2] {
+    [api::<Ingress>(), tls_routes::api()]
+}
+
+fn api<K: Resource<DynamicType = ()>>() -> ApiResource {
+    ApiResource::erase::<K>(&())
+}
+
+/// Every object of a cluster, in the order of applying: a StatefulSet comes after what its pods
+/// use.
+#[must_use]
+pub(crate) fn build(cluster: &Cluster) -> Vec<Rendered> {
+    let mut objects = vec![rendered(service_account::build(cluster))];
+    objects.extend(cluster.network_policy.then(|| rendered(network_policy::build(cluster))));
+    objects.extend([
+        rendered(headless_service::build(cluster)),
+        rendered(bootstrap_service::build(cluster)),
+        rendered(pod_disruption_budget::build(cluster)),
+    ]);
+    for (listener, id, pool) in broker_services::all(cluster) {
+        objects.push(rendered(broker_services::build(cluster, listener, (id, pool))));
+        objects.extend(tls_routes::build(cluster, listener, (id, pool)));
+        objects.extend(ingresses::build(cluster, listener, (id, pool)).map(rendered));
+    }
+    for pool in &cluster.pools {
+        let config_map = config_map::build(cluster, pool);
+        objects.push(rendered(config_map));
+        objects.push(rendered(stateful_set::build(cluster, pool)));
+    }
+    objects
+}
+
+/// The metadata of an object of a cluster; of a pool's, if one is given.
+pub(crate) fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> ObjectMeta {
+    ObjectMeta {
+        name: Some(name.to_owned()),
+        namespace: Some(cluster.namespace.clone()),
+        labels: Some(labels::all(cluster, pool)),
+        owner_references: Some(vec![cluster.owner.clone()]),
+        ..ObjectMeta::default()
+    }
+}
+
+#[expect(clippy::expect_used, reason = "Kubernetes' types are always JSON, and have names here")]
+fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K) -> Rendered {
+    let text = serde_json::to_string(&object).expect("an object is JSON");
+    object
+        .meta_mut()
+        .annotations
+        .get_or_insert_default()
+        .insert(APPLIED.to_owned(), fingerprint::of(&text));
+    Rendered {
+        api: api::<K>(),
+        name: object.meta().name.clone().expect("an object has a name"),
+        value: serde_json::to_value(&object).expect("an object is JSON"),
+    }
+}
+
+#[cfg(test)]
+mod tests;

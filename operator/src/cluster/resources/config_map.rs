@@ -1,0 +1,33 @@
+//! The quorum settings that a pool's nodes read at each start. They change without a restart.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::Value;
+
+use super::quorum;
+use crate::cluster::spec::{Cluster, Pool};
+
+/// Where controllers are found.
+pub(super) const CONTROLLERS: &str = "controllers";
+/// The first voters; empty once they have formed the quorum.
+pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
+
+/// The ConfigMap of a pool.
+pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
+    let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(cluster))]);
+    if pool.controller {
+        data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(cluster));
+    }
+    ConfigMap {
+        metadata: super::metadata(cluster, &pool.full_name, Some(pool)),
+        data: Some(data),
+        ..ConfigMap::default()
+    }
+}
+
+/// The ids of the voters that a pool's ConfigMap names, if it does.
+pub(crate) fn voters_of(config_map: &Value) -> Vec<i32> {
+    let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
+    text.split(',').filter_map(|voter| voter.split_once('@')?.0.parse().ok()).collect()
+}

@@ -1,0 +1,85 @@
+//! Labels of everything that belongs to a cluster.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+
+use crate::cluster::spec::{Cluster, Pool};
+
+/// Label with the name of the KafkaCluster.
+pub(crate) const CLUSTER: &str = "kafka.barnabas.dev/cluster";
+/// Label with the name of the node pool.
+pub(crate) const POOL: &str = "kafka.barnabas.dev/pool";
+/// Label of pods that serve clients.
+pub(crate) const BROKER: &str = "kafka.barnabas.dev/broker";
+/// Label of pods that vote about the metadata.
+pub(crate) const CONTROLLER: &str = "kafka.barnabas.dev/controller";
+/// Selects everything that this operator makes.
+pub(crate) const MANAGED: &str = "app.kubernetes.io/managed-by=barnabas-operator";
+
+const INSTANCE: &str = "app.kubernetes.io/instance";
+
+type Labels = BTreeMap<String, String>;
+
+/// Labels of an object; of a pool's, if one is given.
+pub(crate) fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
+    let mut labels = selected(cluster, pool);
+    for (name, value) in [
+        ("app.kubernetes.io/name", "barnabas"),
+        (INSTANCE, cluster.name.as_str()),
+        ("app.kubernetes.io/component", "broker"),
+        ("app.kubernetes.io/managed-by", "barnabas-operator"),
+    ] {
+        labels.insert(name.to_owned(), value.to_owned());
+    }
+    labels
+}
+
+/// Labels of disks and pods. Disks have no owner, and pods none while their StatefulSet is
+/// replaced; Argo CD takes what has none for a part of the application that the instance names, and
+/// deletes what is not in git.
+pub(crate) fn of_parts(cluster: &Cluster, pool: &Pool) -> Labels {
+    let mut labels = all(cluster, Some(pool));
+    labels.remove(INSTANCE);
+    labels
+}
+
+/// The labels that pods are selected by: they never change.
+pub(crate) fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
+    let mut labels = Labels::from([(CLUSTER.to_owned(), cluster.name.clone())]);
+    if let Some(pool) = pool {
+        labels.insert(POOL.to_owned(), pool.name.clone());
+    }
+    labels
+}
+
+/// What the nodes of a pool are, as labels of their pods.
+pub(crate) fn roles(pool: &Pool) -> Labels {
+    let roles = [(BROKER, pool.broker), (CONTROLLER, pool.controller)].into_iter();
+    roles.map(|(role, has)| (role.to_owned(), has.to_string())).collect()
+}
+
+/// The labels that the pods of nodes with a role, [`BROKER`] or [`CONTROLLER`], are selected by.
+pub(crate) fn of_role(cluster: &Cluster, role: &str) -> Labels {
+    let mut labels = selected(cluster, None);
+    labels.insert(role.to_owned(), true.to_string());
+    labels
+}
+
+/// Selects the pods of all nodes with a role.
+pub(crate) fn selector_of_role(cluster: &Cluster, role: &str) -> LabelSelector {
+    LabelSelector { match_labels: Some(of_role(cluster, role)), match_expressions: None }
+}
+
+/// Selects a cluster's pods, or a pool's.
+pub(crate) fn selector(cluster: &Cluster, pool: Option<&Pool>) -> LabelSelector {
+    LabelSelector { match_labels: Some(selected(cluster, pool)), match_expressions: None }
+}
+
+/// The same as text.
+#[must_use]
+pub(crate) fn selector_text(cluster: &Cluster, pool: Option<&Pool>) -> String {
+    let terms: Vec<String> =
+        selected(cluster, pool).iter().map(|(name, value)| format!("{name}={value}")).collect();
+    terms.join(",")
+}

@@ -1,0 +1,97 @@
+//! Who may connect to brokers: whom the spec lets to the clients' listeners, the cluster itself and
+//! the operator to the others.
+
+use std::collections::BTreeMap;
+
+use barnabas_crds::cluster::Listener;
+use k8s_openapi::api::networking::v1::{
+    IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
+    NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
+use crate::cluster::spec::Cluster;
+
+/// The NetworkPolicy of a cluster's pods.
+pub(super) fn build(cluster: &Cluster) -> NetworkPolicy {
+    let brokers = NetworkPolicyPeer {
+        pod_selector: Some(labels::selector(cluster, None)),
+        ..NetworkPolicyPeer::default()
+    };
+    let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
+        cluster.listeners.iter().partition(|listener| listener.network_policy.is_empty());
+    let open: Vec<i32> = open.into_iter().map(|listener| listener.port).collect();
+    // A rule without ports would be about all of them.
+    let mut rules: Vec<_> = (!open.is_empty()).then(|| rule(&open, None)).into_iter().collect();
+    rules.extend(limited.into_iter().map(|it| rule(&[it.port], Some(clients(it)))));
+    rules.extend([
+        rule(&[HTTP_PORT], Some(vec![any_pod()])),
+        rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(cluster)])),
+        rule(&[CONTROLLER_PORT], Some(vec![brokers])),
+    ]);
+    NetworkPolicy {
+        metadata: super::metadata(cluster, &cluster.name, None),
+        spec: Some(NetworkPolicySpec {
+            pod_selector: Some(labels::selector(cluster, None)),
+            policy_types: Some(vec!["Ingress".to_owned()]),
+            ingress: Some(rules),
+            ..NetworkPolicySpec::default()
+        }),
+    }
+}
+
+/// The IP ranges that may connect to a listener.
+pub(super) fn ranges(listener: &Listener) -> impl Iterator<Item = &String> {
+    listener.network_policy.iter().filter(|peer| peer.contains('/'))
+}
+
+/// Who may connect to a listener.
+fn clients(listener: &Listener) -> Vec<NetworkPolicyPeer> {
+    let range = |cidr: &String| NetworkPolicyPeer {
+        ip_block: Some(IPBlock { cidr: cidr.clone(), except: None }),
+        ..NetworkPolicyPeer::default()
+    };
+    let namespaces = listener.network_policy.iter().filter(|peer| !peer.contains('/'));
+    ranges(listener).map(range).chain(namespaces.map(|name| namespace(name))).collect()
+}
+
+/// All pods of a namespace.
+fn namespace(name: &str) -> NetworkPolicyPeer {
+    let label = ("kubernetes.io/metadata.name".to_owned(), name.to_owned());
+    let match_labels = Some(BTreeMap::from([label]));
+    NetworkPolicyPeer {
+        namespace_selector: Some(LabelSelector { match_labels, match_expressions: None }),
+        ..NetworkPolicyPeer::default()
+    }
+}
+
+fn rule(ports: &[i32], from: Option<Vec<NetworkPolicyPeer>>) -> NetworkPolicyIngressRule {
+    let port = |port: &i32| NetworkPolicyPort {
+        port: Some(IntOrString::Int(*port)),
+        protocol: Some("TCP".to_owned()),
+        end_port: None,
+    };
+    NetworkPolicyIngressRule { from, ports: Some(ports.iter().map(port).collect()) }
+}
+
+fn any_pod() -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        namespace_selector: Some(LabelSelector::default()),
+        ..NetworkPolicyPeer::default()
+    }
+}
+
+/// The operator's pods. The label alone is not enough: any pod can have it. But an operator that
+/// does not know its namespace must not lock itself out.
+fn operator(cluster: &Cluster) -> NetworkPolicyPeer {
+    let name = ("app.kubernetes.io/name".to_owned(), "barnabas-operator".to_owned());
+    NetworkPolicyPeer {
+        pod_selector: Some(LabelSelector {
+            match_labels: Some(BTreeMap::from([name])),
+            ..LabelSelector::default()
+        }),
+        ..cluster.operator_namespace.as_deref().map_or_else(any_pod, namespace)
+    }
+}

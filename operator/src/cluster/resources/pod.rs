@@ -1,0 +1,395 @@
+//! The pods of a node pool.
+
+use std::collections::BTreeMap;
+use std::iter;
+
+use barnabas_crds::cluster::Listener;
+use k8s_openapi::api::core::v1::{
+    Affinity, Capabilities, ConfigMapKeySelector, Container, ContainerPort, DownwardAPIVolumeFile,
+    DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, ObjectFieldSelector, Pod,
+    PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, PodTemplateSpec, Probe,
+    ResourceRequirements, SeccompProfile, SecretVolumeSource, SecurityContext,
+    TopologySpreadConstraint, Volume, VolumeMount, WeightedPodAffinityTerm,
+};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::ResourceExt;
+use serde_json::json;
+
+use super::{
+    ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, properties, security,
+    service_account,
+};
+use crate::cluster::spec::{Cluster, Pool, Stage};
+use crate::cluster::spec::{defaults, image};
+use crate::fingerprint;
+
+/// Annotation with the configuration file of a pod.
+pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
+/// Annotation with the fingerprint of what the user asked for: pods that differ in anything else
+/// were made by another version of the operator.
+pub(crate) const ASKED: &str = "kafka.barnabas.dev/asked";
+/// Name of the disk.
+pub(crate) const DATA_VOLUME: &str = "data";
+const DATA_MOUNT: &str = "/var/lib/barnabas";
+const PLACE_VOLUME: &str = "place";
+const PLACE_MOUNT: &str = "/etc/barnabas-place";
+/// What the operator writes, and what Kubernetes may have written by itself.
+const PLACE_FILES: [&str; 2] = ["rack", "label"];
+const ADDRESSES_VOLUME: &str = "addresses";
+const ADDRESSES_MOUNT: &str = "/etc/barnabas-addresses";
+const ADDRESSES_FILE: &str = "advertised.listeners";
+/// Environment variable with the addresses of the controllers.
+const CONTROLLERS: &str = "CONTROLLERS";
+/// Environment variable with the first voters.
+const VOTERS: &str = "INITIAL_CONTROLLERS";
+const CONFIG_VOLUME: &str = "config";
+const CONFIG_MOUNT: &str = "/etc/barnabas";
+const CONFIG_FILE: &str = "server.properties";
+const TLS_VOLUME: &str = "tls";
+/// Only the group of the broker may read keys.
+const TLS_MODE: i32 = 0o440;
+/// The user of the image.
+const USER: i64 = 65532;
+/// Label with the name of a Kubernetes node.
+const HOST: &str = "kubernetes.io/hostname";
+/// Seconds for a clean shutdown when the spec has none.
+const GRACE_SECONDS: i64 = 120;
+
+/// The template of a pool's pods.
+pub(crate) fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
+    let added = pool.template.metadata.clone().unwrap_or_default();
+    let mut all_labels = added.labels;
+    all_labels.extend(labels::of_parts(cluster, pool));
+    all_labels.extend(labels::roles(pool));
+    let mut annotations = added.annotations;
+    annotations.insert(CONFIG.to_owned(), properties::text(cluster, pool));
+    annotations.insert(ASKED.to_owned(), asked(cluster, pool));
+    PodTemplateSpec {
+        metadata: Some(ObjectMeta {
+            labels: Some(all_labels),
+            annotations: Some(annotations),
+            ..ObjectMeta::default()
+        }),
+        spec: Some(spec(cluster, pool)),
+    }
+}
+
+/// The fingerprint of all that a spec says about a pool's pods; the image shows by itself. None of
+/// it changes without a change of the pods.
+fn asked(cluster: &Cluster, pool: &Pool) -> String {
+    let configs = defaults::with_users(cluster);
+    let template = &pool.template;
+    // Who may connect, and through what, is nothing that pods know, nor who made a certificate.
+    let known = |it: &Listener| {
+        let mut known =
+            Listener { network_policy: vec![], gateway: None, ingress_class: None, ..it.clone() };
+        let authority = known.authentication.as_mut().and_then(|it| it.authority.as_mut());
+        known.certificate.iter_mut().chain(authority).for_each(String::clear);
+        known
+    };
+    let listeners: Vec<Listener> = cluster.listeners.iter().map(known).collect();
+    let is_apart = |affinity: &Affinity| affinity.pod_anti_affinity.is_some();
+    let spreads = template.topology_spread_constraints.is_empty()
+        || !template.affinity.as_ref().is_some_and(is_apart);
+    let of_cluster = (
+        cluster.image_pull_policy,
+        &cluster.image_pull_secrets,
+        listeners,
+        configs,
+        (learns_rack(pool) || spreads).then_some(&cluster.topology_key),
+    );
+    let of_pool = (&pool.resources, &pool.rack, &pool.template);
+    let mut asked = json!([of_cluster, of_pool]).to_string();
+    // Without such a listener, nobody has asked for the stage.
+    if cluster.stage != Stage::Open && cluster.has_tls() {
+        asked.push_str(&format!("{:?}", cluster.stage));
+    }
+    fingerprint::of(&asked)
+}
+
+fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {
+    let template = &pool.template;
+    let some = |list: &[_]| (!list.is_empty()).then(|| list.to_vec());
+    let spread = if template.topology_spread_constraints.is_empty() {
+        default_spread(cluster, pool)
+    } else {
+        template.topology_spread_constraints.clone()
+    };
+    let places = image::node_selector(template, pool.own_architecture);
+    PodSpec {
+        service_account_name: Some(service_account::name(cluster)),
+        automount_service_account_token: Some(false),
+        enable_service_links: Some(false),
+        termination_grace_period_seconds: Some(
+            template.termination_grace_period_seconds.unwrap_or(GRACE_SECONDS),
+        ),
+        security_context: Some(pod_security(cluster)),
+        image_pull_secrets: some(&cluster.image_pull_secrets),
+        node_selector: (!places.is_empty()).then_some(places),
+        tolerations: (!template.tolerations.is_empty()).then(|| template.tolerations.clone()),
+        affinity: Some(affinity(cluster, pool)),
+        topology_spread_constraints: Some(spread),
+        priority_class_name: template.priority_class_name.clone(),
+        containers: vec![container(cluster, pool)],
+        volumes: Some(volumes(cluster, pool)),
+        ..PodSpec::default()
+    }
+}
+
+fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
+    let file = |path: &str, field: String| DownwardAPIVolumeFile {
+        path: path.to_owned(),
+        field_ref: Some(ObjectFieldSelector {
+            api_version: Some("v1".to_owned()),
+            field_path: field,
+        }),
+        ..DownwardAPIVolumeFile::default()
+    };
+    let volume = |name: &str, files: Vec<DownwardAPIVolumeFile>| Volume {
+        name: name.to_owned(),
+        downward_api: Some(DownwardAPIVolumeSource { items: Some(files), default_mode: None }),
+        ..Volume::default()
+    };
+    let properties = file(CONFIG_FILE, format!("metadata.annotations['{CONFIG}']"));
+    let mut volumes = vec![volume(CONFIG_VOLUME, vec![properties])];
+    if learns_rack(pool) {
+        let written = file(PLACE_FILES[0], format!("metadata.annotations['{RACK}']"));
+        let copied = file(PLACE_FILES[1], format!("metadata.labels['{}']", cluster.topology_key));
+        volumes.push(volume(PLACE_VOLUME, vec![written, copied]));
+    }
+    if listeners::learns_addresses(cluster, pool) {
+        let written = file(ADDRESSES_FILE, format!("metadata.annotations['{ADVERTISED}']"));
+        volumes.push(volume(ADDRESSES_VOLUME, vec![written]));
+    }
+    volumes.extend((cluster.stage != Stage::Open).then(|| Volume {
+        name: TLS_VOLUME.to_owned(),
+        secret: Some(SecretVolumeSource {
+            secret_name: Some(cluster.tls_secret()),
+            default_mode: Some(TLS_MODE),
+            ..SecretVolumeSource::default()
+        }),
+        ..Volume::default()
+    }));
+    volumes.extend(service_account::is_mounted(cluster, pool).then(service_account::volume));
+    volumes
+}
+
+/// Whether a pod's broker waits for the annotation with its rack.
+pub(crate) fn waits_for_rack(pod: &Pod) -> bool {
+    let volumes = pod.spec.as_ref().and_then(|spec| spec.volumes.as_ref());
+    let asks = volumes.is_some_and(|volumes| volumes.iter().any(|v| v.name == PLACE_VOLUME));
+    asks && !pod.annotations().contains_key(RACK)
+}
+
+/// Whether a broker's rack is that of the node that it runs on.
+fn learns_rack(pool: &Pool) -> bool {
+    pool.broker && pool.rack.is_none()
+}
+
+fn container(cluster: &Cluster, pool: &Pool) -> Container {
+    let quantities = |map: &BTreeMap<String, Quantity>| (!map.is_empty()).then(|| map.clone());
+    let mount = |name: &str, path: &str, read_only: bool| VolumeMount {
+        name: name.to_owned(),
+        mount_path: path.to_owned(),
+        read_only: read_only.then_some(true),
+        ..VolumeMount::default()
+    };
+    let mut mounts =
+        vec![mount(DATA_VOLUME, DATA_MOUNT, false), mount(CONFIG_VOLUME, CONFIG_MOUNT, true)];
+    mounts.extend(learns_rack(pool).then(|| mount(PLACE_VOLUME, PLACE_MOUNT, true)));
+    let learns = listeners::learns_addresses(cluster, pool);
+    mounts.extend(learns.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
+    let has_tls = cluster.stage != Stage::Open;
+    mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
+    let has_token = service_account::is_mounted(cluster, pool);
+    mounts.extend(has_token.then(|| mount(service_account::VOLUME, service_account::MOUNT, true)));
+    Container {
+        name: image::CONTAINER.to_owned(),
+        image: Some(cluster.image.clone()),
+        image_pull_policy: Some(cluster.image_pull_policy.to_owned()),
+        args: Some(arguments(cluster, pool)),
+        env: Some(environment(pool)),
+        ports: Some(ports(cluster, pool)),
+        resources: Some(ResourceRequirements {
+            requests: quantities(&pool.resources.requests),
+            limits: quantities(&pool.resources.limits),
+            claims: None,
+        }),
+        security_context: Some(container_security()),
+        // What a broker says last becomes part of the cluster's status.
+        termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
+        startup_probe: Some(probe("/livez", 1, 600)),
+        liveness_probe: Some(probe("/livez", 10, 6)),
+        readiness_probe: Some(probe("/readyz", 2, 2)),
+        volume_mounts: Some(mounts),
+        ..Container::default()
+    }
+}
+
+/// The kubelet fills in `$(…)`.
+fn arguments(cluster: &Cluster, pool: &Pool) -> Vec<String> {
+    let mut arguments = vec![
+        "run".to_owned(),
+        format!("--config={CONFIG_MOUNT}/{CONFIG_FILE}"),
+        format!("--cluster-id={}", cluster.id),
+        format!("--http=[::]:{HTTP_PORT}"),
+        "--override=node.id=$(NODE_ID)".to_owned(),
+        format!("--override=controller.quorum.bootstrap.servers=$({CONTROLLERS})"),
+    ];
+    let advertised = listeners::of_pool(cluster, pool).into_iter().map(|(name, port)| {
+        let node = ("$(NODE_ID)", "$(POD_NAME)");
+        let (host, port) = listeners::address(cluster, (&name, port), node);
+        format!("{name}://{host}:{port}")
+    });
+    let advertised: Vec<String> = advertised.collect();
+    arguments.push(format!("--override=advertised.listeners={}", advertised.join(",")));
+    if pool.controller {
+        arguments.push(format!("--initial-controllers=$({VOTERS})"));
+    }
+    if learns_rack(pool) {
+        arguments.extend(PLACE_FILES.map(|file| format!("--rack-file={PLACE_MOUNT}/{file}")));
+    }
+    if listeners::learns_addresses(cluster, pool) {
+        arguments.push(format!("--advertised-file={ADDRESSES_MOUNT}/{ADDRESSES_FILE}"));
+    }
+    arguments
+}
+
+/// Read anew whenever a container starts.
+fn environment(pool: &Pool) -> Vec<EnvVar> {
+    let from_map = |name: &str, key: &str| EnvVar {
+        name: name.to_owned(),
+        value_from: Some(EnvVarSource {
+            config_map_key_ref: Some(ConfigMapKeySelector {
+                name: pool.full_name.clone(),
+                key: key.to_owned(),
+                optional: None,
+            }),
+            ..EnvVarSource::default()
+        }),
+        ..EnvVar::default()
+    };
+    let mut variables = vec![
+        from_field("POD_NAME", "metadata.name"),
+        from_field("NODE_ID", "metadata.labels['apps.kubernetes.io/pod-index']"),
+        from_map(CONTROLLERS, config_map::CONTROLLERS),
+    ];
+    variables.extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS)));
+    variables
+}
+
+fn ports(cluster: &Cluster, pool: &Pool) -> Vec<ContainerPort> {
+    let port = |name: &str, port: i32| ContainerPort {
+        name: Some(name.to_owned()),
+        container_port: port,
+        protocol: Some("TCP".to_owned()),
+        ..ContainerPort::default()
+    };
+    let mut ports = vec![port("http", HTTP_PORT)];
+    if pool.controller {
+        ports.push(port("controller", super::CONTROLLER_PORT));
+    }
+    if pool.broker {
+        ports.push(port("replication", super::REPLICATION_PORT));
+        ports.extend(cluster.listeners.iter().map(|listener| port(&listener.name, listener.port)));
+    }
+    ports
+}
+
+fn from_field(name: &str, path: &str) -> EnvVar {
+    EnvVar {
+        name: name.to_owned(),
+        value_from: Some(EnvVarSource {
+            field_ref: Some(ObjectFieldSelector {
+                api_version: Some("v1".to_owned()),
+                field_path: path.to_owned(),
+            }),
+            ..EnvVarSource::default()
+        }),
+        ..EnvVar::default()
+    }
+}
+
+fn probe(path: &str, period_seconds: i32, failures: i32) -> Probe {
+    Probe {
+        http_get: Some(HTTPGetAction {
+            path: Some(path.to_owned()),
+            port: IntOrString::String("http".to_owned()),
+            ..HTTPGetAction::default()
+        }),
+        period_seconds: Some(period_seconds),
+        failure_threshold: Some(failures),
+        timeout_seconds: Some(5),
+        ..Probe::default()
+    }
+}
+
+fn pod_security(cluster: &Cluster) -> PodSecurityContext {
+    let user = (!cluster.assigned_users).then_some(USER);
+    PodSecurityContext {
+        run_as_non_root: Some(true),
+        run_as_user: user,
+        run_as_group: user,
+        fs_group: user,
+        fs_group_change_policy: Some("OnRootMismatch".to_owned()),
+        seccomp_profile: Some(SeccompProfile {
+            type_: "RuntimeDefault".to_owned(),
+            localhost_profile: None,
+        }),
+        ..PodSecurityContext::default()
+    }
+}
+
+fn container_security() -> SecurityContext {
+    SecurityContext {
+        allow_privilege_escalation: Some(false),
+        read_only_root_filesystem: Some(true),
+        capabilities: Some(Capabilities { drop: Some(vec!["ALL".to_owned()]), add: None }),
+        ..SecurityContext::default()
+    }
+}
+
+/// Over racks, then over nodes, where that is possible: a cluster in one zone has to run, too.
+/// Racks are shared out among the pods of all pools: three pools of one node each are as good as
+/// one of three. Controllers count only each other, since a zone must not take a majority of them.
+fn default_spread(cluster: &Cluster, pool: &Pool) -> Vec<TopologySpreadConstraint> {
+    let alike = if pool.controller { labels::CONTROLLER } else { labels::BROKER };
+    let over = |key: &str, selector: LabelSelector| TopologySpreadConstraint {
+        max_skew: 1,
+        topology_key: key.to_owned(),
+        when_unsatisfiable: "ScheduleAnyway".to_owned(),
+        label_selector: Some(selector),
+        ..TopologySpreadConstraint::default()
+    };
+    let racks = over(&cluster.topology_key, labels::selector_of_role(cluster, alike));
+    // Kubernetes refuses two constraints about the same label.
+    let hosts =
+        (cluster.topology_key != HOST).then(|| over(HOST, labels::selector(cluster, Some(pool))));
+    iter::once(racks).chain(hosts).collect()
+}
+
+/// Where that is possible, no two nodes of the cluster, of whatever pool, on one host, and no two
+/// of the pool in one rack: a topic may be restricted to the pool.
+/// The user's, with nodes kept apart unless that says how.
+fn affinity(cluster: &Cluster, pool: &Pool) -> Affinity {
+    let apart = |weight: i32, key: &str, selector: LabelSelector| WeightedPodAffinityTerm {
+        weight,
+        pod_affinity_term: PodAffinityTerm {
+            label_selector: Some(selector),
+            topology_key: key.to_owned(),
+            ..PodAffinityTerm::default()
+        },
+    };
+    let terms = vec![
+        apart(100, HOST, labels::selector(cluster, None)),
+        apart(50, &cluster.topology_key, labels::selector(cluster, Some(pool))),
+    ];
+    let mut affinity = pool.template.affinity.clone().unwrap_or_default();
+    affinity.pod_anti_affinity.get_or_insert_with(|| PodAntiAffinity {
+        preferred_during_scheduling_ignored_during_execution: Some(terms),
+        ..PodAntiAffinity::default()
+    });
+    affinity
+}

@@ -1,0 +1,65 @@
+//! `server.properties` of a pool's nodes: what they share. What differs from node to node is on
+//! the command line of each.
+//!
+//! The file is a part of the pod, so that a container that starts anew has the configs of its pod:
+//! those of a roll that has not come to it yet, or was halted, are none of its business. Where
+//! controllers are found is not in it: a node that runs follows the quorum, and asks for it only
+//! when it starts.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use super::listeners::{self, CONTROLLER, REPLICATION};
+use super::{DATA_DIR, security};
+use crate::cluster::spec::{Cluster, Pool};
+use crate::cluster::spec::{defaults, tls_configs};
+
+/// The file's text; the same properties give the same text.
+pub(super) fn text(cluster: &Cluster, pool: &Pool) -> String {
+    let mut text = String::new();
+    for (name, value) in properties(cluster, pool) {
+        let _ = writeln!(text, "{name}={}", escaped(&value));
+    }
+    text
+}
+
+fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
+    let mut properties = defaults::with_users(cluster);
+    properties.retain(|name, _| !tls_configs::PER_LISTENER.contains(&name.as_str()));
+    properties.extend(managed(cluster, pool).map(|(name, value)| (name.to_owned(), value)));
+    if pool.controller {
+        properties.insert("controller.quorum.auto.join.enable".to_owned(), true.to_string());
+    }
+    if let Some(rack) = pool.rack.as_ref().filter(|_| pool.broker) {
+        properties.insert("broker.rack".to_owned(), rack.clone());
+    }
+    if pool.broker {
+        let name = "inter.broker.listener.name".to_owned();
+        properties.insert(name, REPLICATION.to_owned());
+    }
+    properties.extend(security::properties(cluster, pool));
+    properties
+}
+
+fn managed(cluster: &Cluster, pool: &Pool) -> [(&'static str, String); 5] {
+    let roles: Vec<&str> = [("broker", pool.broker), ("controller", pool.controller)]
+        .into_iter()
+        .filter_map(|(role, has)| has.then_some(role))
+        .collect();
+    [
+        ("process.roles", roles.join(",")),
+        ("controller.listener.names", CONTROLLER.to_owned()),
+        ("listener.security.protocol.map", security::protocols(cluster)),
+        ("listeners", listeners::sockets(cluster, pool)),
+        ("log.dirs", DATA_DIR.to_owned()),
+    ]
+}
+
+/// A value that a reader of Java properties gets back unchanged.
+fn escaped(value: &str) -> String {
+    let escaped = value.replace('\\', "\\\\").replace('\n', "\\n").replace('\r', "\\r");
+    match escaped.strip_prefix(' ') {
+        Some(rest) => format!("\\ {rest}"),
+        None => escaped,
+    }
+}

@@ -1,0 +1,387 @@
+use std::fs;
+use std::path::Path;
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::{Listener, PodTemplate, Rack};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+use serde_json::{Value, json};
+
+use super::super::fixtures::{cluster, separate, three};
+use super::pod::waits_for_rack;
+use super::{RACK, Rendered, build, names, properties};
+use crate::cluster::spec::Cluster;
+
+/// Every object of the sample cluster, to be read by people. `UPDATE_SNAPSHOTS=1` writes it anew.
+#[test]
+fn the_sample_renders_as_recorded() {
+    let rendered = build(&cluster(|_| {}));
+    let texts: Vec<String> =
+        rendered.iter().map(|object| serde_yaml::to_string(&object.value).unwrap()).collect();
+    let text = texts.join("---\n");
+    let path = Path::new("src/cluster/resources/snapshot.yaml");
+    if std::env::var_os("UPDATE_SNAPSHOTS").is_some() {
+        fs::write(path, &text).unwrap();
+    }
+    assert_eq!(text, fs::read_to_string(path).unwrap(), "see UPDATE_SNAPSHOTS above");
+}
+
+#[test]
+fn every_object_is_among_those_that_are_read() {
+    for cluster in [cluster(|_| {}), separate()] {
+        let objects = build(&cluster).into_iter().map(|object| (object.api, object.name));
+        assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
+    }
+}
+
+fn stateful_set(rendered: &[Rendered]) -> &Value {
+    &rendered.iter().find(|object| object.api.kind == "StatefulSet").unwrap().value
+}
+
+#[test]
+fn pods_keep_to_the_restricted_standard() {
+    let rendered = build(&cluster(|_| {}));
+    let pod = &stateful_set(&rendered)["spec"]["template"]["spec"];
+    assert_eq!(pod["securityContext"]["runAsNonRoot"], true);
+    assert_eq!(pod["securityContext"]["seccompProfile"]["type"], "RuntimeDefault");
+    assert_eq!(pod["automountServiceAccountToken"], false);
+    for container in pod["containers"].as_array().unwrap() {
+        let context = &container["securityContext"];
+        assert_eq!(context["allowPrivilegeEscalation"], false);
+        assert_eq!(context["readOnlyRootFilesystem"], true);
+        assert_eq!(context["capabilities"]["drop"][0], "ALL");
+    }
+}
+
+#[test]
+fn kubernetes_can_choose_the_users_of_pods() {
+    let mut cluster = cluster(|_| {});
+    let user = |cluster: &Cluster| {
+        let rendered = build(cluster);
+        let context = &stateful_set(&rendered)["spec"]["template"]["spec"]["securityContext"];
+        assert_eq!(context["runAsNonRoot"], true);
+        ["runAsUser", "runAsGroup", "fsGroup"].map(|field| context[field].as_i64())
+    };
+    assert_eq!(user(&cluster), [Some(65532); 3]);
+    cluster.assigned_users = true;
+    assert_eq!(user(&cluster), [None; 3]);
+}
+
+#[test]
+fn what_may_be_without_an_owner_names_no_application() {
+    let rendered = build(&cluster(|_| {}));
+    let set = stateful_set(&rendered);
+    let labels = |object: &Value| object["metadata"]["labels"].clone();
+    assert_eq!(labels(set)["app.kubernetes.io/instance"], "events");
+    for part in [&set["spec"]["template"], &set["spec"]["volumeClaimTemplates"][0]] {
+        assert_eq!(labels(part)["app.kubernetes.io/instance"], Value::Null);
+        assert_eq!(labels(part)["kafka.barnabas.dev/cluster"], "events");
+    }
+}
+
+#[test]
+fn ordinals_are_node_ids() {
+    let rendered = build(&cluster(|raw| raw.spec.node_pools[0].first_node_id = 100));
+    let spec = &stateful_set(&rendered)["spec"];
+    assert_eq!(spec["ordinals"]["start"], 100);
+    let text = serde_json::to_string(&rendered.iter().map(|r| &r.value).collect::<Vec<_>>());
+    assert!(text.unwrap().contains("100@events-brokers-100.events-brokers.kafka.svc:9090:"));
+}
+
+#[test]
+fn a_config_changes_the_pod_template_and_nothing_else_of_it() {
+    let before = build(&cluster(|_| {}));
+    let after = build(&cluster(|raw| {
+        let value = serde_json::from_str("3").unwrap();
+        raw.spec.config.insert("num.partitions".to_owned(), value);
+    }));
+    let template = |rendered: &[Rendered]| stateful_set(rendered)["spec"]["template"].clone();
+    let (mut one, mut two) = (template(&before), template(&after));
+    for name in ["kafka.barnabas.dev/server.properties", "kafka.barnabas.dev/asked"] {
+        let annotation = |template: &mut Value| template["metadata"]["annotations"][name].take();
+        assert_ne!(annotation(&mut one), annotation(&mut two));
+    }
+    assert_eq!(one, two);
+}
+
+#[test]
+fn properties_survive_a_reader_of_java_properties() {
+    let cluster = cluster(|raw| {
+        let value = serde_json::from_str(r#"" a\\b""#).unwrap();
+        raw.spec.config.insert("max.connections.per.ip.overrides".to_owned(), value);
+    });
+    let text = properties::text(&cluster, &cluster.pools[0]);
+    assert!(text.contains("max.connections.per.ip.overrides=\\ a\\\\b\n"), "{text}");
+}
+
+#[test]
+fn what_a_node_is_decides_where_it_listens() {
+    let cluster = separate();
+    let (control, brokers) = (&cluster.pools[0], &cluster.pools[1]);
+    let text = properties::text(&cluster, control);
+    assert!(text.contains("\nlisteners=CONTROLLER://:9090\n"), "{text}");
+    assert!(text.contains("\nprocess.roles=controller\n"), "{text}");
+    assert!(!text.contains("inter.broker.listener.name"), "{text}");
+    let text = properties::text(&cluster, brokers);
+    assert!(text.contains("\nlisteners=REPLICATION://:9091,CLIENTS://:9092\n"), "{text}");
+    assert!(text.contains("\nprocess.roles=broker\n"), "{text}");
+    let rendered = build(&cluster);
+    let sets: Vec<&Value> = rendered
+        .iter()
+        .filter(|object| object.api.kind == "StatefulSet")
+        .map(|object| &object.value["spec"]["template"])
+        .collect();
+    let ports = |template: &Value| {
+        let ports = template["spec"]["containers"][0]["ports"].as_array().unwrap().clone();
+        ports.iter().map(|port| port["containerPort"].as_i64().unwrap()).collect::<Vec<_>>()
+    };
+    assert_eq!(ports(sets[0]), [8080, 9090]);
+    assert_eq!(ports(sets[1]), [8080, 9091, 9092]);
+    let broker =
+        |template: &Value| template["metadata"]["labels"]["kafka.barnabas.dev/broker"].clone();
+    assert_eq!((broker(sets[0]), broker(sets[1])), ("false".into(), "true".into()));
+    let service = rendered.iter().find(|object| object.name == "events-bootstrap").unwrap();
+    assert_eq!(service.value["spec"]["selector"]["kafka.barnabas.dev/broker"], "true");
+}
+
+#[test]
+fn topics_of_a_cluster_of_three_survive_a_broker_by_default() {
+    let has = |text: &str, line: &str| text.lines().any(|found| found == line);
+    let cluster = three();
+    let text = properties::text(&cluster, &cluster.pools[0]);
+    assert!(has(&text, "default.replication.factor=3"), "{text}");
+    assert!(has(&text, "min.insync.replicas=2"), "{text}");
+    assert!(has(&text, "offsets.topic.replication.factor=3"), "{text}");
+    let one = super::super::fixtures::cluster(|_| {});
+    let text = properties::text(&one, &one.pools[0]);
+    assert!(has(&text, "offsets.topic.replication.factor=1"), "{text}");
+    assert!(!text.contains("min.insync.replicas"), "{text}");
+}
+
+/// Whether the pods of one pool count when a rack is chosen for one of another.
+#[test]
+fn pools_share_out_the_racks() {
+    let counts = |cluster: &Cluster, chosen: usize, other: usize| {
+        let rendered = build(cluster);
+        let sets: Vec<&Value> = rendered
+            .iter()
+            .filter(|object| object.api.kind == "StatefulSet")
+            .map(|object| &object.value["spec"]["template"])
+            .collect();
+        let constraints = &sets[chosen]["spec"]["topologySpreadConstraints"];
+        let over_racks = constraints.as_array().unwrap().iter();
+        let mut over_racks =
+            over_racks.filter(|c| c["topologyKey"] == "topology.kubernetes.io/zone");
+        let selected = over_racks.next().unwrap()["labelSelector"]["matchLabels"].as_object();
+        let labels = &sets[other]["metadata"]["labels"];
+        selected.unwrap().iter().all(|(name, value)| labels[name] == *value)
+    };
+    let pools = cluster(|raw| {
+        let pools = &mut raw.spec.node_pools;
+        for (name, id) in [("second", 10), ("third", 20)] {
+            pools.push(pools[0].clone());
+            let pool = pools.last_mut().unwrap();
+            (pool.name, pool.first_node_id) = (name.to_owned(), id);
+        }
+    });
+    assert!(counts(&pools, 0, 1) && counts(&pools, 1, 2) && counts(&pools, 2, 2));
+    let (control, brokers) = (0, 1);
+    assert!(counts(&separate(), control, control) && counts(&separate(), brokers, brokers));
+    assert!(!counts(&separate(), control, brokers) && !counts(&separate(), brokers, control));
+}
+
+#[test]
+fn a_host_can_be_a_rack() {
+    let keys = |topology_key: &str| -> Vec<Value> {
+        let rack = Rack { topology_key: topology_key.to_owned() };
+        let rendered = build(&cluster(|raw| raw.spec.rack = Some(rack)));
+        let pod = &stateful_set(&rendered)["spec"]["template"]["spec"];
+        let constraints = pod["topologySpreadConstraints"].as_array().unwrap();
+        constraints.iter().map(|constraint| constraint["topologyKey"].clone()).collect()
+    };
+    assert_eq!(keys("example.com/rack"), ["example.com/rack", "kubernetes.io/hostname"]);
+    assert_eq!(keys("kubernetes.io/hostname"), ["kubernetes.io/hostname"]);
+}
+
+#[test]
+fn drains_stop_while_replicas_are_missing() {
+    let mut cluster = three();
+    cluster.disruptions = 0;
+    let rendered = build(&cluster);
+    let budget = rendered.iter().find(|object| object.api.kind == "PodDisruptionBudget").unwrap();
+    assert_eq!(budget.value["spec"]["maxUnavailable"], 0);
+}
+
+#[test]
+fn a_broker_waits_for_its_rack_unless_the_pool_has_one() {
+    let arguments = |rendered: &[Rendered]| {
+        let pod = &stateful_set(rendered)["spec"]["template"]["spec"];
+        (pod["containers"][0]["args"].to_string(), pod["volumes"].to_string())
+    };
+    let waits = |rendered: &[Rendered]| {
+        let template = stateful_set(rendered)["spec"]["template"].clone();
+        let mut pod: Pod = serde_json::from_value(template).unwrap();
+        let waits = waits_for_rack(&pod);
+        pod.annotations_mut().insert(RACK.to_owned(), "zone-a".to_owned());
+        (waits, waits_for_rack(&pod))
+    };
+    assert_eq!(waits(&build(&three())), (true, false));
+    let (args, volumes) = arguments(&build(&three()));
+    assert!(args.contains("--rack-file=/etc/barnabas-place/rack"), "{args}");
+    assert!(volumes.contains("metadata.annotations['kafka.barnabas.dev/rack']"), "{volumes}");
+    assert!(volumes.contains("metadata.labels['topology.kubernetes.io/zone']"), "{volumes}");
+    let fixed = cluster(|raw| raw.spec.node_pools[0].rack = Some("basement".to_owned()));
+    assert_eq!(waits(&build(&fixed)), (false, false));
+    let (args, volumes) = arguments(&build(&fixed));
+    assert!(!args.contains("rack-file") && !volumes.contains("place"), "{args} {volumes}");
+    let text = properties::text(&fixed, &fixed.pools[0]);
+    assert!(text.contains("broker.rack=basement\n"), "{text}");
+}
+
+#[test]
+fn forming_the_quorum_changes_no_pod() {
+    let mut cluster = three();
+    let before = build(&cluster);
+    cluster.quorum_formed = true;
+    let after = build(&cluster);
+    assert_eq!(stateful_set(&before), stateful_set(&after));
+    let config = |rendered: &[Rendered]| {
+        let map = rendered.iter().find(|object| object.api.kind == "ConfigMap").unwrap();
+        map.value["data"]["initial-controllers"].as_str().unwrap().to_owned()
+    };
+    assert!(config(&before).starts_with("0@events-brokers-0."));
+    assert_eq!(config(&after), "");
+}
+
+#[test]
+fn what_was_asked_for_changes_only_where_pods_do() {
+    let template = |edit: &dyn Fn(&mut KafkaCluster)| {
+        let rendered = build(&cluster(edit));
+        let mut template = stateful_set(&rendered)["spec"]["template"].clone();
+        let asked = template["metadata"]["annotations"]["kafka.barnabas.dev/asked"].take();
+        (asked, template)
+    };
+    let before = template(&|_| {});
+    let same = [
+        template(&|raw| raw.spec.image = Some("barnabas/broker:test".to_owned())),
+        template(&|raw| raw.spec.node_pools[0].template = Some(PodTemplate::default())),
+        template(&|raw| raw.spec.node_pools[0].storage.size.0 = "2Gi".to_owned()),
+    ];
+    for after in same {
+        assert_eq!(after, before);
+    }
+    let other = [
+        template(&|raw| raw.spec.node_pools[0].replicas = 3),
+        template(&|raw| raw.spec.node_pools[0].rack = Some("a".to_owned())),
+        template(&|raw| raw.spec.listeners[0].port = 9095),
+        template(&|raw| {
+            raw.spec.config.insert("num.partitions".to_owned(), serde_json::from_str("3").unwrap());
+        }),
+    ];
+    for (asked, template) in other {
+        assert!(asked != before.0 && template != before.1, "{template}");
+    }
+}
+
+#[test]
+fn a_listener_is_closed_to_all_whom_its_network_policy_does_not_name() {
+    let sources = |peers: &[&str]| {
+        let peers: Vec<String> = peers.iter().map(|&peer| peer.to_owned()).collect();
+        let rendered = build(&cluster(|raw| raw.spec.listeners[0].network_policy = peers));
+        let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+        let rules = policy.value["spec"]["ingress"].as_array().unwrap().clone();
+        assert!(rules.iter().all(|rule| !rule["ports"].as_array().unwrap().is_empty()));
+        let mut rules = rules.into_iter().filter(|rule| rule["ports"][0]["port"] == 9092);
+        let found = rules.next().unwrap();
+        assert_eq!(rules.next(), None);
+        found["from"].clone()
+    };
+    assert_eq!(sources(&[]), Value::Null);
+    let namespace = json!({"matchLabels": {"kubernetes.io/metadata.name": "shop"}});
+    let named = json!([{"ipBlock": {"cidr": "10.0.0.0/8"}}, {"namespaceSelector": namespace}]);
+    assert_eq!(sources(&["shop", "10.0.0.0/8"]), named);
+}
+
+#[test]
+fn no_label_admits_pods_of_other_namespaces_to_the_ports_of_the_nodes() {
+    let rendered = build(&three());
+    let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+    let rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
+    let internal = rules.filter(|it| matches!(it["ports"][0]["port"].as_i64(), Some(9090 | 9091)));
+    let peers = internal.flat_map(|rule| rule["from"].as_array().unwrap());
+    let selectors: Vec<&Value> = peers.filter_map(|peer| peer.get("namespaceSelector")).collect();
+    let operator = json!({"matchLabels": {"kubernetes.io/metadata.name": "barnabas-system"}});
+    assert_eq!(selectors, [&operator]);
+}
+
+#[test]
+fn an_operator_that_does_not_know_its_namespace_is_admitted_by_its_label() {
+    let mut cluster = three();
+    cluster.operator_namespace = None;
+    let rendered = build(&cluster);
+    let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+    let mut rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
+    let replication = rules.find(|rule| rule["ports"][0]["port"] == 9091).unwrap();
+    let label = json!({"matchLabels": {"app.kubernetes.io/name": "barnabas-operator"}});
+    assert_eq!(replication["from"][1], json!({"namespaceSelector": {}, "podSelector": label}));
+}
+
+#[test]
+fn who_may_connect_and_through_what_is_no_reason_for_a_restart() {
+    let with = |edit: fn(&mut Listener)| {
+        let rendered = build(&cluster(|raw| {
+            let listener = json!({
+                "name": "world", "port": 9096, "tls": true, "authentication": {"type": "tls"},
+                "type": "sni", "host": "kafka.example.com",
+            });
+            let mut listener: Listener = serde_json::from_value(listener).unwrap();
+            edit(&mut listener);
+            raw.spec.listeners.push(listener);
+        }));
+        stateful_set(&rendered).clone()
+    };
+    let before = with(|_| {});
+    assert_eq!(with(|it| it.network_policy = vec!["shop".to_owned()]), before);
+    assert_eq!(with(|it| it.gateway = Some("gateways/public".to_owned())), before);
+    assert_eq!(with(|it| it.ingress_class = Some("nginx".to_owned())), before);
+}
+
+#[test]
+fn each_broker_has_a_service_for_clients_outside_that_is_read() {
+    let cluster = cluster(|raw| {
+        raw.spec.node_pools[0].replicas = 3;
+        let listener = json!({
+            "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
+            "type": "loadBalancer", "networkPolicy": ["203.0.113.0/24", "shop"],
+        });
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+        let listener = json!({
+            "name": "world", "port": 9096, "tls": true, "authentication": {"type": "tls"},
+            "type": "sni", "host": "kafka.example.com", "gateway": "gateways/public",
+            "ingressClass": "nginx",
+        });
+        raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
+    });
+    let rendered = build(&cluster);
+    let objects = rendered.iter().map(|object| (object.api.clone(), object.name.clone()));
+    assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
+    let service = rendered.iter().find(|object| object.name == "events-2-partners").unwrap();
+    let spec = &service.value["spec"];
+    assert_eq!(spec["selector"]["statefulset.kubernetes.io/pod-name"], "events-brokers-2");
+    assert_eq!(spec["loadBalancerSourceRanges"], json!(["203.0.113.0/24"]));
+    assert_eq!(spec["externalTrafficPolicy"], "Local", "or nobody would have an address there");
+    let route = rendered.iter().find(|object| object.title() == "TLSRoute events-2-world").unwrap();
+    let spec = &route.value["spec"];
+    assert_eq!(spec["hostnames"], json!(["broker-2.kafka.example.com"]));
+    assert_eq!(spec["parentRefs"], json!([{"namespace": "gateways", "name": "public"}]));
+    assert_eq!(spec["rules"][0]["backendRefs"], json!([{"name": "events-2-world", "port": 9096}]));
+    let ingress = rendered.iter().find(|object| object.title() == "Ingress events-2-world");
+    let ingress = &ingress.unwrap().value;
+    let backend = json!({"service": {"name": "events-2-world", "port": {"number": 9096}}});
+    let path = json!({"path": "/", "pathType": "Prefix", "backend": backend});
+    let rule = json!({"host": "broker-2.kafka.example.com", "http": {"paths": [path]}});
+    assert_eq!(ingress["spec"], json!({"ingressClassName": "nginx", "rules": [rule]}));
+    let annotations = &ingress["metadata"]["annotations"];
+    assert_eq!(annotations["nginx.ingress.kubernetes.io/ssl-passthrough"], "true");
+    assert_eq!(annotations["ingress.kubernetes.io/ssl-passthrough"], "true");
+}

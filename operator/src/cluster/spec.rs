@@ -1,0 +1,500 @@
+//! Raw spec in, typed cluster out. Nothing later reads the raw spec.
+
+pub(crate) mod defaults;
+pub(crate) mod image;
+pub(crate) mod tls_configs;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::{
+    DefaultUserQuotas, DefaultUserQuotasStatus, ImagePullPolicy, Listener, ListenerAuthentication,
+    ListenerType, NetworkPolicyMode, PLAINTEXT_NODES, PodTemplate, Resources, Role, ZONE,
+};
+use k8s_openapi::api::core::v1::LocalObjectReference;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::{Resource, ResourceExt};
+
+/// What cannot be run, and what to do about it.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub(super) enum Invalid {
+    /// The resource did not come from an API server.
+    #[error("the resource has no {0}")]
+    Incomplete(&'static str),
+    /// A field and its deprecated alias name different Secrets.
+    #[error("{0} and its deprecated alias authority differ: remove authority")]
+    AliasConflict(&'static str),
+    /// A quorum of that many would not be better than a smaller one.
+    #[error(
+        "a cluster has 1, 3 or 5 controllers, the spec has {0}: correct the replicas of the pools \
+         that have the role"
+    )]
+    Controllers(i32),
+    /// Nobody would serve clients.
+    #[error("a cluster needs brokers: give a node pool the role broker")]
+    NoBrokers,
+    /// No client could complete a handshake.
+    #[error(
+        "ssl.cipher.suites has no suite that listener {listener} can use with its certificate and \
+         ssl.enabled.protocols: add one of {usable}"
+    )]
+    CipherSuites {
+        /// Name of the listener.
+        listener: String,
+        /// The suites that it could use.
+        usable: String,
+    },
+}
+
+impl Invalid {
+    /// The reason for programs.
+    #[must_use]
+    pub(super) fn reason(&self) -> &'static str {
+        match self {
+            Self::Incomplete(_) | Self::AliasConflict(_) => "InvalidResource",
+            Self::Controllers(_) => "UnsupportedControllers",
+            Self::NoBrokers => "NoBrokers",
+            Self::CipherSuites { .. } => "NoCipherSuite",
+        }
+    }
+}
+
+/// The defaults that the operator was started with.
+#[derive(Clone, Debug)]
+pub(crate) struct Defaults {
+    /// Image of brokers whose spec names none.
+    pub broker_image: String,
+    /// Whether Kubernetes chooses the users of pods.
+    pub assigned_users: bool,
+    /// Namespace of the operator's pods, if it is known.
+    pub operator_namespace: Option<String>,
+}
+
+/// A valid spec. It is not built as it is: what a cluster is to be now is a
+/// [`Target`](super::plan::desired::Target), and depends on what there is, too.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Spec(Cluster);
+
+impl Spec {
+    /// The cluster as it is to be in the end.
+    #[must_use]
+    pub(crate) fn cluster(&self) -> &Cluster {
+        &self.0
+    }
+}
+
+/// How far nodes are on the way from open connections among themselves to mutual TLS. Nodes of
+/// neighbouring stages understand each other.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    /// They know no TLS.
+    #[default]
+    Open,
+    /// They understand TLS, and do not speak it.
+    Understood,
+    /// They speak TLS, and understand others.
+    Used,
+    /// They speak nothing else.
+    Closed,
+}
+
+impl Stage {
+    /// The next one on the way to TLS.
+    #[must_use]
+    pub(crate) fn after(self) -> Self {
+        match self {
+            Self::Open => Self::Understood,
+            Self::Understood => Self::Used,
+            Self::Used | Self::Closed => Self::Closed,
+        }
+    }
+
+    /// The next one on the way back.
+    #[must_use]
+    pub(crate) fn before(self) -> Self {
+        match self {
+            Self::Open | Self::Understood => Self::Open,
+            Self::Used => Self::Understood,
+            Self::Closed => Self::Used,
+        }
+    }
+}
+
+/// A cluster that can be run.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Cluster {
+    /// Name of the resource.
+    pub name: String,
+    pub namespace: String,
+    /// The reference that makes children go when the resource goes.
+    pub owner: OwnerReference,
+    /// Kafka's cluster id.
+    pub id: String,
+    /// Image of the brokers.
+    pub image: String,
+    /// Whether the spec names it.
+    pub image_given: bool,
+    /// When it is pulled.
+    pub image_pull_policy: &'static str,
+    /// Credentials for it.
+    pub image_pull_secrets: Vec<LocalObjectReference>,
+    /// Whether Kubernetes chooses the users of pods.
+    pub assigned_users: bool,
+    /// Client listeners.
+    pub listeners: Vec<Listener>,
+    /// Secret with an authority that vouches for those of the operator.
+    pub authority: Option<String>,
+    /// How nodes talk among themselves.
+    pub stage: Stage,
+    /// Whether nodes are to talk plaintext as long as no listener has TLS.
+    pub plaintext_nodes: bool,
+    /// Broker configs that the user set.
+    pub config: BTreeMap<String, String>,
+    /// Quotas for users without their own.
+    pub default_quotas: Option<DefaultUserQuotas>,
+    /// The default user quotas, as last written to the status.
+    pub known_default_quotas: DefaultUserQuotasStatus,
+    /// Bytes per second of replicas that the operator moves.
+    pub replication_throttle: Option<i64>,
+    /// Label of Kubernetes nodes that names the rack of brokers on them.
+    pub topology_key: String,
+    /// Whether the spec says where racks come from.
+    pub rack_asked: bool,
+    /// Whether the operator decides who may connect to the brokers.
+    pub network_policy: bool,
+    /// Namespace of the operator's pods, which may connect to the replication port.
+    pub operator_namespace: Option<String>,
+    /// Whether the quorum of controllers was made before.
+    pub quorum_formed: bool,
+    /// Ids of the controllers that are to be voters.
+    pub voters: BTreeSet<i32>,
+    /// Ids of the brokers that are to go and are still there.
+    pub leaving: BTreeSet<i32>,
+    /// Ids of the brokers that give their replicas to others, because somebody asked for it.
+    pub drained: BTreeSet<i32>,
+    /// Ids of the voters, as they were known last.
+    pub known_voters: BTreeSet<i32>,
+    /// `bootstrap.servers` by listener, as last written to the status.
+    pub known_addresses: BTreeMap<String, String>,
+    /// How many pods a drain may take away at a time.
+    pub disruptions: i32,
+    /// Node pools.
+    pub pools: Vec<Pool>,
+}
+
+/// A node pool that can be run.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Pool {
+    /// Name of the pool.
+    pub name: String,
+    /// Name of its StatefulSet and ConfigMap.
+    pub full_name: String,
+    /// Whether its nodes are brokers.
+    pub broker: bool,
+    /// Whether its nodes are controllers.
+    pub controller: bool,
+    /// Number of nodes.
+    pub replicas: i32,
+    /// Node id of the first.
+    pub first_node_id: i32,
+    /// Size of each disk.
+    pub disk: Quantity,
+    /// The largest size that the spec has asked for, as far as disks may have it.
+    pub asked_disk: Option<Quantity>,
+    /// Storage class of each disk.
+    pub class: Option<String>,
+    /// Whether disks go with the resource.
+    pub delete_claim: bool,
+    /// Whether the nodes run only on the kind of processor that the operator runs on.
+    pub own_architecture: bool,
+    /// Images that the nodes had because the spec named none, the newest first.
+    pub default_images: Vec<String>,
+    /// Resources of each container.
+    pub resources: Resources,
+    /// Rack of the nodes.
+    pub rack: Option<String>,
+    /// What the user adds to the pods.
+    pub template: PodTemplate,
+}
+
+impl Pool {
+    /// Ids of the pool's nodes, which are the ordinals of its pods.
+    pub(crate) fn node_ids(&self) -> impl Iterator<Item = i32> + use<> {
+        self.first_node_id..self.first_node_id + self.replicas
+    }
+
+    /// Name of a node's pod.
+    #[must_use]
+    pub(crate) fn pod(&self, node_id: i32) -> String {
+        format!("{}-{node_id}", self.full_name)
+    }
+
+    /// The node whose pod has this name, if it is one of the pool's.
+    #[must_use]
+    pub(crate) fn node_id(&self, pod: &str) -> Option<i32> {
+        pod.strip_prefix(&self.full_name)?.strip_prefix('-')?.parse().ok()
+    }
+
+    /// Name of a node's PersistentVolumeClaim.
+    #[must_use]
+    pub(crate) fn claim(&self, node_id: i32) -> String {
+        format!("data-{}", self.pod(node_id))
+    }
+
+    /// The node whose PersistentVolumeClaim has this name, if it is one of the pool's.
+    #[must_use]
+    pub(crate) fn node_of_claim(&self, claim: &str) -> Option<i32> {
+        self.node_id(claim.strip_prefix("data-")?)
+    }
+}
+
+impl Cluster {
+    /// Name of the Service that gives each pod its DNS name.
+    #[must_use]
+    pub(crate) fn headless_service(&self) -> String {
+        format!("{}-brokers", self.name)
+    }
+
+    /// Name of the Service that clients start from.
+    #[must_use]
+    pub(crate) fn bootstrap_service(&self) -> String {
+        format!("{}-bootstrap", self.name)
+    }
+
+    /// Whether any listener has TLS.
+    #[must_use]
+    pub(crate) fn has_tls(&self) -> bool {
+        self.listeners.iter().any(Listener::has_tls)
+    }
+
+    /// Whether some clients say who they are. Then access is controlled.
+    #[must_use]
+    pub(crate) fn has_users(&self) -> bool {
+        self.listeners.iter().any(|listener| listener.authentication.is_some())
+    }
+
+    /// Listeners where nobody says who they are.
+    pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
+        self.listeners.iter().filter(|listener| listener.authentication.is_none())
+    }
+
+    /// The common name in the certificate of the nodes.
+    #[must_use]
+    pub(crate) fn node_subject(&self) -> String {
+        format!("{}-node", self.name)
+    }
+
+    /// The common name in the certificate of the operator.
+    #[must_use]
+    pub(crate) fn operator_subject(&self) -> String {
+        format!("{}-operator", self.name)
+    }
+
+    /// Name of the Secret with what the nodes need for TLS.
+    #[must_use]
+    pub(crate) fn tls_secret(&self) -> String {
+        format!("{}-tls", self.name)
+    }
+
+    /// Name of the Secret with the authorities and their keys.
+    #[must_use]
+    pub(crate) fn authorities_secret(&self) -> String {
+        format!("{}-authorities", self.name)
+    }
+
+    /// Number of brokers.
+    #[must_use]
+    pub(crate) fn brokers(&self) -> i32 {
+        self.pools.iter().filter(|pool| pool.broker).map(|pool| pool.replicas).sum()
+    }
+
+    /// Number of controllers.
+    #[must_use]
+    pub(crate) fn controllers(&self) -> i32 {
+        self.pools.iter().filter(|pool| pool.controller).map(|pool| pool.replicas).sum()
+    }
+
+    /// Whether a broker is to get no new replicas: it is to go, or is drained.
+    #[must_use]
+    pub(crate) fn is_cordoned(&self, broker: i32) -> bool {
+        self.leaving.contains(&broker) || self.drained.contains(&broker)
+    }
+
+    /// Ids of the controllers.
+    #[must_use]
+    pub(crate) fn controller_ids(&self) -> BTreeSet<i32> {
+        self.nodes().filter(|(_, pool)| pool.controller).map(|(id, _)| id).collect()
+    }
+
+    /// Every node with its pool, by id.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = (i32, &Pool)> {
+        let mut all: Vec<(i32, &Pool)> =
+            self.pools.iter().flat_map(|pool| pool.node_ids().map(move |id| (id, pool))).collect();
+        all.sort_by_key(|(id, _)| *id);
+        all.into_iter()
+    }
+}
+
+/// Checks a cluster and fills in what its spec leaves out.
+///
+/// # Errors
+/// The spec cannot be run by this version.
+pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result<Spec, Invalid> {
+    let name = raw.metadata.name.clone().ok_or(Invalid::Incomplete("name"))?;
+    let namespace = raw.metadata.namespace.clone().ok_or(Invalid::Incomplete("namespace"))?;
+    let owner = raw.controller_owner_ref(&()).ok_or(Invalid::Incomplete("uid"))?;
+    let spec = &raw.spec;
+    if let Some(field) = spec.alias_conflict() {
+        return Err(Invalid::AliasConflict(field));
+    }
+    let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
+    let mut cluster = Cluster {
+        namespace,
+        owner,
+        id: id.to_owned(),
+        image_given: spec.image.is_some(),
+        image: image.clone(),
+        image_pull_policy: match spec.image_pull_policy {
+            Some(ImagePullPolicy::Always) => "Always",
+            Some(ImagePullPolicy::Never) => "Never",
+            Some(ImagePullPolicy::IfNotPresent) | None => "IfNotPresent",
+        },
+        image_pull_secrets: spec.image_pull_secrets.clone(),
+        assigned_users: defaults.assigned_users,
+        listeners: spec.listeners.iter().map(shortest).collect(),
+        authority: spec.ca_secret().map(str::to_owned),
+        stage: Stage::Open,
+        plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
+        config: spec.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect(),
+        default_quotas: spec.default_user_quotas.clone(),
+        known_default_quotas: known_default_quotas(raw),
+        replication_throttle: spec.replication_throttle,
+        topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
+        rack_asked: spec.rack.is_some(),
+        network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),
+        operator_namespace: defaults.operator_namespace.clone(),
+        quorum_formed: raw.status.as_ref().is_some_and(|status| status.quorum_formed),
+        voters: BTreeSet::new(),
+        leaving: BTreeSet::new(),
+        drained: raw.drained(),
+        known_voters: known_voters(raw),
+        known_addresses: known_addresses(raw),
+        disruptions: 1,
+        pools: pools(raw, &name, image, defaults),
+        name,
+    };
+    cluster.voters = cluster.controller_ids();
+    // Those that `replicas` does not count any more can be drained, too.
+    let others = cluster.nodes().filter(|(_, pool)| !pool.broker);
+    let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
+    cluster.drained.retain(|id| !others.contains(id));
+    tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
+        Invalid::CipherSuites { listener, usable: usable.join(", ") }
+    })?;
+    // The CRD's rules say so at apply; an object that is older than they are may not keep to them.
+    match (cluster.controllers(), cluster.brokers()) {
+        (1 | 3 | 5, 1..) => Ok(Spec(cluster)),
+        (1 | 3 | 5, _) => Err(Invalid::NoBrokers),
+        (controllers, _) => Err(Invalid::Controllers(controllers)),
+    }
+}
+
+fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Vec<Pool> {
+    let spec = &raw.spec;
+    let pools = spec.node_pools.iter().map(|pool| Pool {
+        name: pool.name.clone(),
+        full_name: format!("{name}-{}", pool.name),
+        broker: pool.roles.contains(&Role::Broker),
+        controller: pool.roles.contains(&Role::Controller),
+        replicas: pool.replicas,
+        first_node_id: pool.first_node_id,
+        disk: pool.storage.size.clone(),
+        asked_disk: asked_disk(raw, &pool.name),
+        class: pool.storage.class.clone(),
+        delete_claim: pool.storage.delete_claim,
+        own_architecture: image == defaults.broker_image,
+        default_images: if spec.image.is_none() { vec![image.to_owned()] } else { Vec::new() },
+        resources: pool.resources.clone().unwrap_or_else(default_resources),
+        rack: pool.rack.clone(),
+        template: pool.template.clone().unwrap_or_default(),
+    });
+    pools.collect()
+}
+
+/// A listener without what it would have anyway: to write `tls: false` is no change.
+fn shortest(listener: &Listener) -> Listener {
+    Listener {
+        authentication: listener.authentication.as_ref().map(ListenerAuthentication::normalized),
+        tls: listener.tls.filter(|has_tls| *has_tls),
+        type_: listener.type_.filter(|type_| *type_ != ListenerType::Internal),
+        ..listener.clone()
+    }
+}
+
+fn asked_disk(raw: &KafkaCluster, pool: &str) -> Option<Quantity> {
+    let mut pools = raw.status.as_ref()?.node_pools.iter();
+    pools.find(|status| status.name == pool)?.disk_size.clone().map(Quantity)
+}
+
+fn known_voters(raw: &KafkaCluster) -> BTreeSet<i32> {
+    let quorum = raw.status.as_ref().and_then(|status| status.quorum.as_ref());
+    quorum.into_iter().flat_map(|quorum| quorum.voters.iter().copied()).collect()
+}
+
+fn known_default_quotas(raw: &KafkaCluster) -> DefaultUserQuotasStatus {
+    raw.status.as_ref().and_then(|status| status.default_user_quotas.clone()).unwrap_or_default()
+}
+
+fn known_addresses(raw: &KafkaCluster) -> BTreeMap<String, String> {
+    let listeners = raw.status.iter().flat_map(|status| &status.listeners);
+    listeners.map(|it| (it.name.clone(), it.bootstrap_servers.clone())).collect()
+}
+
+/// Enough for the scheduler to place a small broker; no limits, memory is bounded by configs.
+fn default_resources() -> Resources {
+    let requests = [("cpu", "100m"), ("memory", "128Mi")];
+    let requests = requests.map(|(name, size)| (name.to_owned(), Quantity(size.to_owned())));
+    Resources { requests: requests.into(), limits: BTreeMap::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::cluster::fixtures::{ID, resource};
+
+    /// Validates a cluster with the given CA fields, each as `[new name, deprecated alias]`.
+    fn with_cas(ca: [Option<&str>; 2], client_ca: [Option<&str>; 2]) -> Result<Spec, Invalid> {
+        let mut raw = resource();
+        [raw.spec.ca_secret_name, raw.spec.authority] = ca.map(|it| it.map(str::to_owned));
+        let mtls =
+            json!({"type": "tls", "clientCaSecretName": client_ca[0], "authority": client_ca[1]});
+        raw.spec.listeners[0].tls = Some(true);
+        raw.spec.listeners[0].authentication = serde_json::from_value(mtls).unwrap();
+        let broker_image = "broker".to_owned();
+        let defaults = Defaults { broker_image, assigned_users: false, operator_namespace: None };
+        validate(&raw, ID, &defaults)
+    }
+
+    #[test]
+    fn both_spellings_of_ca_fields_yield_the_same_cluster() {
+        let (ca, client_ca) = (Some("root"), Some("partners"));
+        let old = with_cas([None, ca], [None, client_ca]).unwrap();
+        assert_eq!(with_cas([ca, None], [client_ca, None]).unwrap(), old);
+        assert_eq!(with_cas([ca; 2], [client_ca; 2]).unwrap(), old);
+        // Pod fingerprints hash this JSON, so it must match that of earlier releases.
+        let hashed: Value = json!(old.cluster().listeners[0].authentication);
+        assert_eq!(hashed, json!({"type": "tls", "authority": "partners"}));
+    }
+
+    #[test]
+    fn rejects_conflicting_ca_fields() {
+        let conflict = [Some("a"), Some("b")];
+        assert_eq!(with_cas(conflict, [None; 2]), Err(Invalid::AliasConflict("caSecretName")));
+        let field = "authentication.clientCaSecretName";
+        assert_eq!(with_cas([None; 2], conflict), Err(Invalid::AliasConflict(field)));
+    }
+}

@@ -1,0 +1,79 @@
+//! Describes who can use a listener, for the status. No I/O.
+//!
+//! Helm drops a misspelt field with only a warning, so the status states what is in effect.
+
+use barnabas_crds::cluster::{Listener, ListenerAuthenticationType};
+
+use crate::cluster::spec::Cluster;
+
+/// The clients that can authenticate to a listener.
+#[must_use]
+pub(crate) fn open_to(listener: &Listener) -> String {
+    let Some(authentication) = &listener.authentication else { return "everybody".to_owned() };
+    let users = format!("KafkaUsers with {}", authentication.type_.name());
+    match (authentication.type_, &authentication.authority) {
+        (ListenerAuthenticationType::ServiceAccount, _) => {
+            format!("{users}; every other ServiceAccount, without ACLs")
+        }
+        (_, Some(secret)) => {
+            format!("{users}; every other certificate of the CA in Secret {secret}, without ACLs")
+        }
+        (_, None) => users,
+    }
+}
+
+/// The sources that the operator's NetworkPolicy admits.
+#[must_use]
+pub(crate) fn reachable_from(cluster: &Cluster, listener: &Listener) -> String {
+    if !cluster.network_policy {
+        "anywhere, unless another NetworkPolicy applies".to_owned()
+    } else if listener.network_policy.is_empty() {
+        "anywhere".to_owned()
+    } else {
+        listener.network_policy.join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::cluster::fixtures::{cluster, running};
+    use crate::cluster::plan::nodes::nodes;
+    use crate::cluster::status::{Seen, status};
+
+    /// `tls`, `openTo` and `reachableFrom` of a listener. Deserializing drops unknown fields, as
+    /// the API server does for Helm.
+    fn effective(mut listener: Value) -> Value {
+        listener["name"] = json!("clients");
+        listener["port"] = json!(9093);
+        let cluster =
+            cluster(|raw| raw.spec.listeners[0] = serde_json::from_value(listener).unwrap());
+        let observed = running(&cluster);
+        let nodes = nodes(&cluster, &observed);
+        let status = status(&cluster, &Seen { observed: &observed, nodes: &nodes, live: None });
+        let listener = &status.listeners[0];
+        json!([listener.tls, listener.open_to, listener.reachable_from])
+    }
+
+    #[test]
+    fn the_status_shows_what_is_left_of_misspelt_fields() {
+        let (login, peers) = (json!({"type": "tls"}), json!(["shop", "10.0.0.0/8"]));
+        let meant = json!({"tls": true, "authentication": login, "networkPolicy": peers});
+        assert_eq!(effective(meant), json!([true, "KafkaUsers with tls", "shop, 10.0.0.0/8"]));
+        let misspelt = json!({"tsl": true, "authenticaton": login, "networkpolicy": peers});
+        assert_eq!(effective(misspelt), json!([false, "everybody", "anywhere"]));
+    }
+
+    #[test]
+    fn the_status_names_who_can_log_in_without_a_kafka_user() {
+        let cases = [
+            (json!({"type": "service-account"}), "every other ServiceAccount"),
+            (json!({"type": "tls", "authority": "company"}), "of the CA in Secret company"),
+        ];
+        for (authentication, expected) in cases {
+            let found = effective(json!({"tls": true, "authentication": authentication}));
+            assert!(found[1].as_str().unwrap().contains(expected), "{found}");
+        }
+    }
+}

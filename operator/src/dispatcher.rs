@@ -1,0 +1,253 @@
+//! One worker for each Kafka cluster looks after all resources of a kind that belong to it. The
+//! watches of this kind and of KafkaClusters wake the workers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
+use std::pin::pin;
+use std::sync::Arc;
+
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use futures::future::BoxFuture;
+use futures::{FutureExt, TryStreamExt};
+use kube::runtime::reflector::{self, ObjectRef};
+use kube::runtime::watcher::{self, Event};
+use kube::{Client, ResourceExt};
+use prometheus::IntGauge;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::{AbortHandle, JoinSet};
+
+use crate::connections::Reach;
+use crate::event::Events;
+use crate::fingerprint;
+use crate::k8s::watch::watch;
+use crate::key::Key;
+use crate::managed::{Context, Member, Name};
+use crate::metrics::Metrics;
+use crate::tenant::Tenants;
+
+/// What of a resource decides whether there is something to do.
+#[derive(Clone, Copy, PartialEq)]
+struct Seen {
+    generation: Option<i64>,
+    is_leaving: bool,
+    has_finalizers: bool,
+    /// Fingerprint of the annotations: changing one requests a reconciliation.
+    annotations: u64,
+}
+
+impl Seen {
+    fn of(resource: &impl ResourceExt) -> Self {
+        let meta = resource.meta();
+        Self {
+            generation: meta.generation,
+            is_leaving: meta.deletion_timestamp.is_some(),
+            has_finalizers: !resource.finalizers().is_empty(),
+            annotations: fingerprint::fnv(&format!("{:?}", resource.annotations())),
+        }
+    }
+
+    /// The operator's own writes of statuses and of the first finalizer are not news.
+    fn is_news_after(self, before: Option<Self>) -> bool {
+        let is_same = |before: Self| {
+            let has_finalizers = before.has_finalizers || self.has_finalizers;
+            self == Self { has_finalizers, ..before }
+        };
+        !before.is_some_and(is_same)
+    }
+}
+
+/// Looks after the resources of a cluster whose names come through the channel.
+pub(crate) type Work<K> =
+    fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
+
+/// Has `work` reconcile all resources of a kind until `stop` is done. `count` says how many there
+/// are.
+///
+/// # Errors
+/// A watch ended, which it never does by itself.
+pub(crate) async fn run<K: Member>(
+    (work, count): (Work<K>, IntGauge),
+    client: Client,
+    namespaces: &[Option<String>],
+    (reach, tenants): (Arc<Reach>, Arc<Tenants>),
+    (events, metrics): (Events, Metrics),
+    stop: impl Future<Output = ()>,
+) -> Result<(), watcher::Error> {
+    let (clusters, cluster_writer) = reflector::store();
+    let (members, member_writer) = reflector::store();
+    // A cluster that was not listed yet must not be taken for one that is gone: its resources wait.
+    let (mut listed, gates): (Vec<_>, Vec<_>) = namespaces
+        .iter()
+        .map(|_| oneshot::channel::<()>())
+        .map(|(open, gate)| (Some(open), gate.map(drop).boxed()))
+        .unzip();
+    let at_once = namespaces.iter().map(|scope| (scope.clone(), ready(()).boxed())).collect();
+    let cluster_events = watch(&client, at_once, &clusters, cluster_writer);
+    let gated = namespaces.iter().cloned().zip(gates).collect();
+    let member_events = watch(&client, gated, &members, member_writer);
+    let context = Arc::new(Context { client, members, clusters, reach, tenants, events, metrics });
+    context.metrics.resources.watch(context.clusters.clone());
+    context.metrics.resources.watch(context.members.clone());
+    let mut workers = Workers::new(context, work, count);
+    let mut cluster_events = pin!(cluster_events);
+    let mut member_events = pin!(member_events);
+    let mut stop = pin!(stop);
+    loop {
+        tokio::select! {
+            () = &mut stop => {
+                workers.end().await;
+                return Ok(());
+            }
+            event = cluster_events.try_next() => match event? {
+                Some((scope, event)) => {
+                    if matches!(event, Event::InitDone)
+                        && let Some(open) = listed[scope].take()
+                    {
+                        // Nobody listens any more when the operator stops.
+                        let _ = open.send(());
+                        if listed.iter().all(Option::is_none) {
+                            workers.context.tenants.note_clusters(&workers.context.clusters);
+                        }
+                    }
+                    workers.cluster(&event);
+                }
+                None => return Ok(()),
+            },
+            event = member_events.try_next() => match event? {
+                Some((_, event)) => workers.member(&event),
+                None => return Ok(()),
+            },
+        }
+    }
+}
+
+struct Workers<K: Member> {
+    context: Arc<Context<K>>,
+    work: Work<K>,
+    count: IntGauge,
+    running: BTreeMap<Key, (mpsc::UnboundedSender<Name>, AbortHandle)>,
+    /// The same: none outlives this.
+    tasks: JoinSet<()>,
+    seen: BTreeMap<Name, Seen>,
+    /// The clusters of which some broker serves.
+    serving: BTreeSet<Key>,
+    /// Whether a watch has completed its initial list of the resources.
+    is_listed: bool,
+}
+
+impl<K: Member> Workers<K> {
+    fn new(context: Arc<Context<K>>, work: Work<K>, count: IntGauge) -> Self {
+        let (running, seen, serving) = Default::default();
+        Self {
+            context,
+            work,
+            count,
+            running,
+            tasks: JoinSet::new(),
+            seen,
+            serving,
+            is_listed: false,
+        }
+    }
+
+    /// Lets passes that have begun come to their end.
+    async fn end(mut self) {
+        self.running.clear();
+        while self.tasks.join_next().await.is_some() {}
+    }
+
+    /// A cluster began to serve, or is gone: its resources are looked at again.
+    fn cluster(&mut self, event: &Event<KafkaCluster>) {
+        let (Event::Apply(cluster) | Event::InitApply(cluster) | Event::Delete(cluster)) = event
+        else {
+            return;
+        };
+        let deleted =
+            matches!(event, Event::Delete(_)) || cluster.metadata.deletion_timestamp.is_some();
+        let namespace = cluster.namespace().unwrap_or_default();
+        let key = Key { namespace, cluster: cluster.name_any() };
+        let serves = !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::serves);
+        let begins = serves && !self.serving.contains(&key);
+        if serves {
+            self.serving.insert(key.clone());
+        } else {
+            self.serving.remove(&key);
+        }
+        if !begins && !deleted {
+            return;
+        }
+        // Resources that wait for a cluster that is gone are released at once.
+        for member in self.context.members_of(&key) {
+            self.wake(&member);
+        }
+        if deleted {
+            self.retire(&key);
+        } else if self.is_listed {
+            // Even a cluster without resources needs a worker, to revoke deleted users.
+            self.start(key);
+        }
+    }
+
+    fn member(&mut self, event: &Event<K>) {
+        match event {
+            Event::Apply(member) => self.look(member),
+            Event::Delete(member) => {
+                self.seen.remove(&member.full_name());
+                self.retire(&member.key());
+            }
+            // Who owns a name in Kafka can be said only when all that may own it are known.
+            Event::Init | Event::InitApply(_) => {}
+            Event::InitDone => {
+                for member in self.context.members.state() {
+                    self.look(&member);
+                }
+                self.is_listed = true;
+                for key in self.serving.clone() {
+                    self.start(key);
+                }
+            }
+        }
+        self.count.set(i64::try_from(self.seen.len()).unwrap_or(i64::MAX));
+    }
+
+    /// Wakes the worker of a resource, if there is news of it.
+    fn look(&mut self, member: &K) {
+        let seen = Seen::of(member);
+        if seen.is_news_after(self.seen.insert(member.full_name(), seen)) {
+            self.wake(member);
+        }
+    }
+
+    fn wake(&mut self, member: &K) {
+        // A worker ends only when its sender does.
+        let _ = self.start(member.key()).send(member.full_name());
+    }
+
+    /// Starts the worker of a cluster unless it is running, and returns its channel.
+    fn start(&mut self, key: Key) -> &mpsc::UnboundedSender<Name> {
+        let (context, work, tasks) = (&self.context, self.work, &mut self.tasks);
+        let (sender, _) = self.running.entry(key.clone()).or_insert_with(|| {
+            let (sender, receiver) = mpsc::unbounded_channel();
+            // What has ended is not kept.
+            while tasks.try_join_next().is_some() {}
+            (sender, tasks.spawn(work(key, Arc::clone(context), receiver)))
+        });
+        sender
+    }
+
+    /// Ends the worker of a cluster that is gone once no resource waits for it any more. The next
+    /// resource that names it gets a new one.
+    fn retire(&mut self, key: &Key) {
+        let cluster = ObjectRef::new(&key.cluster).within(&key.namespace);
+        if self.context.clusters.get(&cluster).is_none()
+            && self.context.members.find(|member| member.key() == *key).is_none()
+            && let Some((_, task)) = self.running.remove(key)
+        {
+            // At once: what it still does is for nobody, and must not meet its successor.
+            task.abort();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,7 @@
+//! Kubernetes helpers shared by all controllers. Independent of any custom resource.
+
+pub(crate) mod api_server;
+pub(crate) mod patch;
+pub(crate) mod pods;
+pub(crate) mod quantity;
+pub(crate) mod watch;

@@ -1,0 +1,133 @@
+//! What a pod does, as Kubernetes shows it: pure.
+
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::{ContainerState, ContainerStatus, Pod, PodCondition};
+
+use crate::cluster::plan::roll::Phase;
+use crate::cluster::spec::image::CONTAINER;
+
+/// How long a pod may find no Kubernetes node: one, or a volume, may be on its way.
+const SCHEDULING_MAX: SignedDuration = SignedDuration::from_mins(5);
+/// How long an image may fail to be pulled: registries have bad moments.
+const PULLING_MAX: SignedDuration = SignedDuration::from_mins(1);
+/// How long a pod may be there when its time to shut down is over.
+const ENDING_MAX: SignedDuration = SignedDuration::from_mins(1);
+
+/// Waiting reasons of a container whose image cannot be pulled.
+const PULLING: &[&str] = &["ErrImagePull", "ImagePullBackOff"];
+/// Waiting reasons of a container that time alone does not cure, as a rule.
+const STUCK: &[&str] = &[
+    "CrashLoopBackOff",
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "InvalidImageName",
+    "CreateContainerConfigError",
+    "ErrImageNeverPull",
+];
+
+/// Whether a pod's process came up. Until then its broker is fenced as a matter of course.
+#[must_use]
+pub(crate) fn has_started(pod: &Pod) -> bool {
+    is_ready(pod) || container(pod).is_some_and(|container| container.started == Some(true))
+}
+
+/// For how long the process of a pod has run, if it runs.
+#[must_use]
+pub(crate) fn runs_for(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
+    let began = container(pod)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
+    Some(now.duration_since(began))
+}
+
+fn container(pod: &Pod) -> Option<&ContainerStatus> {
+    let containers = pod.status.as_ref()?.container_statuses.as_ref()?;
+    containers.iter().find(|container| container.name == CONTAINER)
+}
+
+/// Whether a pod serves, and is to go on.
+#[must_use]
+pub(crate) fn serves(pod: &Pod) -> bool {
+    pod.metadata.deletion_timestamp.is_none() && is_ready(pod)
+}
+
+/// What a pod does.
+#[must_use]
+pub(crate) fn phase(pod: &Pod, now: Timestamp) -> Phase {
+    if is_lost(pod, now) {
+        Phase::Lost
+    } else if pod.metadata.deletion_timestamp.is_some() {
+        Phase::Stopping
+    } else if is_ready(pod) {
+        Phase::Ready
+    } else if may_pass(pod, now) {
+        Phase::Held
+    } else if stuck(pod).is_some() {
+        Phase::Stuck
+    } else if unschedulable(pod).is_some() {
+        Phase::Unplaced
+    } else {
+        Phase::Starting
+    }
+}
+
+/// Whether a pod should have ended long ago. Its Kubernetes node would say that it has.
+#[must_use]
+pub(crate) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
+    // The deletion's time is that of the request and the time to shut down.
+    let end = pod.metadata.deletion_timestamp.as_ref();
+    end.is_some_and(|end| now.duration_since(end.0) > ENDING_MAX)
+}
+
+/// Whether what keeps a pod from starting often ends by itself, and has not lasted long.
+#[must_use]
+pub(crate) fn may_pass(pod: &Pod, now: Timestamp) -> bool {
+    let pulls = |(reason, _): (String, String)| PULLING.contains(&reason.as_str());
+    let (lacks, longest) = if unschedulable(pod).is_some() {
+        ("PodScheduled", SCHEDULING_MAX)
+    } else if stuck(pod).is_some_and(pulls) {
+        ("Ready", PULLING_MAX)
+    } else {
+        return false;
+    };
+    let since = condition(pod, lacks).and_then(|lacks| lacks.last_transition_time.as_ref());
+    since.is_some_and(|since| now.duration_since(since.0) <= longest)
+}
+
+/// Why a pod's container does not come up by itself, with its last words.
+#[must_use]
+pub(crate) fn stuck(pod: &Pod) -> Option<(String, String)> {
+    let status = container(pod)?;
+    let last_words = |state: &Option<ContainerState>| {
+        let ended = state.as_ref()?.terminated.as_ref()?;
+        (ended.exit_code != 0).then(|| ended.message.clone().unwrap_or_default())
+    };
+    let ended = last_words(&status.state).or_else(|| last_words(&status.last_state));
+    let waiting = status.state.as_ref().and_then(|state| state.waiting.as_ref());
+    match waiting {
+        Some(waiting) => {
+            let reason = waiting.reason.clone().unwrap_or_default();
+            let quote = ended.filter(|words| !words.is_empty()).or_else(|| waiting.message.clone());
+            STUCK.contains(&reason.as_str()).then(|| (reason, quote.unwrap_or_default()))
+        }
+        None if status.state.as_ref().is_some_and(|state| state.terminated.is_some()) => {
+            ended.map(|words| ("BrokerFailed".to_owned(), words))
+        }
+        None => None,
+    }
+}
+
+/// Why no Kubernetes node takes a pod.
+#[must_use]
+pub(crate) fn unschedulable(pod: &Pod) -> Option<String> {
+    let scheduled = condition(pod, "PodScheduled")?;
+    (scheduled.reason.as_deref() == Some("Unschedulable"))
+        .then(|| scheduled.message.clone().unwrap_or_default())
+}
+
+fn is_ready(pod: &Pod) -> bool {
+    condition(pod, "Ready").is_some_and(|ready| ready.status == "True")
+}
+
+fn condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {
+    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
+    conditions.iter().find(|condition| condition.type_ == type_)
+}

@@ -1,0 +1,164 @@
+//! A kind in some namespaces, watched into one store.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use futures::future::BoxFuture;
+use futures::stream::{self, Stream, StreamExt, TryStreamExt, select_all};
+use kube::core::NamespaceResourceScope;
+use kube::runtime::WatchStreamExt;
+use kube::runtime::reflector::{Store, store::Writer};
+use kube::runtime::watcher::{self, Event, watcher};
+use kube::{Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+
+use super::api_server::{api, watching};
+
+/// A namespace, or all of them.
+pub(crate) type Scope = Option<String>;
+
+/// Watches a kind in each of the `scopes`, once the future beside it is done, without what nobody
+/// reads. Each event comes with the number of its scope, after the store has it.
+pub(crate) fn watch<K>(
+    client: &Client,
+    scopes: Vec<(Scope, BoxFuture<'static, ()>)>,
+    store: &Store<K>,
+    mut writer: Writer<K>,
+) -> impl Stream<Item = Result<(usize, Event<K>), watcher::Error>> + Send + use<K>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
+        + Clone
+        + DeserializeOwned
+        + std::fmt::Debug
+        + Send
+        + Sync
+        + 'static,
+{
+    let mut lists: Vec<List<K>> =
+        scopes.iter().map(|(scope, _)| List::new(scope.clone())).collect();
+    let one = |(number, (scope, begin)): (usize, (Scope, BoxFuture<'static, ()>))| {
+        let config = watching().page_size(200);
+        let events = watcher(api::<K>(client, scope.as_deref()), config).default_backoff();
+        let events = events.map_ok(move |event| (number, event.modify(trim)));
+        stream::once(begin).filter_map(|()| std::future::ready(None)).chain(events).boxed()
+    };
+    let store = store.clone();
+    select_all(scopes.into_iter().enumerate().map(one))
+        .inspect_err(|error| tracing::warn!(%error, "watch failed, trying again"))
+        .filter(|event| std::future::ready(event.is_ok()))
+        .map_ok(move |(number, event)| {
+            let events = lists[number].take(event, &store, &mut writer);
+            stream::iter(events.into_iter().map(move |event| Ok((number, event))))
+        })
+        .try_flatten()
+}
+
+/// What the API server has listed so far in a scope.
+struct List<K> {
+    scope: Scope,
+    begun: Vec<K>,
+}
+
+impl<K> List<K>
+where
+    K: Resource<DynamicType = ()> + Clone + 'static,
+{
+    fn new(scope: Scope) -> Self {
+        Self { scope, begun: Vec::new() }
+    }
+
+    /// Takes an event over into the store, and answers with what that changes there. A list comes
+    /// in pages and is taken over when it is complete, at one moment: who owns a topic cannot be
+    /// said from a part. What it lacks was deleted while the watch was broken.
+    fn take(&mut self, event: Event<K>, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
+        match event {
+            Event::Init => self.begun.clear(),
+            Event::InitApply(object) => self.begun.push(object),
+            Event::InitDone => return self.complete(store, writer),
+            event => {
+                writer.apply_watcher_event(&event);
+                return vec![event];
+            }
+        }
+        Vec::new()
+    }
+
+    fn complete(&mut self, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
+        let key = |object: &K| (object.namespace(), object.name_any());
+        let names: BTreeSet<_> = self.begun.iter().map(key).collect();
+        let listed: Vec<_> = take(&mut self.begun).into_iter().map(Event::InitApply).collect();
+        let is_here = |object: &K| self.scope.is_none() || object.namespace() == self.scope;
+        let (here, elsewhere): (Vec<_>, Vec<_>) =
+            store.state().into_iter().partition(|object| is_here(object));
+        // The store takes a list for all that there is, whatever scope it is of.
+        writer.apply_watcher_event(&Event::Init);
+        for object in elsewhere {
+            writer.apply_watcher_event(&Event::InitApply((*object).clone()));
+        }
+        for event in &listed {
+            writer.apply_watcher_event(event);
+        }
+        writer.apply_watcher_event(&Event::InitDone);
+        let gone = here.iter().filter(|object| !names.contains(&key(object)));
+        let gone = gone.map(|object| Event::Delete((**object).clone()));
+        listed.into_iter().chain(gone).chain([Event::InitDone]).collect()
+    }
+}
+
+fn trim<K: Resource>(object: &mut K) {
+    object.meta_mut().managed_fields = None;
+    let annotations = object.meta_mut().annotations.as_mut();
+    annotations.map(|all| all.remove("kubectl.kubernetes.io/last-applied-configuration"));
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_crds::KafkaTopic;
+    use kube::runtime::reflector;
+    use serde_json::json;
+
+    use super::*;
+
+    fn topic(namespace: &str, name: &str) -> KafkaTopic {
+        serde_json::from_value(json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1",
+            "kind": "KafkaTopic",
+            "metadata": {"namespace": namespace, "name": name},
+            "spec": {"clusterRef": {"name": "events"}},
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn a_list_counts_when_it_is_complete_and_what_it_lacks_was_deleted() {
+        let (store, mut writer) = reflector::store();
+        for (namespace, name) in [("a", "stays"), ("a", "goes"), ("b", "elsewhere")] {
+            writer.apply_watcher_event(&Event::Apply(topic(namespace, name)));
+        }
+        let mut list = List::new(Some("a".to_owned()));
+        let names = || {
+            let mut names: Vec<String> = store.state().iter().map(|it| it.name_any()).collect();
+            names.sort();
+            names
+        };
+        for event in [Event::Init, Event::InitApply(topic("a", "new"))] {
+            assert!(list.take(event, &store, &mut writer).is_empty());
+        }
+        assert_eq!(names(), ["elsewhere", "goes", "stays"]);
+        // The watch broke again, half-way.
+        for event in [Event::Init, Event::InitApply(topic("a", "stays"))] {
+            list.take(event, &store, &mut writer);
+        }
+        let events = list.take(Event::InitDone, &store, &mut writer);
+        assert_eq!(names(), ["elsewhere", "stays"]);
+        let described: Vec<String> = events
+            .iter()
+            .map(|event| match event {
+                Event::InitApply(topic) => format!("has {}", topic.name_any()),
+                Event::Delete(topic) => format!("lacks {}", topic.name_any()),
+                other => format!("{other:?}"),
+            })
+            .collect();
+        assert_eq!(described, ["has stays", "lacks goes", "InitDone"]);
+    }
+}

@@ -1,0 +1,280 @@
+//! The warnings of the KafkaTenants of one cluster: pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::Arc;
+
+use barnabas_crds::KafkaTenant;
+use barnabas_crds::tenant::NAMESPACE;
+use kube::ResourceExt;
+
+use super::grant::Scope;
+use super::namespace_cache::Directory;
+use super::overlap::{filled_in, resolve};
+use super::warning::Warning;
+use crate::key::Key;
+
+/// Most examples in the message of a warning.
+const EXAMPLES_MAX: usize = 3;
+
+/// The causes of warnings, the most important first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Cause {
+    AllNamespaces,
+    NamespaceTaken,
+    PrefixWithheld,
+    PrefixOverlap,
+    OwnerTopics,
+}
+
+impl Cause {
+    /// The reason of the condition, and the next step.
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::AllNamespaces => (
+                "AllNamespaces",
+                "set matchLabels or matchExpressions. To select all without this warning, use the \
+                 expression {key: kubernetes.io/metadata.name, operator: Exists}",
+            ),
+            Self::NamespaceTaken => (
+                "NamespaceTaken",
+                "only the first KafkaTenant by name applies. Narrow one of the selectors",
+            ),
+            Self::PrefixWithheld => {
+                ("PrefixWithheld", "change the prefixes, or use a namespace with another name")
+            }
+            Self::PrefixOverlap => (
+                "PrefixOverlap",
+                "both have access to these names. Change a prefix unless that is intended",
+            ),
+            Self::OwnerTopics => (
+                "OwnerTopics",
+                "tenants can read, write and delete such topics. Change the prefix unless that is \
+                 intended",
+            ),
+        }
+    }
+}
+
+/// Examples by KafkaTenant and cause: the first few, and one more if there are more.
+#[derive(Default)]
+struct Findings(BTreeMap<(String, Cause), BTreeSet<String>>);
+
+impl Findings {
+    fn add(&mut self, tenant: &KafkaTenant, cause: Cause, example: String) {
+        let examples = self.0.entry((tenant.name_any(), cause)).or_default();
+        examples.insert(example);
+        if examples.len() > EXAMPLES_MAX + 1 {
+            examples.pop_last();
+        }
+    }
+}
+
+/// A prefix that is in force.
+struct Prefix {
+    scope: Scope,
+    text: String,
+    tenant: Arc<KafkaTenant>,
+    /// None for a prefix without `{namespace}`, which all namespaces of the tenant share.
+    namespace: Option<String>,
+}
+
+impl Prefix {
+    fn describe(&self) -> String {
+        match &self.namespace {
+            Some(namespace) => format!("prefix {} of namespace {namespace}", self.text),
+            None => format!("prefix {} of KafkaTenant {}", self.text, self.tenant.name_any()),
+        }
+    }
+
+    /// Whether the same namespaces have both prefixes.
+    fn has_holder_of(&self, other: &Self) -> bool {
+        let has_one_namespace = self.tenant.spec.namespace_selector.namespace().is_some();
+        self.tenant.metadata.name == other.tenant.metadata.name
+            && (self.namespace == other.namespace || has_one_namespace)
+    }
+}
+
+/// The warnings by the name of the KafkaTenant. `tenants` are those of the cluster, sorted by name.
+/// `owner_topics` are the topics of the KafkaTopics in the cluster's own namespace.
+#[must_use]
+pub(super) fn warnings(
+    tenants: &[Arc<KafkaTenant>],
+    key: &Key,
+    directory: &Directory,
+    owner_topics: &BTreeSet<String>,
+) -> BTreeMap<String, Vec<Warning>> {
+    let mut findings = Findings::default();
+    check_selectors(tenants, key, directory, &mut findings);
+    let prefixes = prefixes(tenants, key, directory, &mut findings);
+    check_prefixes(&prefixes, owner_topics, &mut findings);
+    let mut all: BTreeMap<String, Vec<Warning>> = BTreeMap::new();
+    for ((tenant, cause), examples) in findings.0 {
+        let (reason, advice) = cause.words();
+        let more = if examples.len() > EXAMPLES_MAX { "; and more" } else { "" };
+        let examples: Vec<String> = examples.into_iter().take(EXAMPLES_MAX).collect();
+        let message = format!("{}{more}: {advice}", examples.join("; "));
+        all.entry(tenant).or_default().push(Warning { reason, message });
+    }
+    all
+}
+
+fn check_selectors(
+    tenants: &[Arc<KafkaTenant>],
+    key: &Key,
+    directory: &Directory,
+    findings: &mut Findings,
+) {
+    for (index, tenant) in tenants.iter().enumerate() {
+        let selector = &tenant.spec.namespace_selector;
+        if selector.is_empty() {
+            let example = "namespaceSelector is empty, so every namespace gets this grant";
+            findings.add(tenant, Cause::AllNamespaces, example.to_owned());
+        }
+        let mut earlier = tenants.iter().take(index);
+        if let Some(first) = earlier.find(|it| it.spec.namespace_selector.includes(selector)) {
+            let example = format!("KafkaTenant {} selects all of its namespaces", first.name_any());
+            findings.add(tenant, Cause::NamespaceTaken, example);
+        }
+    }
+    for (namespace, facts) in directory.iter().filter(|(name, _)| **name != key.namespace) {
+        let Some(facts) = facts else { continue };
+        let mut selecting =
+            tenants.iter().filter(|it| it.spec.namespace_selector.selects(&facts.labels));
+        let Some(first) = selecting.next() else { continue };
+        for tenant in selecting {
+            let example = format!("namespace {namespace} goes to KafkaTenant {}", first.name_any());
+            findings.add(tenant, Cause::NamespaceTaken, example);
+        }
+    }
+}
+
+/// The prefixes that are in force, sorted. Those that are withheld become findings.
+fn prefixes(
+    tenants: &[Arc<KafkaTenant>],
+    key: &Key,
+    directory: &Directory,
+    findings: &mut Findings,
+) -> Vec<Prefix> {
+    let mut all = Vec::new();
+    for tenant in tenants {
+        for scope in Scope::ALL {
+            for text in scope.prefixes(tenant).iter().filter(|text| !text.contains(NAMESPACE)) {
+                let (text, tenant) = (text.clone(), Arc::clone(tenant));
+                all.push(Prefix { scope, text, tenant, namespace: None });
+            }
+        }
+    }
+    for namespace in directory.keys().filter(|name| **name != key.namespace) {
+        let Some(Some(grant)) = resolve(tenants, key, namespace, directory) else { continue };
+        for (scope, text) in filled_in(&grant.tenant, namespace) {
+            if let Some(other) = grant.overlap(scope, &text) {
+                let example =
+                    format!("namespace {namespace} does not get {text}, which overlaps {other}");
+                findings.add(&grant.tenant, Cause::PrefixWithheld, example);
+            } else {
+                let (tenant, namespace) = (Arc::clone(&grant.tenant), Some(namespace.clone()));
+                all.push(Prefix { scope, text, tenant, namespace });
+            }
+        }
+    }
+    all.sort_by(|a, b| (a.scope, &a.text).cmp(&(b.scope, &b.text)));
+    all
+}
+
+fn check_prefixes(prefixes: &[Prefix], owner_topics: &BTreeSet<String>, findings: &mut Findings) {
+    for (index, wide) in prefixes.iter().enumerate() {
+        // In sorted order, the prefixes within another one follow it directly.
+        let later = prefixes.iter().skip(index + 1);
+        let within =
+            later.take_while(|it| it.scope == wide.scope && it.text.starts_with(&wide.text));
+        for narrow in within.filter(|narrow| !wide.has_holder_of(narrow)) {
+            let example = format!("{} covers {}", wide.describe(), narrow.describe());
+            findings.add(&wide.tenant, Cause::PrefixOverlap, example.clone());
+            findings.add(&narrow.tenant, Cause::PrefixOverlap, example);
+        }
+        // The owner wrote a prefix without `{namespace}` out, and knows what it covers.
+        if wide.scope != Scope::Topics || wide.namespace.is_none() {
+            continue;
+        }
+        let from = (Bound::Included(wide.text.as_str()), Bound::Unbounded);
+        let first = owner_topics.range::<str, _>(from).next();
+        if let Some(topic) = first.filter(|topic| topic.starts_with(&wide.text)) {
+            let example = format!(
+                "{} covers topic {topic}, whose KafkaTopic is in the namespace of the KafkaCluster",
+                wide.describe()
+            );
+            findings.add(&wide.tenant, Cause::OwnerTopics, example);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::super::grant::tests::{key, tenant};
+    use super::*;
+    use crate::tenant::namespace_cache::tests::directory;
+
+    /// The warnings of tenants `a`, `b` and so on, each as `tenant Reason: message`.
+    fn found(specs: &[Value], namespaces: &[&str]) -> Vec<String> {
+        let tenants: Vec<_> =
+            ["a", "b"].into_iter().zip(specs).map(|(name, spec)| tenant(name, spec)).collect();
+        let topics = BTreeSet::from(["orders.v1".to_owned()]);
+        let mut lines = Vec::new();
+        for (name, warnings) in warnings(&tenants, &key(), &directory(namespaces), &topics) {
+            lines.extend(warnings.iter().map(|it| format!("{name} {}: {}", it.reason, it.message)));
+        }
+        lines
+    }
+
+    fn assert_begin(found: &[String], expected: &[&str]) {
+        let begin = found.iter().zip(expected).all(|(line, start)| line.starts_with(start));
+        assert!(begin && found.len() == expected.len(), "{found:#?}");
+    }
+
+    fn named(names: &[&str], prefixes: &[&str]) -> Value {
+        let list = json!({"key": "kubernetes.io/metadata.name", "operator": "In", "values": names});
+        let selector = json!({"matchLabels": null, "matchExpressions": [list]});
+        json!({"namespaceSelector": selector, "topicPrefixes": prefixes})
+    }
+
+    #[test]
+    fn ordinary_tenants_have_no_warning() {
+        let own = json!({"topicPrefixes": ["{namespace}.", "public.", "orders."]});
+        assert_begin(&found(&[own], &["shop", "shop-eu", "kafka"]), &[]);
+        let apart = [named(&["shop"], &["shop.", "{namespace}.x."]), named(&["b", "c"], &["b."])];
+        assert_begin(&found(&apart, &["shop", "b", "c"]), &[]);
+    }
+
+    #[test]
+    fn an_empty_selector_is_reported_and_so_is_the_tenant_that_it_shadows() {
+        let all = json!({"namespaceSelector": {"matchLabels": null}});
+        let expected = ["a AllNamespaces", "b NamespaceTaken: KafkaTenant a selects all"];
+        assert_begin(&found(&[all, json!({})], &[]), &expected);
+    }
+
+    #[test]
+    fn a_tenant_names_a_few_of_the_namespaces_that_it_loses() {
+        let names = ["n1", "n2", "n3", "n4", "n5"];
+        let lines = found(&[named(&names, &["x."]), json!({})], &names);
+        assert_begin(&lines, &["b NamespaceTaken: namespace n1 goes to KafkaTenant a; "]);
+        assert!(lines[0].contains("n3 goes to KafkaTenant a; and more: "), "{lines:?}");
+    }
+
+    #[test]
+    fn overlaps_are_reported() {
+        let dlq = json!({"topicPrefixes": ["{namespace}.", "dlq.{namespace}."]});
+        let expected = ["a PrefixWithheld: namespace dlq does not get dlq., which overlaps"];
+        assert_begin(&found(&[dlq], &["dlq", "shop"]), &expected);
+        let specs = [named(&["audit"], &["shop."]), named(&["shop"], &["{namespace}."])];
+        let expected = [
+            "a PrefixOverlap: prefix shop. of KafkaTenant a covers prefix shop. of namespace shop",
+            "b PrefixOverlap",
+        ];
+        assert_begin(&found(&specs, &["audit", "shop"]), &expected);
+        let expected = ["a OwnerTopics: prefix orders. of namespace orders covers topic orders.v1"];
+        assert_begin(&found(&[json!({})], &["orders"]), &expected);
+    }
+}

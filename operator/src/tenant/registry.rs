@@ -1,0 +1,392 @@
+//! The KafkaTenants that there are, and what is known of the namespaces that they are for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::Duration;
+
+use barnabas_crds::cluster::ListenerAuthenticationType;
+use barnabas_crds::tenant::TenantUse;
+use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
+use futures::StreamExt;
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::Api;
+use kube::runtime::reflector::store::Writer;
+use kube::runtime::reflector::{self, ObjectRef, Store};
+use kube::{Client, ResourceExt};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+
+use super::admission::Rulings;
+use super::grant::{Grant, Grants, is_of};
+use super::limits::{Amounts, Used};
+use super::namespace_cache::{Directory, Facts};
+use super::{overlap, reserved};
+use crate::event::error_text;
+use crate::key::Key;
+use crate::poison::Unpoisoned;
+
+/// How long after a start the KafkaTenants are waited for.
+const LISTED_MAX: Duration = Duration::from_secs(5);
+/// How often the labels of a namespace are read.
+const LABELS_EVERY: Duration = Duration::from_secs(60);
+/// The same while they could not be read.
+const RETRY: Duration = Duration::from_secs(5);
+/// After how long the labels of a namespace that nobody asks about are forgotten.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
+/// How long the statuses of KafkaTenants use labels that were not read again.
+const REPORTED_FOR: Duration = Duration::from_secs(180);
+/// Namespaces that are read at the same time.
+const REQUESTS: usize = 16;
+/// Most namespaces in the status of a KafkaTenant.
+const NAMESPACES_MAX: usize = 100;
+
+/// The kind of resources that use something.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    /// KafkaTopics.
+    Topics,
+    /// KafkaUsers.
+    Users,
+}
+
+/// The KafkaTenants that there are.
+pub(crate) struct Tenants {
+    /// What a watch knows of them.
+    pub store: Store<KafkaTenant>,
+    clusters: OnceLock<Store<KafkaCluster>>,
+    topics: OnceLock<Store<KafkaTopic>>,
+    is_listed: watch::Sender<bool>,
+    listed_by: Instant,
+    labels: Mutex<BTreeMap<String, Known>>,
+    used: Mutex<BTreeMap<(Key, Kind), Used>>,
+}
+
+/// What is known of a namespace.
+#[derive(Clone)]
+struct Known {
+    read_at: Instant,
+    /// None if it was never read.
+    facts: Option<Facts>,
+    /// Whether it does not exist, or is one that the operator does not manage.
+    is_missing: bool,
+}
+
+/// Why a namespace is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lookup {
+    /// It has resources, so it should exist.
+    Member,
+    /// Its name is part of a prefix or of a user name. Usually there is no such namespace.
+    Name,
+}
+
+impl Known {
+    fn is_fresh(&self, lookup: Lookup) -> bool {
+        let is_settled =
+            if self.is_missing { lookup == Lookup::Name } else { self.facts.is_some() };
+        self.read_at.elapsed() < if is_settled { LABELS_EVERY } else { RETRY }
+    }
+
+    /// The entry of a [`Directory`], if anything is known.
+    fn entry(&self, lookup: Lookup) -> Option<Option<Facts>> {
+        if self.is_missing && lookup == Lookup::Name {
+            return Some(None);
+        }
+        self.facts.clone().map(Some)
+    }
+}
+
+impl Tenants {
+    /// None yet, and what a watch writes them with.
+    #[must_use]
+    pub(crate) fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
+        let (store, writer) = reflector::store();
+        let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LISTED_MAX);
+        let (clusters, topics, labels, used) = Default::default();
+        (Arc::new(Self { store, clusters, topics, is_listed, listed_by, labels, used }), writer)
+    }
+
+    /// Notes that all KafkaTenants are known.
+    pub(super) fn note_listed(&self) {
+        self.is_listed.send_replace(true);
+    }
+
+    /// Notes where all KafkaClusters are, once they are known. Each watch of them says so.
+    pub(crate) fn note_clusters(&self, clusters: &Store<KafkaCluster>) {
+        self.clusters.get_or_init(|| clusters.clone());
+    }
+
+    /// All KafkaClusters; none before they are known.
+    pub(super) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
+        self.clusters.get()
+    }
+
+    /// Notes where all KafkaTopics are.
+    pub(crate) fn note_topics(&self, topics: &Store<KafkaTopic>) {
+        self.topics.get_or_init(|| topics.clone());
+    }
+
+    /// The topics of the KafkaTopics in a cluster's own namespace.
+    pub(super) fn owner_topics(&self, key: &Key) -> BTreeSet<String> {
+        let Some(store) = self.topics.get() else { return BTreeSet::new() };
+        let home = Some(key.namespace.as_str());
+        let own = store.state_filter(|topic| {
+            topic.metadata.namespace.as_deref() == home
+                && topic.spec.cluster_ref.name == key.cluster
+                && topic.spec.cluster_ref.elsewhere(home).is_none()
+        });
+        own.iter().map(|topic| topic.topic_name().to_owned()).collect()
+    }
+
+    /// The KafkaTenants that are in force for a cluster, sorted by name.
+    pub(super) fn of_cluster(&self, key: &Key) -> Vec<Arc<KafkaTenant>> {
+        let mut tenants = self.store.state_filter(|tenant| is_of(tenant, key));
+        tenants.sort_by_cached_key(|tenant| tenant.name_any());
+        tenants
+    }
+
+    /// The namespaces that were read lately.
+    pub(super) fn recent(&self) -> Directory {
+        let all = lock(&self.labels);
+        let recent = all.iter().filter(|(_, known)| known.read_at.elapsed() < REPORTED_FOR);
+        recent
+            .filter_map(|(name, known)| Some((name.clone(), known.entry(Lookup::Name)?)))
+            .collect()
+    }
+
+    /// Whether all KafkaTenants are known. That is waited for after a start, or resources of other
+    /// namespaces would be unknown for a moment each time.
+    async fn are_listed(&self) -> bool {
+        let mut listed = self.is_listed.subscribe();
+        let listed = timeout_at(self.listed_by, listed.wait_for(|is_listed| *is_listed)).await;
+        listed.is_ok_and(|listed| listed.is_ok())
+    }
+
+    /// What these namespaces may have of a cluster. Those that cannot be read are left out.
+    pub(crate) async fn grants(
+        &self,
+        client: &Client,
+        key: &Key,
+        namespaces: BTreeSet<String>,
+    ) -> Grants {
+        if namespaces.is_empty() || !self.are_listed().await {
+            return Grants::new();
+        }
+        let mut directory = self.read_all(client, namespaces.clone(), Lookup::Member).await;
+        let tenants = self.of_cluster(key);
+        let mut others = BTreeSet::new();
+        for namespace in &namespaces {
+            others.extend(overlap::needed(&tenants, key, namespace, &directory));
+        }
+        others.retain(|other| !directory.contains_key(other));
+        directory.extend(self.read_all(client, others, Lookup::Name).await);
+        let grant = |namespace: String| {
+            let grant = overlap::resolve(&tenants, key, &namespace, &directory)?;
+            Some((namespace, grant))
+        };
+        namespaces.into_iter().filter_map(grant).collect()
+    }
+
+    /// Adds rulings on those of `users` that are in the cluster's own namespace and have a name of
+    /// a tenant. `elsewhere` are all KafkaUsers of the cluster in other namespaces.
+    pub(crate) async fn reserve_names(
+        &self,
+        client: &Client,
+        key: &Key,
+        (users, elsewhere): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
+        rulings: &mut Rulings,
+    ) {
+        let mut named = Vec::new();
+        for user in users {
+            named.extend(reserved::namespace_in_name(user, key).map(|namespace| (user, namespace)));
+        }
+        if named.is_empty() {
+            return;
+        }
+        let namespaces = named.iter().map(|(_, namespace)| namespace.clone()).collect();
+        let open = self.can_get_certificates(client, key, namespaces).await;
+        let certified = reserved::certified(elsewhere);
+        for (user, namespace) in named {
+            let facts = (open.get(&namespace).copied(), certified.contains(&*user.user_name()));
+            reserved::check(user, &namespace, facts, rulings);
+        }
+    }
+
+    /// Whether these namespaces can get client certificates for a cluster. Those that cannot be
+    /// read are left out.
+    async fn can_get_certificates(
+        &self,
+        client: &Client,
+        key: &Key,
+        namespaces: BTreeSet<String>,
+    ) -> BTreeMap<String, bool> {
+        let Some(clusters) = self.clusters() else { return BTreeMap::new() };
+        let cluster = clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace));
+        let has_mtls = cluster.is_some_and(|cluster| {
+            let mut listeners = cluster.spec.listeners.iter();
+            listeners.any(|it| it.authentication_type() == Some(ListenerAuthenticationType::Tls))
+        });
+        if has_mtls && !self.are_listed().await {
+            return BTreeMap::new();
+        }
+        let tenants = self.of_cluster(key);
+        if !has_mtls || tenants.is_empty() {
+            return namespaces.into_iter().map(|namespace| (namespace, false)).collect();
+        }
+        let mut open = BTreeMap::new();
+        for (namespace, facts) in self.read_all(client, namespaces, Lookup::Name).await {
+            let grant = facts.and_then(|it| Grant::find(&tenants, key, &namespace, &it.labels));
+            open.insert(namespace, grant.is_some());
+        }
+        open
+    }
+
+    async fn read_all(
+        &self,
+        client: &Client,
+        names: BTreeSet<String>,
+        lookup: Lookup,
+    ) -> Directory {
+        let reads = names.into_iter().map(|name| async move {
+            let known = self.read(client, &name, lookup).await;
+            (name, known)
+        });
+        let read: Vec<(String, Known)> = futures::stream::iter(reads.collect::<Vec<_>>())
+            .buffer_unordered(REQUESTS)
+            .collect()
+            .await;
+        read.into_iter().filter_map(|(name, known)| Some((name, known.entry(lookup)?))).collect()
+    }
+
+    async fn read(&self, client: &Client, namespace: &str, lookup: Lookup) -> Known {
+        let known = lock(&self.labels).get(namespace).cloned();
+        if let Some(known) = known.as_ref().filter(|known| known.is_fresh(lookup)) {
+            return known.clone();
+        }
+        let api: Api<Namespace> = Api::all(client.clone());
+        let (facts, is_missing) = match api.get(namespace).await {
+            Ok(found) => (Some(Facts::from(found)), false),
+            Err(error) => {
+                let facts = known.and_then(|known| known.facts);
+                // With `watchNamespaces`, the operator may read only its own namespaces.
+                let is_missing = matches!(&error, kube::Error::Api(status)
+                    if status.code == 404 || (status.code == 403 && facts.is_none()));
+                if !is_missing || lookup == Lookup::Member {
+                    let error = error_text(&error);
+                    tracing::warn!(namespace, error, "cannot read the labels of a namespace");
+                }
+                (facts, is_missing)
+            }
+        };
+        let known = Known { read_at: Instant::now(), facts, is_missing };
+        let mut all = lock(&self.labels);
+        all.retain(|_, known| known.read_at.elapsed() < FORGOTTEN_AFTER);
+        all.insert(namespace.to_owned(), known.clone());
+        known
+    }
+
+    /// Notes what resources of a kind use of a cluster.
+    pub(crate) fn note(&self, key: &Key, kind: Kind, used: Used) {
+        let mut all = lock(&self.used);
+        if used.is_empty() {
+            all.remove(&(key.clone(), kind));
+        } else {
+            all.insert((key.clone(), kind), used);
+        }
+    }
+
+    /// What namespaces use of a KafkaTenant.
+    #[must_use]
+    pub(crate) fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUse> {
+        let namespace = tenant.namespace().unwrap_or_default();
+        let key = Key { namespace, cluster: tenant.spec.cluster_ref.name.clone() };
+        let (name, all) = (tenant.name_any(), lock(&self.used));
+        let mut sums: BTreeMap<&str, Amounts> = BTreeMap::new();
+        for kind in [Kind::Topics, Kind::Users] {
+            let of_kind = all.get(&(key.clone(), kind)).into_iter().flatten();
+            for ((_, namespace), amounts) in of_kind.filter(|((of, _), _)| *of == name) {
+                let sum = sums.entry(namespace).or_default();
+                *sum = sum.and(*amounts);
+            }
+        }
+        let uses = sums.into_iter().map(|(namespace, amounts)| amounts.of(namespace));
+        uses.take(NAMESPACES_MAX).collect()
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unpoisoned()
+}
+
+impl fmt::Debug for Tenants {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tenants").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::runtime::watcher::Event;
+    use serde_json::json;
+
+    use super::super::grant::tests::{key, tenant};
+    use super::super::namespaces::tests::api_server;
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_list_is_waited_for_after_a_start_and_never_again() {
+        let (tenants, _writer) = Tenants::new();
+        let begun = Instant::now();
+        let soon = async {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            tenants.note_listed();
+        };
+        assert!(tokio::join!(tenants.are_listed(), soon).0);
+        assert_eq!(begun.elapsed().as_secs(), 1);
+
+        let (tenants, _writer) = Tenants::new();
+        assert!(!tenants.are_listed().await);
+        let begun = Instant::now();
+        assert!(!tenants.are_listed().await);
+        assert_eq!(begun.elapsed(), Duration::ZERO);
+        tenants.note_listed();
+        assert!(tenants.are_listed().await);
+    }
+
+    #[tokio::test]
+    async fn a_colliding_namespace_is_looked_up_by_its_name() {
+        let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
+        let prefixes = ["{namespace}.", "dev-{namespace}.", "secret-{namespace}."];
+        let tenant = tenant("a", &json!({"topicPrefixes": prefixes}));
+        writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(tenant)));
+        tenants.note_listed();
+        let asked = ["shop", "dev-shop", "secret"].map(str::to_owned);
+        let grants = tenants.grants(&client, &key(), asked.into()).await;
+        assert_eq!(grants.keys().collect::<Vec<_>>(), ["dev-shop", "shop"], "secret is unreadable");
+        let shop = grants["shop"].as_ref().unwrap();
+        assert!(shop.has_topics("dev-shop.a") && shop.has_topics("secret-shop.a"));
+        // The older namespace keeps its prefix even while it has no resources.
+        let grants = tenants.grants(&client, &key(), ["dev-shop".to_owned()].into()).await;
+        let younger = grants["dev-shop"].as_ref().unwrap();
+        assert!(!younger.has_topics("dev-shop.a") && younger.has_topics("dev-dev-shop.a"));
+    }
+
+    #[test]
+    fn topics_and_users_of_a_namespace_are_counted_together() {
+        let (tenants, _writer) = Tenants::new();
+        let key = key();
+        let of = |tenant: &str, amounts: Amounts| {
+            BTreeMap::from([((tenant.to_owned(), "shop".to_owned()), amounts)])
+        };
+        let topics = Amounts { topics: 2, partitions: 6, ..Amounts::default() };
+        let users = Amounts { producer_byte_rate: 100, ..Amounts::default() };
+        tenants.note(&key, Kind::Topics, of("a", topics));
+        tenants.note(&key, Kind::Users, of("a", users));
+        let expected = topics.and(users).of("shop");
+        assert_eq!(tenants.used(&tenant("a", &json!({}))), [expected]);
+        assert!(tenants.used(&tenant("b", &json!({}))).is_empty());
+        tenants.note(&key, Kind::Topics, BTreeMap::new());
+        assert_eq!(tenants.used(&tenant("a", &json!({}))), [users.of("shop")]);
+    }
+}

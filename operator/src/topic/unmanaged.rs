@@ -1,0 +1,139 @@
+//! Topics within the prefixes of tenants that no KafkaTopic is about. They count, too: a KafkaTopic
+//! that goes may leave its topic behind, and that needs as much room as before.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use barnabas_crds::{DeletionPolicy, KafkaTopic};
+
+use crate::kafka::{Admin, Configs, Error};
+use crate::managed::Member;
+use crate::tenant::{Amounts, Grant, Grants};
+
+const RETENTION: &str = "retention.bytes";
+/// Most topics whose configs are asked for in one request, which bounds its answer.
+const CONFIGS_MAX: usize = 500;
+
+/// The topics within the prefixes of tenants, with what they use.
+#[derive(Debug, Default)]
+pub(super) struct TenantTopics {
+    topics: BTreeMap<String, Amounts>,
+}
+
+impl TenantTopics {
+    /// Reads them from Kafka.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    pub(super) async fn read(admin: &Admin, grants: &Grants) -> Result<Self, Error> {
+        let mut topics = BTreeMap::new();
+        for (name, state) in admin.topics().await? {
+            let Ok(state) = state else { continue };
+            if grants.values().flatten().any(|grant| grant.has_topics(&name)) {
+                let partitions = i64::from(state.count());
+                topics.insert(name, Amounts { topics: 1, partitions, ..Amounts::default() });
+            }
+        }
+        let limits_storage = |grant: &Grant| grant.limits().storage_bytes.is_some();
+        if !grants.values().flatten().any(limits_storage) {
+            return Ok(Self { topics });
+        }
+        let names: Vec<String> = topics.keys().cloned().collect();
+        for names in names.chunks(CONFIGS_MAX) {
+            for (name, configs) in admin.configs(names).await? {
+                if let (Some(amounts), Ok(configs)) = (topics.get_mut(&name), configs) {
+                    let bytes = retention_bytes(&configs);
+                    amounts.storage_bytes = amounts.partitions.saturating_mul(bytes);
+                }
+            }
+        }
+        Ok(Self { topics })
+    }
+
+    /// What a topic uses: nothing if it is none of these.
+    #[must_use]
+    pub(super) fn uses(&self, name: &str) -> Amounts {
+        self.topics.get(name).copied().unwrap_or_default()
+    }
+
+    /// What those use that a namespace may name and that are not `claimed`.
+    #[must_use]
+    pub(super) fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
+        let counts = |name: &String| grant.has_topics(name) && !claimed.contains(name);
+        let unclaimed = self.topics.iter().filter(|(name, _)| counts(name));
+        unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.and(*amounts))
+    }
+}
+
+/// How many bytes a partition keeps. One without an end is of a time without a limit.
+fn retention_bytes(configs: &Configs) -> i64 {
+    let bytes = configs.get(RETENTION).and_then(|bytes| bytes.parse().ok());
+    bytes.unwrap_or(0_i64).max(0)
+}
+
+/// The topics that count with their KafkaTopics, or go with them.
+#[must_use]
+pub(super) fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSet<String> {
+    let claims = |topic: &&Arc<KafkaTopic>| {
+        let stays = topic.metadata.deletion_timestamp.is_none();
+        let namespace = topic.metadata.namespace.as_deref().unwrap_or_default();
+        let grant = grants.get(namespace).and_then(Option::as_ref);
+        (stays || topic.spec.deletion_policy == DeletionPolicy::Delete)
+            && (!topic.is_elsewhere()
+                || grant.is_some_and(|grant| grant.has_topics(topic.topic_name())))
+    };
+    resources.iter().filter(claims).map(|topic| topic.topic_name().to_owned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::tenant::tenant;
+
+    fn topic(namespace: &str, name: &str, more: &Value) -> Arc<KafkaTopic> {
+        let mut topic = json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+            "metadata": {"name": name, "namespace": namespace, "uid": name},
+            "spec": {"clusterRef": {"name": "events", "namespace": "kafka"}},
+        });
+        json_patch::merge(&mut topic, more);
+        Arc::new(serde_json::from_value(topic).unwrap())
+    }
+
+    #[test]
+    fn a_topic_counts_until_it_is_gone_whoever_deletes_its_resource() {
+        let shop = Grant::new(tenant("a", &json!({})), "shop");
+        let grants =
+            Grants::from([("shop".to_owned(), Some(shop.clone())), ("x".to_owned(), None)]);
+        let one = Amounts { topics: 1, partitions: 3, ..Amounts::default() };
+        let names = ["shop.a", "shop.b", "shop.c", "shop.d", "shop.e", "other"];
+        let topics = names.map(|name| (name.to_owned(), one)).into();
+        let leaving = json!({
+            "metadata": {"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]},
+        });
+        let mut deleted = leaving.clone();
+        deleted["spec"] = json!({"deletionPolicy": "Delete"});
+        let resources = [
+            topic("shop", "shop.a", &json!({})),
+            topic("shop", "shop.b", &deleted),
+            topic("shop", "shop.c", &leaving),
+            topic("kafka", "shop.d", &json!({})),
+            // It has no say about that.
+            topic("x", "shop.e", &json!({})),
+        ];
+        let claimed = claimed(&resources, &grants);
+        assert_eq!(claimed.iter().collect::<Vec<_>>(), ["shop.a", "shop.b", "shop.d"]);
+        let unclaimed = TenantTopics { topics }.unclaimed(&shop, &claimed);
+        assert_eq!((unclaimed.topics, unclaimed.partitions), (2, 6), "c and e");
+    }
+
+    #[test]
+    fn an_unclaimed_topic_keeps_what_its_configs_say() {
+        let bytes =
+            |value: &str| retention_bytes(&[(RETENTION.to_owned(), value.to_owned())].into());
+        assert_eq!([bytes("100"), bytes("-1")], [100, 0]);
+        assert_eq!(retention_bytes(&Configs::new()), 0);
+    }
+}

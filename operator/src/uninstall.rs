@@ -1,0 +1,229 @@
+//! Takes the finalizers off resources when the operator goes for good: nobody else would, and
+//! neither they nor their namespaces could be deleted any more.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use barnabas_crds::{KafkaTopic, KafkaUser};
+use futures::{StreamExt, TryStreamExt};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{Api, ListParams};
+use kube::core::NamespaceResourceScope;
+use kube::{Client, Error, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use tokio::time::sleep;
+
+use crate::k8s::api_server::{api, asked_to_wait, may_pass};
+use crate::k8s::patch;
+use crate::{topic, user};
+
+/// Resources in one answer of the API server.
+const PAGE: u32 = 200;
+/// Resources that are written at the same time.
+const WRITES: usize = 16;
+/// How often the API server is asked for the same.
+const ATTEMPTS: usize = 5;
+/// How long it is left alone in between, unless it says otherwise.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Releases resources if the namespace that the operator runs in, `own`, is being deleted: those in
+/// it first, then the others that the operator looks after. Answers with how many had the
+/// finalizer.
+///
+/// # Errors
+/// As [`release`].
+pub(crate) async fn leave(
+    client: &Client,
+    own: &str,
+    namespaces: &[Option<String>],
+) -> kube::Result<usize> {
+    let found = Api::<Namespace>::all(client.clone()).get_opt(own).await?;
+    if found.is_none_or(|found| found.metadata.deletion_timestamp.is_none()) {
+        return Ok(0);
+    }
+    let mut scopes = namespaces.to_vec();
+    if scopes.contains(&None) {
+        scopes.insert(0, Some(own.to_owned()));
+    }
+    scopes.sort_by_key(|scope| scope.as_deref() != Some(own));
+    release(client, &scopes).await
+}
+
+/// Releases the resources of some namespaces, or of all. Answers with how many had a finalizer.
+/// What they stand for stays in Kafka as it is.
+///
+/// # Errors
+/// The API server refused or did not answer; some resources may have been released.
+pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> kube::Result<usize> {
+    let mut released = 0;
+    let mut failed = None;
+    for namespace in namespaces {
+        let topics = api::<KafkaTopic>(client, namespace.as_deref());
+        let users = api::<KafkaUser>(client, namespace.as_deref());
+        let results = [
+            release_in(client, &topics, topic::FINALIZER, &mut released).await,
+            release_in(client, &users, user::FINALIZER, &mut released).await,
+        ];
+        // The others can still go.
+        failed = results.into_iter().find_map(Result::err).or(failed);
+    }
+    failed.map_or(Ok(released), Err)
+}
+
+async fn release_in<K>(
+    client: &Client,
+    all: &Api<K>,
+    finalizer: &str,
+    released: &mut usize,
+) -> kube::Result<()>
+where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    K: Clone + DeserializeOwned + Debug,
+{
+    let mut page = ListParams::default().limit(PAGE);
+    loop {
+        let listed = match again(|| all.list(&page)).await {
+            // Without the definition there are none.
+            Err(Error::Api(status)) if status.code == 404 => return Ok(()),
+            listed => listed?,
+        };
+        let next = listed.metadata.continue_.filter(|next| !next.is_empty());
+        *released += release_all(client, listed.items, finalizer).await?;
+        let Some(next) = next else { return Ok(()) };
+        page = page.continue_token(&next);
+    }
+}
+
+async fn release_all<K>(client: &Client, all: Vec<K>, finalizer: &str) -> kube::Result<usize>
+where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    K: Clone + DeserializeOwned + Debug,
+{
+    let guarded = all.into_iter().filter(|it| it.finalizers().iter().any(|f| f == finalizer));
+    let writes = guarded.map(|resource| {
+        let namespace = resource.namespace().unwrap_or_default();
+        let api: Api<K> = Api::namespaced(client.clone(), &namespace);
+        async move { again(|| patch::finalizer(&api, &resource, finalizer, false)).await }
+    });
+    futures::stream::iter(writes.collect::<Vec<_>>())
+        .buffer_unordered(WRITES)
+        .try_fold(0, |released, _| std::future::ready(Ok(released + 1)))
+        .await
+}
+
+/// Asks a few times where the API server may only be busy: nobody comes back for these resources.
+async fn again<T, F: Future<Output = kube::Result<T>>>(ask: impl Fn() -> F) -> kube::Result<T> {
+    for _ in 1..ATTEMPTS {
+        match ask().await {
+            Err(error) if may_pass(&error) => {
+                let asked =
+                    if let Error::Api(answer) = &error { asked_to_wait(answer) } else { None };
+                sleep(asked.unwrap_or(PAUSE)).await;
+            }
+            answer => return answer,
+        }
+    }
+    ask().await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::sync::{Arc, Mutex};
+
+    use serde_json::{Value, json};
+    use warp::Filter;
+
+    use super::*;
+    use crate::topic::FINALIZER;
+
+    type Resources = Arc<Mutex<BTreeMap<String, Value>>>;
+
+    fn topic(name: &str, finalizers: &[&str]) -> (String, Value) {
+        let topic = json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+            "metadata": {"name": name, "namespace": "kafka", "uid": name, "finalizers": finalizers},
+            "spec": {"clusterRef": {"name": "events"}},
+        });
+        (name.to_owned(), topic)
+    }
+
+    fn user(name: &str, finalizers: &[&str]) -> (String, Value) {
+        let (name, mut user) = topic(name, finalizers);
+        user["kind"] = json!("KafkaUser");
+        user["spec"]["authentication"] = json!({"type": "scram-sha-512"});
+        (name, user)
+    }
+
+    /// An API server with resources, in pages of one, and with a namespace `kafka` that ends or
+    /// not.
+    async fn serve(resources: Resources, ends: bool) -> Client {
+        let namespace = warp::path!("api" / "v1" / "namespaces" / "kafka").map(move || {
+            let deleted = ends.then_some("2026-11-21T12:00:00Z");
+            warp::reply::json(&json!({
+                "apiVersion": "v1", "kind": "Namespace",
+                "metadata": {"name": "kafka", "deletionTimestamp": deleted},
+            }))
+        });
+        let base = warp::path!("apis" / "kafka.barnabas.dev" / "v1alpha1" / ..);
+        let all = Arc::clone(&resources);
+        let list = warp::get()
+            .and(warp::path!(String).or(warp::path!("namespaces" / "kafka" / String)))
+            .unify()
+            .and(warp::query::<BTreeMap<String, String>>())
+            .map(move |plural: String, query: BTreeMap<String, String>| {
+                let at = query.get("continue").map_or(0, |at| at.parse::<usize>().unwrap());
+                let all = all.lock().unwrap();
+                let kind = if plural == "kafkausers" { "KafkaUser" } else { "KafkaTopic" };
+                let found: Vec<&Value> = all.values().filter(|it| it["kind"] == kind).collect();
+                let next = if at + 1 < found.len() { (at + 1).to_string() } else { String::new() };
+                let items: Vec<&Value> = found.into_iter().skip(at).take(1).collect();
+                warp::reply::json(&json!({
+                    "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": format!("{kind}List"),
+                    "metadata": {"continue": next}, "items": items,
+                }))
+            });
+        let change = warp::path!("namespaces" / "kafka" / String / String)
+            .and(warp::patch())
+            .and(warp::body::bytes())
+            .map(move |_: String, name: String, body: bytes::Bytes| {
+                let mut all = resources.lock().unwrap();
+                let resource = all.get_mut(&name).unwrap();
+                let patch: json_patch::Patch = serde_json::from_slice(&body).unwrap();
+                json_patch::patch(resource, &patch).unwrap();
+                warp::reply::json(resource)
+            });
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(warp::serve(base.and(list.or(change)).or(namespace)).incoming(listener).run());
+        Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap()
+    }
+
+    #[tokio::test]
+    async fn every_resource_loses_the_finalizer_of_the_operator_only() {
+        let all = [
+            topic("a", &[FINALIZER]),
+            topic("b", &["x"]),
+            topic("c", &["x", FINALIZER]),
+            user("d", &["x", user::FINALIZER]),
+        ];
+        let resources: Resources = Arc::new(Mutex::new(all.into()));
+        let client = serve(Arc::clone(&resources), false).await;
+        assert_eq!(release(&client, &[None]).await.unwrap(), 3);
+        let left = resources.lock().unwrap();
+        let left: Vec<_> = left.values().map(|it| &it["metadata"]["finalizers"]).collect();
+        assert_eq!(left, [&json!([]), &json!(["x"]), &json!(["x"]), &json!(["x"])]);
+    }
+
+    #[tokio::test]
+    async fn an_operator_whose_namespace_is_deleted_releases_what_it_looks_after() {
+        for (ends, scope) in [(true, None), (true, Some("kafka".to_owned())), (false, None)] {
+            let topics: Resources = Arc::new(Mutex::new([topic("a", &[FINALIZER])].into()));
+            let client = serve(Arc::clone(&topics), ends).await;
+            let released = leave(&client, "kafka", &[scope]).await.unwrap();
+            assert_eq!(released, usize::from(ends));
+            let left = &topics.lock().unwrap()["a"]["metadata"]["finalizers"];
+            assert_eq!(left, &if ends { json!([]) } else { json!([FINALIZER]) });
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! Where the clients of a user connect: pure.
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
+use barnabas_crds::user::AuthenticationType;
+use kube::ResourceExt;
+
+use crate::connections::Trust;
+use crate::fingerprint;
+
+/// The reason of users for whom [`listener`] finds none.
+pub(super) const NO_LISTENER: &str = "NoListener";
+
+/// Where the clients of a user connect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Access {
+    /// `bootstrap.servers`.
+    pub bootstrap: String,
+    /// The CA certificates of all listeners that the user can use, as PEM. Empty if all of them
+    /// have a publicly trusted certificate.
+    pub authorities: String,
+    /// Whether the listener of `bootstrap` has a publicly trusted certificate. Its clients need the
+    /// system's trust store, which a configured one would replace.
+    pub is_public: bool,
+}
+
+/// The listeners that accept a user's credentials, the preferred one first. Listeners for passwords
+/// accept both SCRAM mechanisms.
+fn listeners(cluster: &KafkaCluster, type_: AuthenticationType) -> Vec<&Listener> {
+    let of_type = |wanted: &ListenerAuthenticationType| {
+        let wanted = Some(*wanted);
+        cluster.spec.listeners.iter().filter(move |it| it.authentication_type() == wanted)
+    };
+    accepted_by(type_).iter().flat_map(of_type).collect()
+}
+
+fn accepted_by(type_: AuthenticationType) -> &'static [ListenerAuthenticationType] {
+    use ListenerAuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls};
+    match type_ {
+        AuthenticationType::ScramSha512 => &[ScramSha512, ScramSha256],
+        AuthenticationType::ScramSha256 => &[ScramSha256, ScramSha512],
+        AuthenticationType::Tls | AuthenticationType::TlsExternal => &[Tls],
+        AuthenticationType::ServiceAccount => &[ServiceAccount],
+    }
+}
+
+/// The listener that a user's Secret points to.
+///
+/// # Errors
+/// There is none: what to do about it, for people.
+pub(super) fn listener(
+    cluster: &KafkaCluster,
+    type_: AuthenticationType,
+) -> Result<&Listener, String> {
+    listeners(cluster, type_).first().copied().ok_or_else(|| {
+        let (cluster, name) = (cluster.name_any(), accepted_by(type_)[0].name());
+        format!(
+            "no listener of KafkaCluster {cluster} asks for what this user has: add one with tls: \
+             true and authentication: {{type: {name}}}, or choose another authentication here"
+        )
+    })
+}
+
+/// Where the clients of a user connect, and which CAs they trust.
+///
+/// # Errors
+/// As [`listener`].
+pub(super) fn access(
+    cluster: &KafkaCluster,
+    trust: &Trust,
+    type_: AuthenticationType,
+) -> Result<Access, String> {
+    let preferred = listener(cluster, type_)?;
+    let is_public =
+        |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
+    let mut private = listeners(cluster, type_);
+    private.retain(|it| !is_public(it));
+    let mut authorities = private.first().map(|it| trust.at(&it.name)).unwrap_or_default();
+    for more in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
+        if !authorities.contains(more.as_str()) {
+            authorities.push_str(more);
+        }
+    }
+    let bootstrap = bootstrap(cluster, preferred);
+    Ok(Access { bootstrap, authorities, is_public: is_public(preferred) })
+}
+
+/// Addresses outside of Kubernetes are only known from the status.
+fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
+    let known = cluster.status.iter().flat_map(|status| &status.listeners);
+    let mut known = known.filter(|_| listener.reach() != ListenerType::Internal);
+    if let Some(known) = known.find(|known| known.name == listener.name) {
+        return known.bootstrap_servers.clone();
+    }
+    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+    format!("{name}-bootstrap.{namespace}.svc:{}", listener.port)
+}
+
+/// Makes a number for each authentication that differs when the Secrets of its users have to: their
+/// clients connect elsewhere, or there is another authority.
+pub(super) fn marks(cluster: &KafkaCluster, trust: &Trust) -> impl Fn(AuthenticationType) -> u64 {
+    use AuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls, TlsExternal};
+    let clients = trust.clients.certificates() + &trust.clients.chains();
+    let types = [ScramSha512, ScramSha256, Tls, TlsExternal, ServiceAccount];
+    let marks = types.map(|type_| {
+        let found = access(cluster, trust, type_);
+        (type_, fingerprint::fnv(&format!("{found:?} {clients}")))
+    });
+    move |type_| marks.iter().find(|(known, _)| *known == type_).map_or(0, |(_, mark)| *mark)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const SHA_512: &str = "scram-sha-512";
+
+    fn cluster(listeners: &[(i32, &str)]) -> KafkaCluster {
+        let listener = |(port, type_): &(i32, &str)| {
+            let authentication = json!({"type": type_});
+            let name = format!("on-{port}");
+            json!({"name": name, "port": port, "tls": true, "authentication": authentication})
+        };
+        let listeners: Vec<_> = listeners.iter().map(listener).collect();
+        let mut cluster = crate::cluster::fixtures::resource();
+        cluster.spec.listeners = serde_json::from_value(json!(listeners)).unwrap();
+        cluster
+    }
+
+    /// The `ca.crt` of the listeners on these ports.
+    fn trust(given: &[(i32, &str)]) -> Trust {
+        let given = given.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
+        Trust { listeners: given.collect(), ..Trust::default() }
+    }
+
+    #[test]
+    fn secrets_are_another_when_their_listener_is() {
+        let mark = |listeners: &[(i32, &str)], given: &[(i32, &str)]| {
+            marks(&cluster(listeners), &trust(given))(AuthenticationType::ScramSha512)
+        };
+        let (old, new) = ((9093, SHA_512), (9095, SHA_512));
+        assert_eq!(mark(&[old], &[]), mark(&[(9094, "tls"), old, new], &[(9094, "A\n")]));
+        assert_ne!(mark(&[old], &[]), mark(&[new], &[]));
+        assert_ne!(mark(&[old, new], &[]), mark(&[old, new], &[(9095, "A\n")]));
+    }
+
+    #[test]
+    fn a_password_works_on_a_listener_for_either_mechanism() {
+        let port = |listeners: &[(i32, &str)]| {
+            listener(&cluster(listeners), AuthenticationType::ScramSha256).ok().map(|it| it.port)
+        };
+        assert_eq!(port(&[(9093, SHA_512)]), Some(9093));
+        assert_eq!(port(&[(9093, SHA_512), (9094, "scram-sha-256")]), Some(9094));
+        assert_eq!(port(&[(9093, "tls")]), None);
+    }
+
+    #[test]
+    fn a_user_trusts_the_cas_of_all_its_listeners_and_no_others() {
+        let cluster =
+            cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
+        let trusted = |given: &[(i32, &str)]| {
+            let found = access(&cluster, &trust(given), AuthenticationType::ScramSha512).unwrap();
+            (found.authorities, found.is_public)
+        };
+        let given = [(9094, "B\n"), (9095, "A\n"), (9096, "C\n")];
+        assert_eq!(trusted(&given), ("A\nB\n".to_owned(), false));
+        assert_eq!(trusted(&[(9093, "A\n"), (9095, "A\n")]), ("A\n".to_owned(), false));
+        assert_eq!(trusted(&[(9093, "\n"), (9095, "A\n")]), ("A\n".to_owned(), true));
+        assert_eq!(trusted(&[(9093, "\n"), (9094, "\n"), (9095, "\n")]), (String::new(), true));
+    }
+}
