@@ -1,9 +1,9 @@
 //! The controller of `KafkaCluster`.
 //!
-//! A pass reads the [`Facts`](state::Facts), computes the [`Target`](plan::desired::Target) that the spec
-//! allows now, and the [`Plan`](plan::Plan) that leads there. Then it takes the steps of the plan
-//! and writes the status. Only `dereference`, `events`, `certificates`, `ask`, `apply`, `carry_out`
-//! and `stored_status` do I/O.
+//! `reconcile` runs the stages in order. `spec` validates the resource, `observe` reads the current
+//! `state`, `plan` computes the steps that lead to the desired `resources`, `apply` executes them,
+//! and `status` reports the result. Of the stages, only `observe`, `apply` and `status::store` do
+//! I/O.
 
 use std::time::Duration;
 

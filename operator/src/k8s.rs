@@ -1,7 +1,10 @@
 //! Kubernetes helpers shared by all controllers. Independent of any custom resource.
 
 pub(crate) mod api_server;
+pub(crate) mod apply;
+pub(crate) mod ownership;
 pub(crate) mod patch;
 pub(crate) mod pods;
 pub(crate) mod quantity;
+pub(crate) mod rendered;
 pub(crate) mod watch;

@@ -19,6 +19,7 @@ use super::resources::labels;
 use super::{Context, Error, forget, key_of};
 use crate::fingerprint;
 use crate::k8s::api_server::{api, watching};
+use crate::k8s::ownership::MANAGED;
 use crate::key::Key;
 
 /// Events that come together make one pass.
@@ -33,7 +34,7 @@ pub(crate) fn run(
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) -> impl Future<Output = ()> {
     let (client, kept) = (&context.client, Arc::clone(&context));
-    let ours = || watching().labels(labels::MANAGED).page_size(100);
+    let ours = || watching().labels(MANAGED).page_size(100);
     let (reader, writer) = reflector::store();
     let clusters = watcher(api::<KafkaCluster>(client, namespace), watching())
         .default_backoff()

@@ -14,18 +14,18 @@ use kube::api::{Api, DynamicObject, ListParams};
 use kube::{Client, Resource, ResourceExt};
 use serde_json::Value;
 
-use super::apply::actions;
 use super::ownership::is_ours;
 use super::plan::addresses;
 use super::plan::desired::Target;
-use super::plan::drain::Placements;
 use super::plan::objects::was_changed;
 use super::resources::broker_services::LISTENER;
 use super::resources::pod::waits_for_rack;
 use super::resources::{CLUSTER_ID, labels, names, routes};
 use super::spec::{Cluster, Spec};
+use super::state::Placements;
 use super::state::observed::Observed;
 use super::{Context, key_of};
+use crate::k8s::apply;
 use crate::managed::Member;
 
 /// The id of the cluster whose data the disks of this name hold, if there are any: they outlive
@@ -175,7 +175,7 @@ pub(super) async fn settle(
         let Some(live) = observed.object(rendered) else { continue };
         let namespace = &target.cluster.namespace;
         let api = Api::namespaced_with(client.clone(), namespace, &rendered.api);
-        if was_changed(rendered, live) && !actions::would_change(&api, rendered, live).await? {
+        if was_changed(rendered, live) && !apply::would_change(&api, rendered, live).await? {
             observed.settled.insert((rendered.api.kind.clone(), rendered.name.clone()));
         }
     }

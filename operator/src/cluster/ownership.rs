@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::conflict::Conflict;
 use super::resources::labels;
 use super::spec::Cluster;
+use crate::k8s::ownership::{Owner, controller_of};
 
 /// Whether an object in Kubernetes belongs to a cluster.
 ///
@@ -17,9 +18,7 @@ pub(super) fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<()
     if is_ours(&metadata, &cluster.name, Some(&cluster.owner.uid)) {
         return Ok(());
     }
-    let mut owners = metadata.owner_references.iter().flatten();
-    let owner = owners.find(|owner| owner.controller == Some(true));
-    let owner = owner.map_or_else(
+    let owner = controller_of(&metadata).map_or_else(
         || "exists and belongs to nobody that the operator knows".to_owned(),
         |owner| format!("belongs to {} {}", owner.kind, owner.name),
     );
@@ -31,16 +30,7 @@ pub(super) fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<()
 /// deleted alone: it is taken over, with the brokers and disks that depend on it.
 #[must_use]
 pub(super) fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
-    let owners = object.owner_references.as_deref().unwrap_or_default();
-    if owners.iter().any(|owner| Some(owner.uid.as_str()) == uid) {
-        return true;
-    }
-    let controlled = owners.iter().any(|owner| owner.controller == Some(true));
-    let has = |label: &str, value: &str| {
-        object.labels.as_ref().and_then(|labels| labels.get(label)).is_some_and(|is| is == value)
-    };
-    let managed = labels::MANAGED.split_once('=').is_some_and(|(label, by)| has(label, by));
-    !controlled && managed && has(labels::CLUSTER, name)
+    Owner { label: labels::CLUSTER, name, uid }.owns(object)
 }
 
 #[cfg(test)]

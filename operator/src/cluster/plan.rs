@@ -4,6 +4,7 @@ pub(crate) mod addresses;
 pub(crate) mod cordon;
 pub(crate) mod desired;
 pub(crate) mod drain;
+mod dynamic_config;
 pub(crate) mod image_history;
 pub(crate) mod internal_topics;
 pub(crate) mod nodes;
@@ -29,12 +30,11 @@ use self::roll::{Next, Node};
 use self::step::{Action, Request, Step};
 use self::voters::Change;
 use super::conflict::Conflict;
-use super::resources::Rendered;
-use super::spec::defaults;
 use super::spec::{Cluster, Pool};
 use super::state::Facts;
 use super::state::live::Live;
 use super::state::observed::Observed;
+use crate::k8s::rendered::Rendered;
 
 /// What a pass does.
 #[derive(Clone, Debug)]
@@ -90,7 +90,7 @@ pub(crate) fn decide(
     // No node that serves is restarted before Kubernetes has taken up the new spec.
     let changed: BTreeSet<String> = actions.iter().filter_map(changed_set).collect();
     let mut steps: Vec<Step> = actions.into_iter().map(Step::Kubernetes).collect();
-    let defaults = defaults::change(cluster, live);
+    let defaults = dynamic_config::change(cluster, live);
     if !defaults.is_empty() {
         steps.push(Step::Kafka(Request::SetDefaults(defaults)));
     }

@@ -5,13 +5,10 @@ use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::{Ingress, NetworkPolicy};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::Resource;
 use kube::core::ApiResource;
-use serde::Serialize;
-use serde_json::Value;
 
 use super::spec::{Cluster, Pool};
-use crate::fingerprint;
+use crate::k8s::rendered::{Rendered, api, rendered};
 
 mod bootstrap_service;
 pub(crate) mod broker_services;
@@ -42,8 +39,6 @@ pub(crate) const CONTROLLER_PORT: i32 = 9090;
 pub(crate) const REPLICATION_PORT: i32 = 9091;
 /// Kafka's log directory: below the mount point, where a file system may have `lost+found`.
 pub(crate) const DATA_DIR: &str = "/var/lib/barnabas/data";
-/// Annotation with the fingerprint of what was applied last.
-pub(crate) const APPLIED: &str = "kafka.barnabas.dev/applied";
 /// Annotation of disks with the id of the cluster whose data they hold.
 pub(crate) const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
 
@@ -69,37 +64,6 @@ pub(crate) const NO_RACK: &str = "-";
 
 /// The kind of what says how many nodes a drain may take.
 pub(crate) const BUDGET: &str = "PodDisruptionBudget";
-
-/// An object as the operator wants it.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Rendered {
-    pub api: ApiResource,
-    pub name: String,
-    /// The fields that the operator decides, and no others.
-    pub value: Value,
-}
-
-impl Rendered {
-    /// Kind and name, for people.
-    #[must_use]
-    pub(crate) fn title(&self) -> String {
-        format!("{} {}", self.api.kind, self.name)
-    }
-
-    /// The same, to be made and not to replace one that somebody else has made meanwhile. No object
-    /// has this version, and where there is none, the API server does not look at it.
-    #[must_use]
-    pub(crate) fn only_if_new(mut self) -> Self {
-        self.value["metadata"]["resourceVersion"] = Value::from("1");
-        self
-    }
-
-    /// Whether it is to be made.
-    #[must_use]
-    pub(crate) fn is_new(&self) -> bool {
-        !self.value["metadata"]["resourceVersion"].is_null()
-    }
-}
 
 /// API and name of every object that a cluster may have.
 #[must_use]
@@ -128,10 +92,6 @@ pub(crate) fn names(cluster: &Cluster) -> Vec<(ApiResource, String)> {
 #[must_use]
 pub(crate) fn routes() -> [ApiResource; 2] {
     [api::<Ingress>(), tls_routes::api()]
-}
-
-fn api<K: Resource<DynamicType = ()>>() -> ApiResource {
-    ApiResource::erase::<K>(&())
 }
 
 /// Every object of a cluster, in the order of applying: a StatefulSet comes after what its pods
@@ -166,21 +126,6 @@ pub(crate) fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> Ob
         labels: Some(labels::all(cluster, pool)),
         owner_references: Some(vec![cluster.owner.clone()]),
         ..ObjectMeta::default()
-    }
-}
-
-#[expect(clippy::expect_used, reason = "Kubernetes' types are always JSON, and have names here")]
-fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K) -> Rendered {
-    let text = serde_json::to_string(&object).expect("an object is JSON");
-    object
-        .meta_mut()
-        .annotations
-        .get_or_insert_default()
-        .insert(APPLIED.to_owned(), fingerprint::of(&text));
-    Rendered {
-        api: api::<K>(),
-        name: object.meta().name.clone().expect("an object has a name"),
-        value: serde_json::to_value(&object).expect("an object is JSON"),
     }
 }
 

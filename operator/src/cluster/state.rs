@@ -1,12 +1,18 @@
-//! What is known of a cluster in a pass.
+//! The observed state of a cluster, in Kubernetes and in Kafka. No I/O.
 
 pub(crate) mod live;
 pub(crate) mod observed;
 pub(crate) mod volumes;
 
+use std::collections::BTreeMap;
+
+use barnabas_crds::Placement;
+
 use self::live::Live;
 use self::observed::Observed;
-use super::plan::drain::Placements;
+
+/// Where the topics of KafkaTopics may be, by their names in Kafka.
+pub(crate) type Placements = BTreeMap<String, Placement>;
 
 /// What is known of a cluster in a pass.
 #[derive(Clone, Debug, Default)]

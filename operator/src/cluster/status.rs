@@ -13,15 +13,17 @@ use kube::ResourceExt;
 
 use super::plan::objects::{current_revision, in_the_way, runs};
 use super::plan::resize::{self, Growth};
-use super::plan::roll::{self, Next, Node, Phase};
+use super::plan::roll::{self, Next, Node};
 use super::plan::step::{Action, Request, Step};
 use super::plan::{addresses, nodes, quotas, unbound_claims, voters};
+use super::resources::pod::BROKER_CONTAINER;
 use super::resources::{BUDGET, labels};
 use super::spec::{Cluster, Pool};
 use super::state::live::Live;
 use super::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods;
+use crate::k8s::pods::Phase;
 
 /// The reason of `Reconciling` while a roll goes on.
 pub(crate) const ROLLING: &str = "RollingUpdate";
@@ -276,7 +278,7 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
         return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
     }
     if let Some((reason, message)) = trouble(node_id, pod, observed) {
-        if pods::may_pass(pod, observed.at) {
+        if pods::may_pass(pod, BROKER_CONTAINER, observed.at) {
             return Health::reconciling("Starting", message);
         }
         return Health::stalled(reason, message);
@@ -293,7 +295,7 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
 
 /// What keeps a pod from starting, with the reason for programs.
 fn trouble(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, String)> {
-    if let Some((reason, quote)) = pods::stuck(pod) {
+    if let Some((reason, quote)) = pods::stuck(pod, BROKER_CONTAINER) {
         let message = format!("broker {node_id} does not start ({reason}): {}", quote.trim());
         return Some((reason, message));
     }

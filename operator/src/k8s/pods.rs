@@ -3,9 +3,6 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStatus, Pod, PodCondition};
 
-use crate::cluster::plan::roll::Phase;
-use crate::cluster::spec::image::CONTAINER;
-
 /// How long a pod may find no Kubernetes node: one, or a volume, may be on its way.
 const SCHEDULING_MAX: SignedDuration = SignedDuration::from_mins(5);
 /// How long an image may fail to be pulled: registries have bad moments.
@@ -25,22 +22,49 @@ const STUCK: &[&str] = &[
     "ErrImageNeverPull",
 ];
 
-/// Whether a pod's process came up. Until then its broker is fenced as a matter of course.
+/// What a pod does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// It is Ready.
+    Ready,
+    /// It comes up, or has stopped to serve.
+    Starting,
+    /// It does not come up, for a reason that often passes.
+    Held,
+    /// It will not come up by itself.
+    Stuck,
+    /// No Kubernetes node takes it, and that has lasted long.
+    Unplaced,
+    /// It is on its way out.
+    Stopping,
+    /// It should have ended long ago: its Kubernetes node does not say that it has.
+    Lost,
+}
+
+/// Identifies the container that runs a workload's main process, as opposed to sidecars.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MainContainer {
+    pub name: &'static str,
+    /// The condition reason to report if the container exits with an error.
+    pub failure_reason: &'static str,
+}
+
+/// Whether the main container has passed its startup probe.
 #[must_use]
-pub(crate) fn has_started(pod: &Pod) -> bool {
-    is_ready(pod) || container(pod).is_some_and(|container| container.started == Some(true))
+pub(crate) fn has_started(pod: &Pod, main: MainContainer) -> bool {
+    is_ready(pod) || container(pod, main).is_some_and(|container| container.started == Some(true))
 }
 
 /// For how long the process of a pod has run, if it runs.
 #[must_use]
-pub(crate) fn runs_for(pod: &Pod, now: Timestamp) -> Option<SignedDuration> {
-    let began = container(pod)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
+pub(crate) fn runs_for(pod: &Pod, main: MainContainer, now: Timestamp) -> Option<SignedDuration> {
+    let began = container(pod, main)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
     Some(now.duration_since(began))
 }
 
-fn container(pod: &Pod) -> Option<&ContainerStatus> {
+fn container(pod: &Pod, main: MainContainer) -> Option<&ContainerStatus> {
     let containers = pod.status.as_ref()?.container_statuses.as_ref()?;
-    containers.iter().find(|container| container.name == CONTAINER)
+    containers.iter().find(|container| container.name == main.name)
 }
 
 /// Whether a pod serves, and is to go on.
@@ -51,16 +75,16 @@ pub(crate) fn serves(pod: &Pod) -> bool {
 
 /// What a pod does.
 #[must_use]
-pub(crate) fn phase(pod: &Pod, now: Timestamp) -> Phase {
+pub(crate) fn phase(pod: &Pod, main: MainContainer, now: Timestamp) -> Phase {
     if is_lost(pod, now) {
         Phase::Lost
     } else if pod.metadata.deletion_timestamp.is_some() {
         Phase::Stopping
     } else if is_ready(pod) {
         Phase::Ready
-    } else if may_pass(pod, now) {
+    } else if may_pass(pod, main, now) {
         Phase::Held
-    } else if stuck(pod).is_some() {
+    } else if stuck(pod, main).is_some() {
         Phase::Stuck
     } else if unschedulable(pod).is_some() {
         Phase::Unplaced
@@ -79,11 +103,11 @@ pub(crate) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
 
 /// Whether what keeps a pod from starting often ends by itself, and has not lasted long.
 #[must_use]
-pub(crate) fn may_pass(pod: &Pod, now: Timestamp) -> bool {
+pub(crate) fn may_pass(pod: &Pod, main: MainContainer, now: Timestamp) -> bool {
     let pulls = |(reason, _): (String, String)| PULLING.contains(&reason.as_str());
     let (lacks, longest) = if unschedulable(pod).is_some() {
         ("PodScheduled", SCHEDULING_MAX)
-    } else if stuck(pod).is_some_and(pulls) {
+    } else if stuck(pod, main).is_some_and(pulls) {
         ("Ready", PULLING_MAX)
     } else {
         return false;
@@ -94,8 +118,8 @@ pub(crate) fn may_pass(pod: &Pod, now: Timestamp) -> bool {
 
 /// Why a pod's container does not come up by itself, with its last words.
 #[must_use]
-pub(crate) fn stuck(pod: &Pod) -> Option<(String, String)> {
-    let status = container(pod)?;
+pub(crate) fn stuck(pod: &Pod, main: MainContainer) -> Option<(String, String)> {
+    let status = container(pod, main)?;
     let last_words = |state: &Option<ContainerState>| {
         let ended = state.as_ref()?.terminated.as_ref()?;
         (ended.exit_code != 0).then(|| ended.message.clone().unwrap_or_default())
@@ -109,7 +133,7 @@ pub(crate) fn stuck(pod: &Pod) -> Option<(String, String)> {
             STUCK.contains(&reason.as_str()).then(|| (reason, quote.unwrap_or_default()))
         }
         None if status.state.as_ref().is_some_and(|state| state.terminated.is_some()) => {
-            ended.map(|words| ("BrokerFailed".to_owned(), words))
+            ended.map(|words| (main.failure_reason.to_owned(), words))
         }
         None => None,
     }

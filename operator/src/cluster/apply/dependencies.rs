@@ -7,10 +7,11 @@
 use serde_json::Value;
 
 use crate::cluster::plan::step::{Action, Request, Step};
-use crate::cluster::resources::{BUDGET, Rendered, routes};
+use crate::cluster::resources::{BUDGET, routes};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
+use crate::k8s::rendered::Rendered;
 
 /// Whether nothing at all relies on a step.
 #[must_use]

@@ -13,13 +13,15 @@ use k8s_openapi::api::core::v1::{Node as Host, Pod};
 use kube::ResourceExt;
 use serde_json::Value;
 
-use super::roll::{Node, Phase};
+use super::roll::Node;
 use super::step::Action;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::{ADVERTISED, broker_services, listeners};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
+use crate::k8s::pods::Phase;
 
 /// Why a broker is restarted when it advertises outdated addresses.
 const MOVED: &str = "its addresses for clients changed";
@@ -145,10 +147,15 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
         let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
         let config = pod.annotations().get(CONFIG)?;
         let is_alike = config.lines().any(|line| line == sockets);
-        if has_addresses || !is_placed || ends || !is_alike || pods::has_started(pod) {
+        if has_addresses
+            || !is_placed
+            || ends
+            || !is_alike
+            || pods::has_started(pod, BROKER_CONTAINER)
+        {
             return None;
         }
-        let age = pods::runs_for(pod, observed.at).unwrap_or_default();
+        let age = pods::runs_for(pod, BROKER_CONTAINER, observed.at).unwrap_or_default();
         let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
         let is_due = is_complete || age >= PATIENCE;
         (is_due && age < READS).then(|| Action::SetAddresses {

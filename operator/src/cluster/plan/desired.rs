@@ -13,11 +13,12 @@ use super::{
     unbound_claims, voters,
 };
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::{Rendered, build};
+use crate::cluster::resources::build;
 use crate::cluster::spec::{Cluster, Spec, Stage};
 use crate::cluster::state::Facts;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
+use crate::k8s::rendered::Rendered;
 use crate::kafka::Assignment;
 
 /// What a cluster is to be now.

@@ -8,15 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_crds::Placement;
 
 use crate::cluster::spec::{Cluster, Pool};
+use crate::cluster::state::Placements;
 use crate::cluster::state::live::Live;
 use crate::kafka::{Assignment, Partition};
 use crate::placement::{Brokers, EligibleBrokers, settle};
 
 /// Most partitions that move at a time.
 const MOVING_MAX: usize = 50;
-
-/// Where the topics of KafkaTopics may be, by their names in Kafka.
-pub(crate) type Placements = BTreeMap<String, Placement>;
 
 /// What becomes of the replicas of drained brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

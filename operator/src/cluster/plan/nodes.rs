@@ -6,11 +6,13 @@ use kube::ResourceExt;
 
 use super::drain::partitions_left;
 use super::objects::{current_revision, runs, why};
-use super::roll::{Node, NodePod, Phase};
+use super::roll::{Node, NodePod};
 use crate::cluster::resources::RESTART;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
+use crate::k8s::pods::Phase;
 use crate::k8s::pods::{has_started, phase};
 
 /// Every node that the cluster is to have, by id.
@@ -24,7 +26,7 @@ pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
             NodePod {
                 name: pod.name_any(),
                 uid: pod.uid().unwrap_or_default(),
-                phase: phase(pod, observed.at),
+                phase: phase(pod, BROKER_CONTAINER, observed.at),
                 outdated: outdated.map(|(set, _)| why(cluster, set, pod)).or(asked(pod)),
             }
         });
@@ -88,7 +90,7 @@ fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
 #[must_use]
 pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
     let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
-    broker.is_some_and(|broker| broker.fenced) && pod.is_some_and(has_started)
+    broker.is_some_and(|broker| broker.fenced) && pod.is_some_and(|pod| has_started(pod, BROKER_CONTAINER))
 }
 
 #[cfg(test)]

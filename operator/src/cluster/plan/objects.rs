@@ -19,11 +19,12 @@ use crate::cluster::conflict::Conflict;
 use crate::cluster::ownership::belongs;
 use crate::cluster::resources::broker_services::LISTENER;
 use crate::cluster::resources::pod::{ASKED, CONFIG};
-use crate::cluster::resources::{APPLIED, Rendered, routes, stage_of};
+use crate::cluster::resources::{routes, stage_of};
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Cluster, Pool, Stage};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::quantity;
+use crate::k8s::rendered::{APPLIED, Rendered};
 
 /// The steps from what is to what should be.
 ///

@@ -6,13 +6,14 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
-use super::roll::{Node, Phase};
+use super::roll::Node;
 use super::step::Action;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{QUORUM_FORMED, VOTES_IN};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
+use crate::k8s::pods::Phase;
 
 /// Whether a disk of the cluster has taken part in a quorum.
 #[must_use]

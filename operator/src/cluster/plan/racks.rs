@@ -5,12 +5,13 @@
 
 use kube::ResourceExt;
 
-use super::roll::{Node, Phase};
+use super::roll::Node;
 use super::step::Action;
 use crate::cluster::resources::{NO_RACK, RACK};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
+use crate::k8s::pods::Phase;
 
 /// Why a broker is restarted that is in no rack as far as the controllers know.
 const LATE: &str = "it started before its rack was known";

@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use crate::cluster::state::live::Live;
+use crate::k8s::pods::Phase;
 use crate::kafka::Partition;
 
 /// A node as its pod shows it.
@@ -37,25 +38,6 @@ pub(crate) struct NodePod {
     pub phase: Phase,
     /// Why it has to be replaced, if it has to.
     pub outdated: Option<&'static str>,
-}
-
-/// What a pod does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
-    /// It is Ready.
-    Ready,
-    /// It comes up, or has stopped to serve.
-    Starting,
-    /// It does not come up, for a reason that often passes.
-    Held,
-    /// It will not come up by itself.
-    Stuck,
-    /// No Kubernetes node takes it, and that has lasted long.
-    Unplaced,
-    /// It is on its way out.
-    Stopping,
-    /// It should have ended long ago: its Kubernetes node does not say that it has.
-    Lost,
 }
 
 impl NodePod {

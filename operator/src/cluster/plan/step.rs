@@ -6,7 +6,7 @@ use barnabas_wire::Uuid;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ApiResource;
 
-use crate::cluster::resources::Rendered;
+use crate::k8s::rendered::Rendered;
 use crate::kafka::{Assignment, ConfigChange, DefaultQuotaChange, InheritedQuotas};
 
 /// Annotation that `kubectl rollout restart` sets on the pods of a StatefulSet.

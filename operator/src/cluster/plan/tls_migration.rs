@@ -12,8 +12,8 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
-use super::roll::Phase;
 use crate::cluster::conflict::Conflict;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::stage_of;
 use crate::cluster::spec::image;
@@ -22,6 +22,7 @@ use crate::cluster::state::Facts;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
+use crate::k8s::pods::Phase;
 
 /// How far a cluster is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +74,7 @@ pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
 /// Whether all nodes have a stage, and the last of them still starts: it would be restarted at once
 /// for the next one.
 fn has_just_come(stage: Stage, observed: &Observed) -> bool {
-    let starts = |pod: &Pod| pods::phase(pod, observed.at) == Phase::Starting;
+    let starts = |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == Phase::Starting;
     stages(observed).all(|it| it == stage) && observed.pods.values().any(starts)
 }
 

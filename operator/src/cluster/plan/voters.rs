@@ -11,12 +11,13 @@ use std::fmt::Write;
 
 use barnabas_wire::Uuid;
 
-use super::roll::{Node, Phase};
+use super::roll::Node;
 use crate::cluster::resources::voters_of;
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
+use crate::k8s::pods::Phase;
 
 /// The next change of the voters.
 #[derive(Clone, Debug, PartialEq, Eq)]

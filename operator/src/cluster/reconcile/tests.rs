@@ -18,10 +18,11 @@ use super::*;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::Next;
 use crate::cluster::plan::roll::tests::well;
-use crate::cluster::resources::{NO_RACK, RACK, Rendered, build};
+use crate::cluster::resources::{NO_RACK, RACK, build};
 use crate::cluster::spec::Stage;
 use crate::connections::Reach;
 use crate::event::Events;
+use crate::k8s::rendered::Rendered;
 use crate::metrics::Metrics;
 use crate::pki::{Authorities, Identity};
 

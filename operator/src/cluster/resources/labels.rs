@@ -14,8 +14,6 @@ pub(crate) const POOL: &str = "kafka.barnabas.dev/pool";
 pub(crate) const BROKER: &str = "kafka.barnabas.dev/broker";
 /// Label of pods that vote about the metadata.
 pub(crate) const CONTROLLER: &str = "kafka.barnabas.dev/controller";
-/// Selects everything that this operator makes.
-pub(crate) const MANAGED: &str = "app.kubernetes.io/managed-by=barnabas-operator";
 
 const INSTANCE: &str = "app.kubernetes.io/instance";
 

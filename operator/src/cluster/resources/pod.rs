@@ -24,12 +24,16 @@ use super::{
 use crate::cluster::spec::{Cluster, Pool, Stage};
 use crate::cluster::spec::{defaults, image};
 use crate::fingerprint;
+use crate::k8s::pods::MainContainer;
 
 /// Annotation with the configuration file of a pod.
 pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
 /// Annotation with the fingerprint of what the user asked for: pods that differ in anything else
 /// were made by another version of the operator.
 pub(crate) const ASKED: &str = "kafka.barnabas.dev/asked";
+/// The container that runs the Kafka node.
+pub(crate) const BROKER_CONTAINER: MainContainer =
+    MainContainer { name: image::CONTAINER, failure_reason: "BrokerFailed" };
 /// Name of the disk.
 pub(crate) const DATA_VOLUME: &str = "data";
 const DATA_MOUNT: &str = "/var/lib/barnabas";

@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 
 use super::super::fixtures::{cluster, separate, three};
 use super::pod::waits_for_rack;
-use super::{RACK, Rendered, build, names, properties};
+use super::{RACK, build, names, properties};
 use crate::cluster::spec::Cluster;
+use crate::k8s::rendered::Rendered;
 
 /// Every object of the sample cluster, to be read by people. `UPDATE_SNAPSHOTS=1` writes it anew.
 #[test]

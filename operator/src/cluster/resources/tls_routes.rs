@@ -5,9 +5,10 @@ use barnabas_crds::cluster::Listener;
 use kube::core::ApiResource;
 use serde_json::json;
 
-use super::{APPLIED, Rendered, broker_services, listeners};
+use super::{broker_services, listeners};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::fingerprint;
+use crate::k8s::rendered::{APPLIED, Rendered};
 
 /// The API of such routes, as it is since Gateway API 1.5.
 pub(super) fn api() -> ApiResource {

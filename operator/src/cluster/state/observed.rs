@@ -10,9 +10,10 @@ use kube::ResourceExt;
 use serde_json::Value;
 
 use super::volumes;
-use crate::cluster::resources::{Rendered, labels};
+use crate::cluster::resources::labels;
 use crate::cluster::spec::Pool;
 use crate::k8s::pods;
+use crate::k8s::rendered::Rendered;
 
 /// Objects and pods of a cluster as the API server has them.
 #[derive(Clone, Debug, Default)]

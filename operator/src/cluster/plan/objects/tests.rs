@@ -9,10 +9,11 @@ use super::super::step::Step;
 use super::{Action, Conflict, RESTARTED, changes};
 use crate::cluster::fixtures::{cluster, pod, running, separate};
 use crate::cluster::plan::decide;
-use crate::cluster::resources::{RACK, Rendered, build};
+use crate::cluster::resources::{RACK, build};
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Cluster, Stage};
 use crate::cluster::state::observed::Observed;
+use crate::k8s::rendered::Rendered;
 
 fn steps(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let nodes = nodes(cluster, observed);

@@ -2,8 +2,9 @@ mod model;
 
 use std::collections::BTreeMap;
 
-use super::{Next, Node, NodePod, Phase, next};
+use super::{Next, Node, NodePod, next};
 use crate::cluster::state::live::Live;
+use crate::k8s::pods::Phase;
 use crate::kafka::{Broker, Partition, Quorum};
 
 /// Three nodes that are both, three partitions of a topic `t` on all of them, controller 1 active.

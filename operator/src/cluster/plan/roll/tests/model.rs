@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::super::{Next, Node, NodePod, Phase, next};
+use crate::cluster::plan::roll::{Next, Node, NodePod, next};
 use crate::cluster::state::live::Live;
+use crate::k8s::pods::Phase;
 use crate::kafka::{Broker, Partition, Quorum};
 
 /// Clusters that are simulated.

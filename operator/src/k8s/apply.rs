@@ -1,0 +1,162 @@
+//! Idempotent writes to the objects that a controller owns.
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{
+    Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions, PropagationPolicy,
+};
+use kube::core::Status;
+use kube::{Client, Error};
+use serde_json::{Value, json};
+
+use super::rendered::Rendered;
+use crate::MANAGER;
+
+/// Creates or updates an object with server-side apply, taking over conflicting fields.
+pub(crate) async fn apply_object(
+    client: &Client,
+    namespace: &str,
+    rendered: &Rendered,
+) -> kube::Result<()> {
+    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
+    let manager = PatchParams::apply(MANAGER).force();
+    api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await.map(|_| ())
+}
+
+/// Sends a merge patch. Does nothing if the object is gone or has a different `uid`.
+pub(crate) async fn merge_patch<K>(
+    api: &Api<K>,
+    name: &str,
+    uid: Option<&str>,
+    mut patch: Value,
+) -> kube::Result<()>
+where
+    K: Clone + serde::de::DeserializeOwned + std::fmt::Debug,
+{
+    if let Some(uid) = uid {
+        patch["metadata"]["uid"] = json!(uid);
+    }
+    match api.patch(name, &PatchParams::default(), &Patch::Merge(&patch)).await {
+        Err(Error::Api(status)) if is_gone_or_replaced(&status) => Ok(()),
+        other => other.map(|_| ()),
+    }
+}
+
+/// Sets an annotation on a pod, unless the pod was deleted or replaced.
+pub(crate) async fn annotate_pod(
+    client: &Client,
+    namespace: &str,
+    (pod, uid): (&str, &str),
+    (name, value): (&str, &str),
+) -> kube::Result<()> {
+    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    merge_patch(&api, pod, Some(uid), json!({"metadata": {"annotations": {name: value}}})).await
+}
+
+/// Deletes a pod, which its StatefulSet makes again. In the background: a foreground deletion lets
+/// some networks cut the pod off before it has shut down.
+pub(crate) async fn restart_pod(
+    client: &Client,
+    namespace: &str,
+    pod: &str,
+    uid: &str,
+) -> kube::Result<()> {
+    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    delete(&api, pod, (uid, None), PropagationPolicy::Background).await
+}
+
+/// Whether a change with a uid was refused because that object is gone, or another has its name: a
+/// uid cannot change, which makes such a patch invalid.
+fn is_gone_or_replaced(status: &Status) -> bool {
+    let causes = status.details.iter().flat_map(|details| &details.causes);
+    let other_uid = || causes.into_iter().any(|cause| cause.field == "metadata.uid");
+    matches!(status.code, 404 | 409) || status.code == 422 && other_uid()
+}
+
+/// Asks whether an object would be taken while the one before it still has its name: under another
+/// name, and nothing is made.
+pub(crate) async fn dry_run_replacement(
+    client: &Client,
+    namespace: &str,
+    rendered: &Rendered,
+) -> kube::Result<()> {
+    let name = format!("{}-next", rendered.name);
+    let mut object = rendered.value.clone();
+    object["metadata"]["name"] = json!(name);
+    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
+    let manager = PatchParams::apply(MANAGER).force().dry_run();
+    match api.patch(&name, &manager, &Patch::Apply(&object)).await {
+        // There is no room for two, and there will not be two.
+        Err(Error::Api(status)) if status.message.contains("exceeded quota") => Ok(()),
+        other => other.map(|_| ()),
+    }
+}
+
+/// Whether applying an object would make it another than `live`. Nothing is changed.
+///
+/// # Errors
+/// The API server did not answer.
+pub(crate) async fn would_change(
+    api: &Api<DynamicObject>,
+    rendered: &Rendered,
+    live: &Value,
+) -> kube::Result<bool> {
+    let manager = PatchParams::apply(MANAGER).force().dry_run();
+    let after = match api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await {
+        Ok(after) => serde_json::to_value(&after).map_err(Error::SerdeError)?,
+        // The real apply reports the refusal.
+        Err(Error::Api(_)) => return Ok(true),
+        Err(error) => return Err(error),
+    };
+    let decided = |object: &Value| {
+        let mut object = object.clone();
+        object["status"] = Value::Null;
+        for field in ["managedFields", "resourceVersion"] {
+            object["metadata"][field] = Value::Null;
+        }
+        object
+    };
+    Ok(decided(&after) != decided(live))
+}
+
+/// Deletes exactly the object that was seen, in exactly that version if one is given; one that is
+/// gone or is another by now is left alone.
+pub(crate) async fn delete<K>(
+    api: &Api<K>,
+    name: &str,
+    (uid, version): (&str, Option<&str>),
+    propagation: PropagationPolicy,
+) -> kube::Result<()>
+where
+    K: Clone + serde::de::DeserializeOwned + std::fmt::Debug,
+{
+    let parameters = DeleteParams {
+        propagation_policy: Some(propagation),
+        preconditions: Some(Preconditions {
+            uid: Some(uid.to_owned()),
+            resource_version: version.map(str::to_owned),
+        }),
+        ..DeleteParams::default()
+    };
+    match api.delete(name, &parameters).await {
+        Err(Error::Api(status)) if status.code == 404 || status.code == 409 => Ok(()),
+        other => other.map(|_| ()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_of_what_was_replaced_meanwhile_is_no_refusal() {
+        let refused = |code: u16, field: &str| {
+            let cause = json!({"reason": "FieldValueInvalid", "message": "", "field": field});
+            let status = json!({"code": code, "message": "", "details": {"causes": [cause]}});
+            is_gone_or_replaced(&serde_json::from_value(status).unwrap())
+        };
+        // Another object has the name: the uid of the patch is invalid there.
+        assert!(refused(422, "metadata.uid"));
+        assert!(refused(404, "") && refused(409, ""));
+        assert!(!refused(422, "metadata.annotations") && !refused(403, ""));
+    }
+}
