@@ -24,6 +24,7 @@ use crate::key::Key;
 use crate::managed::{Context, Member, Name};
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
+use crate::worker::{self, Reconciler};
 
 /// What of a resource decides whether there is something to do.
 #[derive(Clone, Copy, PartialEq)]
@@ -57,16 +58,13 @@ impl Seen {
 }
 
 /// Looks after the resources of a cluster whose names come through the channel.
-pub(crate) type Work<K> =
-    fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
+type Work<K> = fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
 
-/// Has `work` reconcile all resources of a kind until `stop` is done. `count` says how many there
-/// are.
+/// Reconciles all resources of a kind, with one `R` per cluster, until `stop` completes.
 ///
 /// # Errors
 /// A watch ended, which it never does by itself.
-pub(crate) async fn run<K: Member>(
-    (work, count): (Work<K>, IntGauge),
+pub(crate) async fn run<R: Reconciler>(
     client: Client,
     namespaces: &[Option<String>],
     (reach, tenants): (Arc<Reach>, Arc<Tenants>),
@@ -88,6 +86,9 @@ pub(crate) async fn run<K: Member>(
     let context = Arc::new(Context { client, members, clusters, reach, tenants, events, metrics });
     context.metrics.resources.watch(context.clusters.clone());
     context.metrics.resources.watch(context.members.clone());
+    let count = R::metrics(&context.metrics).0.clone();
+    let work: Work<R::Resource> =
+        |key, context, changed| worker::run(R::new(key, context), changed).boxed();
     let mut workers = Workers::new(context, work, count);
     let mut cluster_events = pin!(cluster_events);
     let mut member_events = pin!(member_events);

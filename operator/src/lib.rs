@@ -22,13 +22,13 @@ mod pkcs12;
 mod pki;
 mod placement;
 mod poison;
-mod recheck;
 mod resource_metrics;
 mod run;
 mod tenant;
 mod topic;
 mod uninstall;
 mod user;
+mod worker;
 
 pub use run::{Error, release_topics, run};
 

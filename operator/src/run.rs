@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::cli::{ReleaseTopics, Run};
 use crate::cluster::{self, Defaults};
 use crate::connections::Reach;
+use crate::dispatcher;
 use crate::event::{Events, error_text};
 use crate::k8s::api_server::{answers, client};
 use crate::key::Key;
@@ -222,8 +223,20 @@ async fn controllers(
     let sinks = (events.clone(), metrics.clone());
     let site = (reach, Arc::clone(&all_tenants));
     let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
-    let users = user::run(client.clone(), &namespaces, site.clone(), sinks.clone(), stop.clone());
-    let topics = topic::run(client.clone(), &namespaces, site, sinks, stop.clone());
+    let users = dispatcher::run::<user::UserReconciler>(
+        client.clone(),
+        &namespaces,
+        site.clone(),
+        sinks.clone(),
+        stop.clone(),
+    );
+    let topics = dispatcher::run::<topic::TopicReconciler>(
+        client.clone(),
+        &namespaces,
+        site,
+        sinks,
+        stop.clone(),
+    );
     let clusters = clusters.map(|_| Ok(())).boxed();
     let (ended, _, rest) =
         select_all([clusters, topics.boxed(), users.boxed(), tenants.boxed()]).await;

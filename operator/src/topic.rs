@@ -5,18 +5,17 @@
 //! all topics every few seconds finds what others changed in Kafka.
 
 mod apply;
-mod controller;
 mod finalizer;
 mod observe;
 mod plan;
+mod reconciler;
 mod status;
 mod step;
 mod tenancy;
 mod unmanaged;
 mod validate;
-mod worker;
 
-pub(crate) use controller::run;
+pub(crate) use reconciler::TopicReconciler;
 
 /// The finalizer of topics that are deleted with their resource.
 pub(crate) const FINALIZER: &str = "kafka.barnabas.dev/topic";

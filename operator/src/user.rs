@@ -5,7 +5,6 @@
 
 mod apply;
 mod client_config;
-mod controller;
 mod credentials;
 #[cfg(test)]
 mod fake;
@@ -17,6 +16,7 @@ mod ownership;
 mod password;
 mod password_update;
 mod plan;
+mod reconciler;
 mod restriction;
 mod rotation;
 mod secret;
@@ -25,9 +25,8 @@ mod status;
 mod step;
 mod tenancy;
 mod validate;
-mod worker;
 
-pub(crate) use controller::run;
+pub(crate) use reconciler::UserReconciler;
 
 /// The finalizer of users. It delays the deletion of a resource until its user is revoked, or
 /// until the revocation is recorded if there is no cluster.

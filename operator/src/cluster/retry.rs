@@ -1,9 +1,11 @@
 //! Refusals of the API server: how soon to retry, and what to report.
 
 use std::collections::BTreeMap;
+use std::iter::{Chain, Once, once};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use backon::{BackoffBuilder, ExponentialBackoff, ExponentialBuilder};
 use kube::core::Status;
 use tokio::time::Instant;
 
@@ -26,6 +28,7 @@ pub(crate) struct Failures(Mutex<BTreeMap<Key, Failing>>);
 #[derive(Debug)]
 struct Failing {
     since: Instant,
+    delays: Chain<Once<Duration>, ExponentialBackoff>,
     /// When the API server wants to be asked again at the earliest, if it says so.
     asked: Option<Instant>,
     /// When the next pass is due, and for which generation of the resource.
@@ -34,7 +37,13 @@ struct Failing {
 
 impl Failing {
     fn new(now: Instant) -> Self {
-        Self { since: now, asked: None, next: None }
+        let backoff = ExponentialBuilder::new()
+            .with_min_delay(FIRST)
+            .with_max_delay(LAST)
+            .without_max_times();
+        // The first delay is used twice before it starts to double.
+        let delays = once(FIRST).chain(backoff.build());
+        Self { since: now, delays, asked: None, next: None }
     }
 }
 
@@ -48,14 +57,13 @@ impl Failures {
         now - failing.since
     }
 
-    /// Answers with how long the pass after one that failed is to wait: as long as they have been
-    /// failing, and as long as the API server asks for.
+    /// Returns the next retry delay: exponential backoff, or `Retry-After` if that is longer.
     pub(crate) fn pause(&self, key: &Key, generation: Option<i64>) -> Duration {
         let now = Instant::now();
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
         let asked = failing.asked.take().map_or(Duration::ZERO, |until| until - now);
-        let pause = (now - failing.since).clamp(FIRST, LAST).max(asked);
+        let pause = failing.delays.next().unwrap_or(LAST).max(asked);
         failing.next = Some((now + pause, generation));
         pause
     }

@@ -57,14 +57,14 @@ fn well() -> Value {
 }
 
 /// The worker of a cluster whose brokers serve, and do not answer the operator.
-async fn worker(topics: Vec<KafkaTopic>) -> (Worker, Written) {
+async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let (worker, written) = early_worker(topics).await;
     worker.context.reach.set_trust(&worker.key, Some(Arc::default()));
     (worker, written)
 }
 
 /// The same before it is known how the brokers are talked to.
-async fn early_worker(topics: Vec<KafkaTopic>) -> (Worker, Written) {
+async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let cluster = crate::cluster::fixtures::resource();
     let (client, written) = api_server().await;
     let (clusters, mut cluster_writer) = reflector::store();
@@ -85,13 +85,13 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (Worker, Written) {
         members: store,
         clusters,
     };
-    (Worker::new(key, Arc::new(context)), written)
+    (TopicReconciler::new(key, Arc::new(context)), written)
 }
 
 /// What passes over everything write of `Ready`.
-async fn reported(worker: &mut Worker, written: &Written) -> Vec<Value> {
-    let topics = worker.take(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.pass(&topics, true).await, Err(Failure::Kafka(_))));
+async fn reported(worker: &mut TopicReconciler, written: &Written) -> Vec<Value> {
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Kafka(_))));
     let written = std::mem::take(&mut *written.lock().unwrap());
     written.iter().map(|body| body[1]["value"]["conditions"][0]["status"].clone()).collect()
 }
@@ -121,23 +121,23 @@ async fn thousands_of_topics_are_not_written_at_once() {
 #[tokio::test]
 async fn nodes_are_asked_nothing_before_it_is_known_how() {
     let (mut worker, written) = early_worker(vec![topic("a", &well())]).await;
-    let topics = worker.take(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.pass(&topics, true).await, Err(Failure::Early)));
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Early)));
     assert!(written.lock().unwrap().is_empty());
     worker.context.reach.set_trust(&worker.key, Some(Arc::default()));
-    assert!(matches!(worker.pass(&topics, true).await, Err(Failure::Kafka(_))));
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Kafka(_))));
 }
 
 #[tokio::test]
 async fn a_resource_that_was_made_again_for_another_cluster_is_not_taken_for_this_one() {
     let mut again = topic("a", &json!({}));
     again.metadata.namespace = Some("shop".to_owned());
-    let (worker, _) = worker(vec![again, topic("b", &json!({}))]).await;
+    let (mut worker, _) = worker(vec![again, topic("b", &json!({}))]).await;
     // Both had been of this cluster when the worker was woken.
     let name = |namespace: &str, name: &str| (namespace.to_owned(), name.to_owned());
     let mut dirty = BTreeSet::from([name("shop", "a"), name("kafka", "b")]);
     let names: Vec<String> =
-        worker.take(&mut dirty, false).into_iter().map(|topic| topic.name).collect();
+        worker.next_batch(&mut dirty, false).iter().map(|it| it.topic_name().to_owned()).collect();
     assert_eq!(names, ["b"]);
 }
 
@@ -169,9 +169,9 @@ async fn a_topic_from_elsewhere_is_left_alone_until_it_is_known_what_it_may_be()
     };
     let both = vec![foreign("new", &json!({})), foreign("old", &well())];
     let (mut worker, written) = worker(both).await;
-    let topics = worker.take(&mut BTreeSet::new(), true);
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
     // The brokers do not answer: they are not asked.
-    worker.pass(&topics, true).await.unwrap();
+    worker.reconcile(&topics, true).await.unwrap();
     let written = written.lock().unwrap();
     assert_eq!(written.len(), 1, "the old one keeps its status: {written:?}");
     let conditions = &written[0][1]["value"]["conditions"];

@@ -14,7 +14,7 @@ use super::super::FINALIZER;
 use super::super::ledger::{Entry, REJECTED_RETRY};
 use super::super::validate::User;
 use super::report::Report;
-use super::{WRITES, Worker};
+use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::Failure;
 use crate::k8s::api_server::may_pass;
@@ -27,7 +27,7 @@ const CONFIRMED_MAX: usize = 100;
 /// Reason of conditions and Events if a deleted user may keep its access.
 const NOT_RECORDED: &str = "RevocationNotRecorded";
 
-impl Worker {
+impl UserReconciler {
     /// Whether the operator has given a resource anything that it has not revoked. The finalizer
     /// does not prove that: whoever may edit the resource can add or remove it.
     pub(super) fn had_access(&self, resource: &KafkaUser) -> bool {

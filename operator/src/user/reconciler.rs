@@ -1,4 +1,4 @@
-//! One Kafka cluster's users: passes over what changed, and over everything now and then.
+//! Reconciles batches of KafkaUsers. [`crate::worker`] schedules the batches.
 
 mod converge;
 mod records;
@@ -6,7 +6,6 @@ mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use barnabas_crds::condition::READY;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
@@ -14,8 +13,8 @@ use futures::StreamExt;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::runtime::events::EventType;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use prometheus::{Histogram, IntGauge};
+use tokio::time::Instant;
 
 use self::records::has_finalizer;
 use self::report::{Report, same};
@@ -25,30 +24,17 @@ use super::secrets::Secrets;
 use super::validate::{User, users};
 use super::{FINALIZER, status, tenancy};
 use crate::condition::{Health, UNSEEN_MAX};
-use crate::failure::{Failure, Outage};
+use crate::failure::Failure;
 use crate::k8s::patch;
 use crate::kafka::Admin;
 use crate::key::Key;
-use crate::managed::{Context, Member, Name};
+use crate::managed::{Context, Name};
+use crate::metrics::Metrics;
 use crate::tenant::{Amounts, Grant, Kind, Rulings, rule};
+use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
-/// How often everything is compared with Kafka: drift is reverted within this and a pass.
-const FULL_PASS_EVERY: Duration = Duration::from_secs(3);
-/// A pass over everything takes at most one part of so many of the time.
-const FULL_PASS_SHARE: u32 = 20;
-/// How late a pass over everything may be when there is news all the time.
-const FULL_PASS_LATE_MAX: Duration = Duration::from_secs(10);
-/// How long after a failure a pass is repeated.
-const RETRY: Duration = Duration::from_secs(1);
-/// Most users of a pass over changes, so that the first are ready early.
-const PASS_MAX: usize = 500;
-/// Most users that a pass says are no longer well because of their cluster.
-const REPORTED_MAX: usize = 100;
-/// Resources that are written at the same time.
-const WRITES: usize = 16;
-
-/// Looks after one cluster's users. Ends when `changed` is closed.
-pub(super) struct Worker {
+/// Reconciles the KafkaUsers of one cluster.
+pub(crate) struct UserReconciler {
     key: Key,
     context: Arc<Context<KafkaUser>>,
     admin: Admin,
@@ -62,88 +48,40 @@ pub(super) struct Worker {
     unconfirmed: BTreeMap<String, Instant>,
 }
 
-impl Worker {
-    /// A worker of a cluster.
-    #[must_use]
-    pub(super) fn new(key: Key, context: Arc<Context<KafkaUser>>) -> Self {
+impl Reconciler for UserReconciler {
+    type Resource = KafkaUser;
+
+    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 20, retry_in_batches: false };
+
+    fn new(key: Key, context: Arc<Context<KafkaUser>>) -> Self {
         let admin = context.reach.admin(&key);
         let ledger = Ledger::new(context.client.clone(), key.clone());
         let (secrets, written, gone, unconfirmed) = Default::default();
         Self { key, context, admin, secrets, written, ledger, gone, unconfirmed }
     }
 
-    /// Works on the names that come through `changed`.
-    pub(super) async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
-        let mut dirty = BTreeSet::new();
-        let mut full_pass_at = Instant::now();
-        let mut outage = Outage::default();
-        while !changed.is_closed() {
-            if dirty.is_empty() {
-                tokio::select! {
-                    name = changed.recv() => match name {
-                        Some(name) => { dirty.insert(name); }
-                        None => return,
-                    },
-                    () = sleep_until(full_pass_at) => {}
-                }
-            }
-            // What came during the last pass makes one pass.
-            while let Ok(name) = changed.try_recv() {
-                dirty.insert(name);
-            }
-            // Changed resources go first, unless the pass over all users is too late already.
-            let late = full_pass_at + FULL_PASS_LATE_MAX;
-            let begun = Instant::now();
-            let full = begun >= if dirty.is_empty() { full_pass_at } else { late };
-            let resources = self.take(&mut dirty, full);
-            let timer = self.context.metrics.user_pass.start_timer();
-            let outcome = Box::pin(self.pass(&resources, full)).await;
-            timer.observe_duration();
-            let Err(error) = outcome else {
-                if full {
-                    let pause = FULL_PASS_EVERY.max(begun.elapsed() * FULL_PASS_SHARE);
-                    full_pass_at = Instant::now() + pause;
-                }
-                outage = Outage::default();
-                continue;
-            };
-            self.failed(&error, &mut outage);
-            if !full {
-                dirty.extend(resources.iter().map(|resource| resource.full_name()));
-            }
-            let until = Instant::now() + error.asked_to_wait().unwrap_or_default().max(RETRY);
-            while let Ok(news) = timeout_at(until, changed.recv()).await {
-                let Some(name) = news else { return };
-                dirty.insert(name);
-            }
-        }
+    fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
+        (&metrics.users, &metrics.user_pass)
     }
 
-    fn failed(&self, error: &Failure, outage: &mut Outage) {
-        self.context.metrics.failures.with_label_values(&["KafkaUser"]).inc();
-        if outage.note(error) {
-            let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
-            tracing::warn!(cluster, namespace, %error, "pass over users failed");
-        }
+    fn scope(&self) -> (&Key, &Context<KafkaUser>) {
+        (&self.key, &self.context)
     }
 
-    /// The resources of the next pass: all, or as many of the changed ones as one pass takes.
-    fn take(&mut self, dirty: &mut BTreeSet<Name>, full: bool) -> Vec<Arc<KafkaUser>> {
-        if full {
-            for name in std::mem::take(dirty) {
-                let uid = self.context.member(&self.key, &name).and_then(|resource| resource.uid());
-                self.secrets.forget(&uid.unwrap_or_default());
-            }
-            return self.context.members_of(&self.key);
-        }
-        let mut resources = Vec::new();
-        while resources.len() < PASS_MAX {
-            let Some(name) = dirty.pop_first() else { break };
-            resources.extend(self.context.member(&self.key, &name));
-        }
-        resources
+    fn invalidate(&mut self, resource: &KafkaUser) {
+        self.secrets.forget(&resource.uid().unwrap_or_default());
     }
 
+    async fn reconcile(
+        &mut self,
+        resources: &[Arc<KafkaUser>],
+        full: bool,
+    ) -> Result<Vec<Name>, Failure> {
+        Box::pin(self.reconcile_users(resources, full)).await.map(|()| Vec::new())
+    }
+}
+
+impl UserReconciler {
     /// The users of resources, and of those that are gone. What another resource has is marked.
     fn users(
         &mut self,
@@ -196,8 +134,11 @@ impl Worker {
         rulings
     }
 
-    /// One pass.
-    async fn pass(&mut self, resources: &[Arc<KafkaUser>], full: bool) -> Result<(), Failure> {
+    async fn reconcile_users(
+        &mut self,
+        resources: &[Arc<KafkaUser>],
+        full: bool,
+    ) -> Result<(), Failure> {
         if full {
             let uids: BTreeSet<String> = resources.iter().filter_map(|it| it.uid()).collect();
             self.written.retain(|uid, _| uids.contains(uid));
@@ -247,11 +188,6 @@ impl Worker {
             }
             Err(error) => Err(error),
         }
-    }
-
-    fn waiting(&self) -> Health {
-        let message = format!("waiting for the brokers of KafkaCluster {}", self.key.cluster);
-        Health::reconciling("WaitingForCluster", message)
     }
 
     /// Whether a user was as its present spec says when it was seen last.

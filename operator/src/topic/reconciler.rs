@@ -1,8 +1,7 @@
-//! One Kafka cluster's topics: passes over what changed, and over everything now and then.
+//! Reconciles batches of KafkaTopics. [`crate::worker`] schedules the batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use barnabas_crds::cluster::{NodePool, Role};
 use barnabas_crds::condition::READY;
@@ -13,8 +12,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::Api;
 use kube::runtime::events::EventType;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout, timeout_at};
+use prometheus::{Histogram, IntGauge};
 
 use super::apply::apply;
 use super::observe::{Layout, Observed, moves, observe};
@@ -24,29 +22,17 @@ use super::unmanaged::{TenantTopics, claimed};
 use super::validate::{Intent, Topic, superseded, validate};
 use super::{FINALIZER, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNSEEN_MAX};
-use crate::failure::{Failure, Outage};
+use crate::failure::Failure;
 use crate::k8s::patch;
 use crate::kafka::{self, Admin, Metadata};
 use crate::key::Key;
 use crate::managed::{Context, Member, Name};
-use crate::recheck::Recheck;
+use crate::metrics::Metrics;
 use crate::tenant::{Amounts, Grant, Grants, Kind, Rulings, Used, rule};
+use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
-/// How often everything is compared with Kafka: drift is reverted within this and a pass.
-const FULL_PASS_EVERY: Duration = Duration::from_secs(3);
-/// How late a pass over everything may be when there is news all the time.
-const FULL_PASS_LATE_MAX: Duration = Duration::from_secs(10);
-/// How long after a failure a pass is repeated.
-const RETRY: Duration = Duration::from_secs(1);
-/// Most topics of a pass over changes, so that the first are ready early.
-const PASS_MAX: usize = 500;
-/// Most topics that a pass says are no longer well because of their cluster.
-const REPORTED_MAX: usize = 100;
-/// Statuses that are written at the same time.
-const WRITES: usize = 16;
-
-/// Looks after one cluster's topics. Ends when `changed` is closed.
-pub(super) struct Worker {
+/// Reconciles the KafkaTopics of one cluster.
+pub(crate) struct TopicReconciler {
     key: Key,
     context: Arc<Context<KafkaTopic>>,
     admin: Admin,
@@ -56,104 +42,83 @@ pub(super) struct Worker {
     found: Option<TenantTopics>,
 }
 
-impl Worker {
-    /// A worker of a cluster.
-    #[must_use]
-    pub(super) fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
+impl Reconciler for TopicReconciler {
+    type Resource = KafkaTopic;
+
+    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 0, retry_in_batches: true };
+
+    fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
         let admin = context.reach.admin(&key);
         context.tenants.note_topics(&context.members);
         Self { key, context, admin, written: BTreeMap::new(), found: None }
     }
 
-    /// Works on the names that come through `changed`.
-    pub(super) async fn run(mut self, mut changed: mpsc::UnboundedReceiver<Name>) {
-        let mut dirty = BTreeSet::new();
-        let mut full_pass_at = Instant::now();
-        let mut outage = Outage::default();
-        // Passes that see a change through, such as the election of leaders.
-        let mut recheck = Recheck::default();
-        while !changed.is_closed() {
-            if dirty.is_empty() {
-                tokio::select! {
-                    name = changed.recv() => match name {
-                        Some(name) => { dirty.insert(name); }
-                        None => return,
-                    },
-                    () = tokio::time::sleep_until(full_pass_at) => {}
-                }
-                recheck = Recheck::default();
-            }
-            // What came during the last pass makes one pass.
-            while let Ok(name) = changed.try_recv() {
-                dirty.insert(name);
-                recheck = Recheck::default();
-            }
-            // Changed resources go first, unless the pass over all topics is too late already.
-            let late = full_pass_at + FULL_PASS_LATE_MAX;
-            let full = Instant::now() >= if dirty.is_empty() { full_pass_at } else { late };
-            let topics = self.take(&mut dirty, full);
-            let timer = self.context.metrics.topic_pass.start_timer();
-            let mut retry = None;
-            let pause = match self.pass(&topics, full).await {
-                Ok(unsettled) => {
-                    outage = Outage::default();
-                    let pause = if unsettled.is_empty() { None } else { recheck.pause() };
-                    if pause.is_some() {
-                        dirty.extend(unsettled);
-                    }
-                    pause
-                }
-                Err(error) => {
-                    self.failed(&error, &mut outage);
-                    retry = Some(error.asked_to_wait().unwrap_or_default().max(RETRY));
-                    dirty.extend(topics.iter().map(|topic| topic.resource.full_name()));
-                    None
-                }
-            };
-            timer.observe_duration();
-            if full {
-                full_pass_at = Instant::now() + FULL_PASS_EVERY;
-            }
-            if let Some(pause) = retry {
-                let until = Instant::now() + pause;
-                while let Ok(news) = timeout_at(until, changed.recv()).await {
-                    let Some(name) = news else { return };
-                    dirty.insert(name);
-                }
-            }
-            let Some(pause) = pause else { continue };
-            // News does not wait for what takes its time.
-            if let Ok(news) = timeout(pause, changed.recv()).await {
-                let Some(name) = news else { return };
-                dirty.insert(name);
-                recheck = Recheck::default();
-            }
-        }
+    fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
+        (&metrics.topics, &metrics.topic_pass)
     }
 
-    fn failed(&self, error: &Failure, outage: &mut Outage) {
-        self.context.metrics.failures.with_label_values(&["KafkaTopic"]).inc();
-        if outage.note(error) {
-            let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
-            tracing::warn!(cluster, namespace, %error, "pass over topics failed");
-        }
+    fn scope(&self) -> (&Key, &Context<KafkaTopic>) {
+        (&self.key, &self.context)
     }
 
-    /// The topics of the next pass: all, or as many of the changed ones as one pass takes.
-    fn take(&self, dirty: &mut BTreeSet<Name>, full: bool) -> Vec<Topic> {
+    async fn reconcile(
+        &mut self,
+        resources: &[Arc<KafkaTopic>],
+        full: bool,
+    ) -> Result<Vec<Name>, Failure> {
+        let topics: Vec<Topic> = resources.iter().map(|resource| self.topic(resource)).collect();
+        let topics = topics.as_slice();
         if full {
-            dirty.clear();
-            return self.resources().iter().map(|resource| self.topic(resource)).collect();
+            let uids: BTreeSet<String> =
+                topics.iter().filter_map(|topic| topic.resource.uid()).collect();
+            self.written.retain(|uid, _| uids.contains(uid));
         }
-        let mut topics = Vec::new();
-        while topics.len() < PASS_MAX {
-            let Some(name) = dirty.pop_first() else { break };
-            let found = self.context.member(&self.key, &name);
-            topics.extend(found.map(|resource| self.topic(&resource)));
+        let rulings = self.rulings(topics, full).await;
+        if topics.is_empty() {
+            return Ok(Vec::new());
         }
-        topics
+        if !self.context.cluster_lives(&self.key) {
+            let health = Health::reconciling(
+                "WaitingForCluster",
+                format!(
+                    "there is no KafkaCluster {} in namespace {}",
+                    self.key.cluster, self.key.namespace
+                ),
+            );
+            self.settle_without_kafka(topics, (&health, &rulings), true).await?;
+            return Ok(Vec::new());
+        }
+        if !self.context.cluster_serves(&self.key) {
+            self.settle_without_kafka(topics, (&self.waiting(), &rulings), false).await?;
+            return Ok(Vec::new());
+        }
+        let converged = self.converge(topics, &rulings).await;
+        self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
+        match converged {
+            Ok(outcomes) => {
+                // A broker that is cut off from the controllers refuses for ever.
+                if full && outcomes.iter().any(TopicReport::refused) {
+                    self.admin.ask_another().await;
+                }
+                let unsettled = outcomes.iter().filter(|outcome| outcome.unsettled());
+                let names = unsettled.map(|outcome| outcome.topic.resource.full_name()).collect();
+                self.settle(outcomes).await?;
+                Ok(names)
+            }
+            Err(Failure::Kafka(error)) => {
+                let cluster = &self.key.cluster;
+                tracing::debug!(cluster, %error, "kafka does not answer");
+                // A broker that accepts connections and never answers would be asked for ever.
+                self.admin.ask_another().await;
+                self.settle_unseen(topics, &rulings).await?;
+                Err(error.into())
+            }
+            Err(error) => Err(error),
+        }
     }
+}
 
+impl TopicReconciler {
     fn topic(&self, resource: &Arc<KafkaTopic>) -> Topic {
         let mut topic = validate(resource);
         if let Some(written) = resource.uid().and_then(|uid| self.written.get(&uid)) {
@@ -215,62 +180,6 @@ impl Worker {
             // The pass asks the same brokers next, and reports it if they do not answer.
             Err(error) => tracing::debug!(%error, "cannot count the topics of tenants"),
         }
-    }
-
-    /// One pass. Answers with the resources that Kafka has not finished changing.
-    async fn pass(&mut self, topics: &[Topic], full: bool) -> Result<Vec<Name>, Failure> {
-        if full {
-            let uids: BTreeSet<String> =
-                topics.iter().filter_map(|topic| topic.resource.uid()).collect();
-            self.written.retain(|uid, _| uids.contains(uid));
-        }
-        let rulings = self.rulings(topics, full).await;
-        if topics.is_empty() {
-            return Ok(Vec::new());
-        }
-        if !self.context.cluster_lives(&self.key) {
-            let health = Health::reconciling(
-                "WaitingForCluster",
-                format!(
-                    "there is no KafkaCluster {} in namespace {}",
-                    self.key.cluster, self.key.namespace
-                ),
-            );
-            self.settle_without_kafka(topics, (&health, &rulings), true).await?;
-            return Ok(Vec::new());
-        }
-        if !self.context.cluster_serves(&self.key) {
-            self.settle_without_kafka(topics, (&self.waiting(), &rulings), false).await?;
-            return Ok(Vec::new());
-        }
-        let converged = self.converge(topics, &rulings).await;
-        self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
-        match converged {
-            Ok(outcomes) => {
-                // A broker that is cut off from the controllers refuses for ever.
-                if full && outcomes.iter().any(TopicReport::refused) {
-                    self.admin.ask_another().await;
-                }
-                let unsettled = outcomes.iter().filter(|outcome| outcome.unsettled());
-                let names = unsettled.map(|outcome| outcome.topic.resource.full_name()).collect();
-                self.settle(outcomes).await?;
-                Ok(names)
-            }
-            Err(Failure::Kafka(error)) => {
-                let cluster = &self.key.cluster;
-                tracing::debug!(cluster, %error, "kafka does not answer");
-                // A broker that accepts connections and never answers would be asked for ever.
-                self.admin.ask_another().await;
-                self.settle_unseen(topics, &rulings).await?;
-                Err(error.into())
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    fn waiting(&self) -> Health {
-        let message = format!("waiting for the brokers of KafkaCluster {}", self.key.cluster);
-        Health::reconciling("WaitingForCluster", message)
     }
 
     fn layout(&self) -> Layout {

@@ -20,7 +20,7 @@ use super::super::step::{Change, Step, TRYING_AGAIN, gives};
 use super::super::validate::User;
 use super::records::{has_finalizer, is_deleted};
 use super::report::{Report, taken};
-use super::{WRITES, Worker};
+use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::Failure;
 use crate::k8s::patch;
@@ -33,7 +33,7 @@ use crate::user::{FINALIZER, client_config, groups, tenancy};
 /// By name in Kafka.
 type Steps = BTreeMap<String, Step>;
 
-impl Worker {
+impl UserReconciler {
     /// Reconciles the users in Kafka, and returns their statuses. Users that cannot get their
     /// whole spec still lose what it no longer grants, also if the API server fails or the ledger
     /// was not `loaded`.

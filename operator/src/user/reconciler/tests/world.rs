@@ -10,7 +10,7 @@ use kube::runtime::reflector::{self, store::Writer};
 use kube::runtime::watcher::Event;
 use serde_json::{Value, json};
 
-use super::super::Worker;
+use super::super::UserReconciler;
 use crate::connections::{Reach, Trust};
 use crate::event::Events;
 use crate::failure::Failure;
@@ -21,6 +21,7 @@ use crate::tenant::{Tenants, tenant};
 use crate::user::FINALIZER;
 use crate::user::fake::api::FakeApi;
 use crate::user::fake::kafka::FakeKafka;
+use crate::worker::Reconciler;
 
 pub(super) const USERS: &str = "kafkausers";
 /// Listeners for passwords and for ServiceAccounts. None accepts certificates.
@@ -37,7 +38,7 @@ pub(super) struct World {
     pub tenants: BTreeMap<&'static str, Value>,
     /// A namespace whose KafkaUsers the watch does not list.
     pub unwatched: Option<&'static str>,
-    worker: Worker,
+    worker: UserReconciler,
     writers: (Writer<KafkaCluster>, Writer<KafkaTenant>, Writer<KafkaUser>),
     created: u32,
 }
@@ -66,7 +67,7 @@ impl World {
             cluster: None,
             tenants: BTreeMap::from([("shop", json!({})), ("web", json!({}))]),
             unwatched: None,
-            worker: Worker::new(key, Arc::new(context)),
+            worker: UserReconciler::new(key, Arc::new(context)),
             writers: (cluster_writer, tenant_writer, user_writer),
             created: 0,
         };
@@ -139,7 +140,8 @@ impl World {
 
     /// Replaces the worker with one that remembers nothing.
     pub(super) fn restart(&mut self) {
-        self.worker = Worker::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
+        self.worker =
+            UserReconciler::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
     }
 
     /// Lets the watches catch up, and reconciles one resource or all.
@@ -156,8 +158,8 @@ impl World {
         relist(&mut self.writers.1, tenants);
         relist(&mut self.writers.2, users);
         let name = only.map(|(namespace, name)| (namespace.to_owned(), name.to_owned()));
-        let resources = self.worker.take(&mut name.into_iter().collect(), only.is_none());
-        Box::pin(self.worker.pass(&resources, only.is_none())).await
+        let resources = self.worker.next_batch(&mut name.into_iter().collect(), only.is_none());
+        Box::pin(self.worker.reconcile(&resources, only.is_none())).await.map(drop)
     }
 
     /// Reconciles until a revocation and the grant that waits for it are both done.

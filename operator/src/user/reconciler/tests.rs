@@ -155,14 +155,14 @@ fn answer(header: &RequestHeader, body: &mut Decoder) -> Bytes {
 }
 
 /// The worker of a cluster that asks its clients for passwords, with one user.
-async fn worker(log: &Log) -> Worker {
+async fn worker(log: &Log) -> UserReconciler {
     let acls = json!([{"topics": ["orders-*"], "operations": ["Read"]}]);
     let user = resource(&json!({}), &json!({"acls": acls}));
     worker_of(log, broker(Arc::clone(log)).await, vec![user]).await
 }
 
 /// The same with these users and with a broker at this address.
-async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Worker {
+async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> UserReconciler {
     let client = api_server(Arc::clone(log)).await;
     let mut cluster = crate::cluster::fixtures::resource();
     let listener = |(port, type_): (i32, &str)| {
@@ -192,15 +192,15 @@ async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Wo
         members,
         clusters,
     };
-    Worker::new(key, Arc::new(context))
+    UserReconciler::new(key, Arc::new(context))
 }
 
 #[tokio::test]
 async fn a_user_is_ready_when_its_clients_have_what_they_need() {
     let log = Log::default();
     let mut worker = worker(&log).await;
-    let users = worker.take(&mut BTreeSet::new(), true);
-    worker.pass(&users, true).await.unwrap();
+    let users = worker.next_batch(&mut BTreeSet::new(), true);
+    worker.reconcile(&users, true).await.unwrap();
     let log = log.lock().unwrap();
     let at = |name: &str| log.iter().position(|(asked, _)| asked == name).expect(name);
     // Whoever dies half-way leaves nothing that nobody takes back, and no password that nobody has.
@@ -222,13 +222,13 @@ async fn kafka_knows_a_new_password_before_clients_do() {
     for authentication in [requested, chosen] {
         let log = Log::default();
         let mut worker = worker(&log).await;
-        let users = worker.take(&mut BTreeSet::new(), true);
-        worker.pass(&users, true).await.unwrap();
+        let users = worker.next_batch(&mut BTreeSet::new(), true);
+        worker.reconcile(&users, true).await.unwrap();
         let mine = json!({"metadata": {"name": "mine"}, "data": {"password": "bWluZQ=="}});
         log.lock().unwrap().push(("secrets/mine".to_owned(), mine));
         let begun = log.lock().unwrap().len();
         let spec = json!({"authentication": authentication});
-        worker.pass(&[resource(&json!({}), &spec)], true).await.unwrap();
+        worker.reconcile(&[resource(&json!({}), &spec)], true).await.unwrap();
         let log = log.lock().unwrap();
         let is_password =
             |asked: &str| asked.starts_with("secrets/") || asked == "AlterUserScramCredentials";
@@ -252,8 +252,8 @@ async fn a_status_names_service_accounts_before_they_get_rights() {
     let log = Log::default();
     let address = broker(Arc::clone(&log)).await;
     let mut worker = worker_of(&log, address, vec![resource(&json!({}), &spec)]).await;
-    let users = worker.take(&mut BTreeSet::new(), true);
-    worker.pass(&users, true).await.unwrap();
+    let users = worker.next_batch(&mut BTreeSet::new(), true);
+    worker.reconcile(&users, true).await.unwrap();
     let log = log.lock().unwrap();
     let at = |name: &str| log.iter().position(|(asked, _)| asked == name).expect(name);
     assert!(at("kafkausers/app") < at("kafkausers/app/status"));
@@ -278,8 +278,8 @@ async fn a_status_that_kubernetes_refuses_holds_up_no_other_user() {
     let address = broker(Arc::clone(&log)).await;
     let other = resource(&json!({}), &json!({}));
     let mut worker = worker_of(&log, address, vec![refused, other]).await;
-    let users = worker.take(&mut BTreeSet::new(), true);
-    assert!(worker.pass(&users, true).await.is_err(), "it is tried again");
+    let users = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(worker.reconcile(&users, true).await.is_err(), "it is tried again");
     let log = log.lock().unwrap();
     let is_asked = |name: &str| log.iter().any(|(asked, _)| asked == name);
     assert!(is_asked("AlterUserScramCredentials"));
@@ -301,8 +301,8 @@ async fn users_stay_ready_while_only_the_operator_reaches_nobody() {
     well.status = Some(serde_json::from_value(ready).unwrap());
     let log = Log::default();
     let mut worker = worker_of(&log, address, vec![Arc::new(well), new]).await;
-    let users = worker.take(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.pass(&users, true).await, Err(Failure::Kafka(_))));
+    let users = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(matches!(worker.reconcile(&users, true).await, Err(Failure::Kafka(_))));
     let log = log.lock().unwrap();
     let paths: Vec<&str> = log.iter().map(|(written, _)| written.as_str()).collect();
     assert_eq!(paths, ["kafkausers/new/status"]);

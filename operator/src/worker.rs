@@ -1,0 +1,190 @@
+//! The work loop for the resources of one kind in one Kafka cluster.
+//!
+//! Changed resources are reconciled in batches. A periodic resync reconciles all resources to
+//! revert drift. Each kind supplies a [`Reconciler`].
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use backon::{BackoffBuilder, ExponentialBuilder};
+use kube::Resource;
+use prometheus::{Histogram, IntGauge};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+
+use crate::condition::Health;
+use crate::failure::{Failure, Outage};
+use crate::key::Key;
+use crate::managed::{Context, Member, Name};
+use crate::metrics::Metrics;
+
+/// Minimum time between the end of a resync and the start of the next.
+const RESYNC_INTERVAL: Duration = Duration::from_secs(3);
+/// How long a continuous stream of changes may postpone a resync.
+const RESYNC_DELAY_MAX: Duration = Duration::from_secs(10);
+/// Minimum delay after a failed reconciliation.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// Maximum size of a batch of changed resources, so that the first become ready early.
+const BATCH_MAX: usize = 500;
+/// Requeue delays for changes that Kafka has not completed, such as a leader election. Changes
+/// that take longer are left to the resync.
+const REQUEUE_BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(30))
+    .with_factor(1.5)
+    .with_max_times(9);
+/// Maximum number of ready resources that one reconciliation marks as affected by an outage.
+pub(crate) const REPORTED_MAX: usize = 100;
+/// Maximum number of concurrent API server requests per worker.
+pub(crate) const WRITES: usize = 16;
+
+/// Controls how the resyncs of a kind are paced and retried.
+pub(crate) struct ResyncPolicy {
+    /// The pause after a resync is at least this multiple of its duration.
+    pub pause_factor: u32,
+    /// Whether a failed resync requeues its resources as changed, instead of being repeated.
+    pub retry_in_batches: bool,
+}
+
+/// Reconciles the resources of one kind that belong to one Kafka cluster.
+pub(crate) trait Reconciler: Send + 'static {
+    type Resource: Member;
+
+    const RESYNC: ResyncPolicy;
+
+    fn new(key: Key, context: Arc<Context<Self::Resource>>) -> Self;
+
+    /// Selects this kind's resource count and reconciliation duration.
+    fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram);
+
+    /// The cluster and context that were passed to [`Self::new`].
+    fn scope(&self) -> (&Key, &Context<Self::Resource>);
+
+    /// Reconciles a batch, which holds all resources if `full` is set. Returns the resources to
+    /// requeue. Also called for empty batches, so that deleted resources can be cleaned up.
+    fn reconcile(
+        &mut self,
+        resources: &[Arc<Self::Resource>],
+        full: bool,
+    ) -> impl Future<Output = Result<Vec<Name>, Failure>> + Send;
+
+    /// Drops the cached state of a changed resource that is about to be reconciled by a resync.
+    fn invalidate(&mut self, _resource: &Self::Resource) {}
+
+    /// Removes the next batch from `dirty`. Returns all resources if `full` is set.
+    fn next_batch(&mut self, dirty: &mut BTreeSet<Name>, full: bool) -> Vec<Arc<Self::Resource>> {
+        let (key, context) = self.scope();
+        let changed =
+            std::iter::from_fn(|| dirty.pop_first()).filter_map(|name| context.member(key, &name));
+        if !full {
+            return changed.take(BATCH_MAX).collect();
+        }
+        let changed: Vec<_> = changed.collect();
+        let all = context.members_of(key);
+        for resource in changed {
+            self.invalidate(&resource);
+        }
+        all
+    }
+
+    /// The health of a resource whose cluster has no available broker.
+    fn waiting(&self) -> Health {
+        let (key, _) = self.scope();
+        let message = format!("waiting for the brokers of KafkaCluster {}", key.cluster);
+        Health::reconciling("WaitingForCluster", message)
+    }
+}
+
+/// Runs `reconciler` until `changed` is closed.
+pub(crate) async fn run<R: Reconciler>(
+    mut reconciler: R,
+    mut changed: mpsc::UnboundedReceiver<Name>,
+) {
+    let duration = R::metrics(&reconciler.scope().1.metrics).1.clone();
+    let mut dirty = BTreeSet::new();
+    let mut resync_at = Instant::now();
+    let mut outage = Outage::default();
+    let mut backoff = REQUEUE_BACKOFF.build();
+    while !changed.is_closed() {
+        if dirty.is_empty() {
+            tokio::select! {
+                name = changed.recv() => match name {
+                    Some(name) => { dirty.insert(name); }
+                    None => return,
+                },
+                () = sleep_until(resync_at) => {}
+            }
+            backoff = REQUEUE_BACKOFF.build();
+        }
+        while let Ok(name) = changed.try_recv() {
+            dirty.insert(name);
+            backoff = REQUEUE_BACKOFF.build();
+        }
+        // Changed resources take priority, unless the resync is overdue.
+        let started = Instant::now();
+        let overdue_at = resync_at + RESYNC_DELAY_MAX;
+        let full = started >= if dirty.is_empty() { resync_at } else { overdue_at };
+        let batch = reconciler.next_batch(&mut dirty, full);
+        let timer = duration.start_timer();
+        let result = reconciler.reconcile(&batch, full).await;
+        timer.observe_duration();
+        if full && (result.is_ok() || R::RESYNC.retry_in_batches) {
+            let pause = RESYNC_INTERVAL.max(started.elapsed() * R::RESYNC.pause_factor);
+            resync_at = Instant::now() + pause;
+        }
+        match result {
+            Ok(requeued) => {
+                outage = Outage::default();
+                if requeued.is_empty() {
+                    continue;
+                }
+                let Some(delay) = backoff.next() else { continue };
+                dirty.extend(requeued);
+                // A new change ends the delay.
+                if let Ok(received) = timeout(delay, changed.recv()).await {
+                    let Some(name) = received else { return };
+                    dirty.insert(name);
+                    backoff = REQUEUE_BACKOFF.build();
+                }
+            }
+            Err(error) => {
+                record_failure(&reconciler, &error, &mut outage);
+                if !full || R::RESYNC.retry_in_batches {
+                    dirty.extend(batch.iter().map(|resource| resource.full_name()));
+                }
+                let delay = error.asked_to_wait().unwrap_or_default().max(RETRY_DELAY);
+                let until = Instant::now() + delay;
+                while let Ok(received) = timeout_at(until, changed.recv()).await {
+                    let Some(name) = received else { return };
+                    dirty.insert(name);
+                }
+            }
+        }
+    }
+}
+
+fn record_failure<R: Reconciler>(reconciler: &R, error: &Failure, outage: &mut Outage) {
+    let (Key { cluster, namespace }, context) = reconciler.scope();
+    let kind = R::Resource::kind(&());
+    context.metrics.failures.with_label_values(&[&*kind]).inc();
+    if outage.note(error) {
+        tracing::warn!(cluster, namespace, %error, "failed to reconcile {kind}s");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requeue_delays_grow_and_end_before_the_next_resync() {
+        let delays: Vec<Duration> = REQUEUE_BACKOFF.build().take(100).collect();
+        let expected_micros =
+            [30_000, 45_000, 67_500, 101_250, 151_875, 227_812, 341_718, 512_578, 768_867];
+        assert_eq!(delays.len(), expected_micros.len());
+        for (delay, expected) in delays.iter().zip(expected_micros) {
+            assert!(delay.as_micros().abs_diff(expected) <= 1, "{delays:?}");
+        }
+        assert!(delays.iter().sum::<Duration>() < RESYNC_INTERVAL);
+    }
+}
