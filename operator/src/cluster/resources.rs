@@ -21,6 +21,7 @@ pub(crate) mod listeners;
 mod network_policy;
 pub(crate) mod pod;
 mod pod_disruption_budget;
+mod pod_fingerprint;
 mod properties;
 mod quorum;
 mod security;
@@ -129,5 +130,7 @@ pub(crate) fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> Ob
     }
 }
 
+#[cfg(test)]
+mod golden_tests;
 #[cfg(test)]
 mod tests;

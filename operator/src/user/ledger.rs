@@ -36,21 +36,25 @@ const PAGE_BYTES_MAX: usize = 128 * 1024;
 pub(super) const REJECTED_RETRY: Duration = Duration::from_secs(30);
 
 /// What one KafkaUser has in Kafka.
+///
+/// Persisted as JSON: the serialized field names must not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
 pub(super) struct Entry {
+    #[serde(rename = "namespace")]
     pub namespace: String,
+    #[serde(rename = "name")]
     pub name: String,
     /// The Kafka cluster ID, if known. Users of a cluster with another ID are not the operator's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "clusterId", default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
     /// Names in Kafka.
+    #[serde(rename = "users")]
     pub users: Vec<String>,
     /// Groups whose configs the resource manages.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(rename = "groups", default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// Whether the resource is known to be deleted.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "isDeleted", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted: bool,
 }
 

@@ -21,18 +21,21 @@ const HOUR: i64 = 3600;
 const OVERLAP_HOURS: i32 = 24;
 
 /// What is noted of a password.
+///
+/// Persisted as JSON: the serialized field names must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
 pub(super) struct Turn {
     /// When it was made, in seconds since 1970.
+    #[serde(rename = "madeAt")]
     made_at: i64,
     /// The `request` that the spec had then.
-    #[serde(default)]
+    #[serde(rename = "request", default)]
     request: Option<i64>,
     /// Whether it is for the other mechanism than the spec names.
+    #[serde(rename = "isSwapped")]
     pub is_swapped: bool,
     /// The iterations of the password before it, which show whether Kafka still has that.
-    #[serde(default)]
+    #[serde(rename = "last", default)]
     last: Option<i32>,
 }
 

@@ -90,7 +90,8 @@ fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
 #[must_use]
 pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
     let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
-    broker.is_some_and(|broker| broker.fenced) && pod.is_some_and(|pod| has_started(pod, BROKER_CONTAINER))
+    broker.is_some_and(|broker| broker.fenced)
+        && pod.is_some_and(|pod| has_started(pod, BROKER_CONTAINER))
 }
 
 #[cfg(test)]

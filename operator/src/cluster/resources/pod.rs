@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use barnabas_crds::cluster::Listener;
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapKeySelector, Container, ContainerPort, DownwardAPIVolumeFile,
     DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, ObjectFieldSelector, Pod,
@@ -15,15 +14,13 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::ResourceExt;
-use serde_json::json;
 
 use super::{
-    ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, properties, security,
-    service_account,
+    ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint, properties,
+    security, service_account,
 };
+use crate::cluster::spec::image;
 use crate::cluster::spec::{Cluster, Pool, Stage};
-use crate::cluster::spec::{defaults, image};
-use crate::fingerprint;
 use crate::k8s::pods::MainContainer;
 
 /// Annotation with the configuration file of a pod.
@@ -83,34 +80,12 @@ pub(crate) fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
 /// The fingerprint of all that a spec says about a pool's pods; the image shows by itself. None of
 /// it changes without a change of the pods.
 fn asked(cluster: &Cluster, pool: &Pool) -> String {
-    let configs = defaults::with_users(cluster);
     let template = &pool.template;
-    // Who may connect, and through what, is nothing that pods know, nor who made a certificate.
-    let known = |it: &Listener| {
-        let mut known =
-            Listener { network_policy: vec![], gateway: None, ingress_class: None, ..it.clone() };
-        let authority = known.authentication.as_mut().and_then(|it| it.authority.as_mut());
-        known.certificate.iter_mut().chain(authority).for_each(String::clear);
-        known
-    };
-    let listeners: Vec<Listener> = cluster.listeners.iter().map(known).collect();
     let is_apart = |affinity: &Affinity| affinity.pod_anti_affinity.is_some();
     let spreads = template.topology_spread_constraints.is_empty()
         || !template.affinity.as_ref().is_some_and(is_apart);
-    let of_cluster = (
-        cluster.image_pull_policy,
-        &cluster.image_pull_secrets,
-        listeners,
-        configs,
-        (learns_rack(pool) || spreads).then_some(&cluster.topology_key),
-    );
-    let of_pool = (&pool.resources, &pool.rack, &pool.template);
-    let mut asked = json!([of_cluster, of_pool]).to_string();
-    // Without such a listener, nobody has asked for the stage.
-    if cluster.stage != Stage::Open && cluster.has_tls() {
-        asked.push_str(&format!("{:?}", cluster.stage));
-    }
-    fingerprint::of(&asked)
+    let topology_key = (learns_rack(pool) || spreads).then_some(cluster.topology_key.as_str());
+    pod_fingerprint::of(cluster, pool, topology_key)
 }
 
 fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {

@@ -1,0 +1,62 @@
+//! Pins pod fingerprints. If a value changes, an operator upgrade restarts every broker: fix the
+//! code, not the expected value.
+
+use super::pod::{ASKED, template};
+use crate::cluster::fixtures::{cluster, separate, three};
+use crate::cluster::spec::{Cluster, Stage};
+
+/// Sets every field that is hashed.
+const SECURED: &str = "
+config: {num.partitions: 3}
+imagePullSecrets: [{name: registry}]
+rack: {topologyKey: example.com/rack}
+listeners:
+- {name: plain, port: 9092, tls: false, type: internal}
+- {name: scram, port: 9093, tls: true, authentication: {type: scram-sha-512}, type: nodePort}
+- {name: lb, port: 9094, tls: true, authentication: {type: scram-sha-256}, type: loadBalancer}
+- {name: pods, port: 9095, tls: true, authentication: {type: service-account}}
+- name: mtls
+  port: 9096
+  tls: true
+  certificate: server
+  authentication: {type: tls, authority: clients}
+  type: sni
+  host: 'b{id}.example.com'
+  ingressClass: nginx
+nodePools:
+- name: brokers
+  roles: [controller, broker]
+  replicas: 3
+  storage: {size: 1Gi}
+  rack: a
+  resources: {requests: {cpu: 500m}, limits: {memory: 1Gi}}
+  template:
+    metadata: {labels: {team: a}, annotations: {note: b}}
+    nodeSelector: {disk: ssd}
+    tolerations: [{key: kafka, operator: Exists}]
+    affinity: {nodeAffinity: {}}
+    topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule}]
+    priorityClassName: high
+    terminationGracePeriodSeconds: 60
+";
+
+fn fingerprint(cluster: &Cluster) -> String {
+    template(cluster, &cluster.pools[0]).metadata.unwrap().annotations.unwrap()[ASKED].clone()
+}
+
+#[test]
+fn fingerprints_of_plain_clusters_are_stable() {
+    let actual = [cluster(|_| {}), three(), separate()].map(|cluster| fingerprint(&cluster));
+    assert_eq!(actual, ["76c613a9ef74ed1e", "9a4225644fe33a4e", "9a4225644fe33a4e"]);
+}
+
+#[test]
+fn fingerprints_of_secured_clusters_are_stable() {
+    let secured = cluster(|raw| raw.spec = serde_yaml::from_str(SECURED).unwrap());
+    let stages = [Stage::Open, Stage::Understood, Stage::Used, Stage::Closed];
+    let actual = stages.map(|stage| fingerprint(&Cluster { stage, ..secured.clone() }));
+    assert_eq!(
+        actual,
+        ["baaa72647222b08b", "4e7f642f3d901a26", "51a4d13f9c345e4a", "9f0e1db75440066f"]
+    );
+}

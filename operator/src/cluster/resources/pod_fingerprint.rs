@@ -1,0 +1,120 @@
+//! The fingerprint of the user's settings for a pool's pods. No I/O.
+//!
+//! A changed fingerprint restarts the pods, so the hashed text must be stable across releases.
+//! Names are literals, except within Kubernetes' own types. New fields must be omitted when unset.
+
+use barnabas_crds::cluster::{
+    Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerType, PodMetadata,
+    PodTemplate, Resources,
+};
+use serde_json::{Value, json};
+
+use crate::cluster::spec::{Cluster, Pool, Stage, defaults};
+use crate::fingerprint;
+
+/// Hashes the settings that affect the pods, except for the image, which is compared directly.
+/// `topology_key` is `None` if the pods do not use it.
+pub(super) fn of(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> String {
+    let listeners: Vec<Value> = cluster.listeners.iter().map(listener).collect();
+    let cluster_settings = (
+        cluster.image_pull_policy,
+        &cluster.image_pull_secrets,
+        listeners,
+        defaults::with_users(cluster),
+        topology_key,
+    );
+    let Resources { requests, limits } = &pool.resources;
+    let resources =
+        object([("requests", non_empty(json!(requests))), ("limits", non_empty(json!(limits)))]);
+    let pool_settings = (resources, &pool.rack, template(&pool.template));
+    let mut text = json!([cluster_settings, pool_settings]).to_string();
+    // Without a TLS listener, the stage does not follow from the user's settings.
+    if cluster.has_tls() {
+        text.push_str(match cluster.stage {
+            Stage::Open => "",
+            Stage::Understood => "Understood",
+            Stage::Used => "Used",
+            Stage::Closed => "Closed",
+        });
+    }
+    fingerprint::of(&text)
+}
+
+/// Routing, network policies and the names of Secrets do not affect the pods.
+fn listener(listener: &Listener) -> Value {
+    let Listener {
+        name,
+        port,
+        tls,
+        certificate,
+        authentication,
+        type_,
+        host,
+        gateway: _,
+        ingress_class: _,
+        network_policy: _,
+    } = listener;
+    let type_ = type_.map(|type_| match type_ {
+        ListenerType::Internal => "internal",
+        ListenerType::NodePort => "nodePort",
+        ListenerType::LoadBalancer => "loadBalancer",
+        ListenerType::Sni => "sni",
+    });
+    object([
+        ("name", json!(name)),
+        ("port", json!(port)),
+        ("tls", json!(tls)),
+        ("certificate", json!(certificate.as_ref().map(|_| ""))),
+        ("authentication", json!(authentication.as_ref().map(listener_authentication))),
+        ("type", json!(type_)),
+        ("host", json!(host)),
+    ])
+}
+
+fn listener_authentication(authentication: &ListenerAuthentication) -> Value {
+    let type_ = match authentication.type_ {
+        ListenerAuthenticationType::ScramSha512 => "scram-sha-512",
+        ListenerAuthenticationType::ScramSha256 => "scram-sha-256",
+        ListenerAuthenticationType::Tls => "tls",
+        ListenerAuthenticationType::ServiceAccount => "service-account",
+    };
+    let client_ca = authentication.authority.as_ref().map(|_| "");
+    object([("type", json!(type_)), ("authority", json!(client_ca))])
+}
+
+fn template(template: &PodTemplate) -> Value {
+    let PodTemplate {
+        metadata,
+        node_selector,
+        tolerations,
+        affinity,
+        topology_spread_constraints,
+        priority_class_name,
+        termination_grace_period_seconds,
+    } = template;
+    let metadata = metadata.as_ref().map(|PodMetadata { labels, annotations }| {
+        object([
+            ("labels", non_empty(json!(labels))),
+            ("annotations", non_empty(json!(annotations))),
+        ])
+    });
+    object([
+        ("metadata", json!(metadata)),
+        ("nodeSelector", non_empty(json!(node_selector))),
+        ("tolerations", non_empty(json!(tolerations))),
+        ("affinity", json!(affinity)),
+        ("topologySpreadConstraints", non_empty(json!(topology_spread_constraints))),
+        ("priorityClassName", json!(priority_class_name)),
+        ("terminationGracePeriodSeconds", json!(termination_grace_period_seconds)),
+    ])
+}
+
+/// Builds a JSON object from the fields that are not null.
+fn object<const N: usize>(fields: [(&str, Value); N]) -> Value {
+    fields.into_iter().filter(|(_, value)| !value.is_null()).collect()
+}
+
+/// Maps an empty array or object to null.
+fn non_empty(value: Value) -> Value {
+    if value == json!([]) || value == json!({}) { Value::Null } else { value }
+}
