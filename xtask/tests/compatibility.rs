@@ -29,7 +29,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("MirrorMaker 2", POM),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("command line tools of Apache Kafka", POM),
-    ("three nodes with containerd", ("e2e/kubernetes/go.mod", "k8s.io/kubernetes v")),
+    ("three nodes with containerd", ("testkit/kubernetes/go.mod", "k8s.io/kubernetes v")),
     ("the same from conda-forge", ("testkit/src/test_cluster/binaries.rs", "kubernetes-server=")),
     ("any that is older than", ("charts/barnabas-operator/Chart.yaml", "kubeVersion: \">=")),
 ];

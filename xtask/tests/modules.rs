@@ -35,22 +35,13 @@ fn modules_depend_on_each_other_one_way() {
 #[test]
 fn a_cycle_is_found_however_it_is_written() {
     let (none, both) = ("", "a -> b -> a, because of a.rs:1, b.rs:1");
-    assert_eq!(cycles("use crate::{b::B, c};", "use barnabas_e2e::Deep; use std::a::A;"), none);
-    assert_eq!(cycles("use crate::{b::B, c};", "fn b() { barnabas_e2e::a::a() }"), both);
+    assert_eq!(cycles("use crate::{b::B, c};", "use crate::Deep; use std::a::A;"), none);
+    assert_eq!(cycles("use crate::{b::B, c};", "fn b() { crate::a::a() }"), both);
     assert_eq!(cycles("use super::b::B;", "mod inner { fn b(_: super::super::a::A) {} }"), both);
+    assert_eq!(cycles("fn a() { log!(1, crate::b::B) }", "use crate::{Deep, a as c};"), both);
+    assert_eq!(cycles("use crate::b;", "#[serde(with = \"crate::a\")] struct B;"), both);
     assert_eq!(
-        cycles("fn a() { log!(1, barnabas_e2e::b::B) }", "use crate::{Deep, a as c};"),
-        both
-    );
-    assert_eq!(
-        cycles("use barnabas_e2e::b;", "#[serde(with = \"barnabas_e2e::a\")] struct B;"),
-        both
-    );
-    assert_eq!(
-        cycles(
-            "use barnabas_e2e::b;",
-            "#[cfg(test)] use barnabas_e2e::a; /// [`barnabas_e2e::a`]\nfn b() {}"
-        ),
+        cycles("use crate::b;", "#[cfg(test)] use crate::a; /// [`crate::a`]\nfn b() {}"),
         none
     );
     assert_eq!(
@@ -73,8 +64,8 @@ fn cycles(a: &str, b: &str) -> String {
     write("lib.rs", root);
     write("a.rs", a);
     write("b.rs", b);
-    write("c.rs", "pub struct C; #[cfg(test)] mod tests { use barnabas_e2e::a::A; }");
-    write("d.rs", "pub struct Deep(barnabas_e2e::c::C);");
+    write("c.rs", "pub struct C; #[cfg(test)] mod tests { use crate::a::A; }");
+    write("d.rs", "pub struct Deep(crate::c::C);");
     let all = Crate::read(&dir.path().join("lib.rs"));
     all.cycles().into_iter().map(|(_, cycle)| cycle).collect::<Vec<_>>().join("\n")
 }
