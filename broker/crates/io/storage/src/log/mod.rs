@@ -66,10 +66,10 @@ pub struct Log {
     topic_id: Option<Uuid>,
     /// Held during a cleaning, so that its files are not deleted or exchanged.
     cleaning: Mutex<()>,
-    /// Held by every mutation.
-    writer: Mutex<Writer>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
+    /// Held by every mutation.
+    writer: Mutex<Writer>,
     config: Mutex<Arc<LogConfig>>,
     epochs: Mutex<Epochs>,
     producers: Mutex<Producers>,
