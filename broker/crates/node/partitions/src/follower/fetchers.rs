@@ -206,6 +206,19 @@ impl Sources {
 
 /// The stable fetcher index of a partition.
 fn fetcher_index(key: &PartitionKey, fetchers: usize) -> usize {
-    let sum = key.topic.0.iter().fold(0_u32, |sum, byte| sum.wrapping_mul(31) + u32::from(*byte));
+    let bytes = key.topic.0.into_iter().map(u32::from);
+    let sum = bytes.fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte));
     sum.wrapping_add(key.partition.unsigned_abs()) as usize % fetchers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fetcher_index_wraps_on_overflow() {
+        // The hash exceeds `u32::MAX` when the last byte is added.
+        let topic = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 26, 0, 19, 29, 24, 255]);
+        assert_eq!(fetcher_index(&PartitionKey { topic, partition: 0 }, 1_000), 251);
+    }
 }
