@@ -1,4 +1,4 @@
-//! Who asks, whether they may, and how much they may use.
+//! Authorization, delegation tokens and quotas.
 
 mod authorizer;
 mod client_quotas;

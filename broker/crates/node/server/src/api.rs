@@ -1,8 +1,8 @@
-//! The APIs that this broker serves: one file each, and the [table](ROUTES) that finds them.
+//! Request handlers, one file per API, and their [routing table](ROUTES).
 //!
-//! To add one: write `api/<folder>/<api>.rs` with
-//! `async fn handle(<node components>, ctx: &RequestContext, request: XRequest) -> XResponse`
-//! and add a line to [`ROUTES`]. ApiVersions, decoding, quotas and encoding follow from it.
+//! To add an API, write `api/<area>/<api>.rs` with `async fn handle(<node components>, ctx:
+//! &RequestContext, request: XRequest) -> XResponse` and add a line to [`ROUTES`]. ApiVersions,
+//! decoding, quotas and encoding are derived from that line.
 
 mod authentication;
 mod call;

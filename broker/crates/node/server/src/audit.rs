@@ -1,4 +1,4 @@
-//! Who was not let in, who was refused what, and who changed what: a logger of its own.
+//! The audit log: failed authentications, denied operations and changes.
 
 mod pace;
 mod request;
@@ -11,37 +11,35 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ApiKey;
 
 use crate::access::{Operation, Requester, Resource};
-use pace::Pace;
+use pace::LogRateLimiter;
 
 pub(crate) use request::{describe, errors};
 
-/// Characters of a name that a line has; clients choose names.
+/// Maximum logged characters of a client-supplied name.
 const NAME_MAX: usize = 256;
-/// Characters of a reason that a line has: some repeat what a certificate or token says.
+/// Maximum logged characters of a reason, which may quote a certificate or token.
 const REASON_MAX: usize = 512;
-/// Failed logins and TLS handshakes of one address that are logged per window. They are fewer than
-/// refusals: whoever reaches a port can cause them.
-const STRANGERS_MAX: u32 = 5;
-/// Refusals of one client that are logged per window.
-const REFUSALS_MAX: u32 = 20;
-/// Changes of one client that are logged per window.
+/// Authentication and TLS failures logged per address and window. Lower than for denials, because
+/// unauthenticated clients can cause them.
+const AUTH_FAILURES_MAX: u32 = 5;
+/// Denials logged per client and window.
+const DENIALS_MAX: u32 = 20;
+/// Changes logged per client and window.
 const CHANGES_MAX: u32 = 1_000;
 
-/// Logs what clients are refused and what they change, without secrets. What a client causes
-/// beyond a limit is counted, and the next line about it says how much that was.
+/// Logs denials and changes, without secrets. Entries over a client's rate limit are suppressed,
+/// and its next entry reports their number.
 #[derive(Debug)]
 pub(crate) struct Audit {
-    strangers: Mutex<Pace>,
-    refusals: Mutex<Pace>,
-    changes: Mutex<Pace>,
+    auth_failures: Mutex<LogRateLimiter>,
+    denials: Mutex<LogRateLimiter>,
+    changes: Mutex<LogRateLimiter>,
 }
 
-/// A request, as far as the lines about it have it in common.
+/// The request fields common to all audit entries.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occasion<'a> {
-    /// Who asks.
     pub requester: Requester<'a>,
-    /// For what.
     pub api: ApiKey,
     /// Monotonic time, ms.
     pub now_ms: i64,
@@ -49,18 +47,18 @@ pub(crate) struct Occasion<'a> {
 
 impl Default for Audit {
     fn default() -> Self {
-        let pace = |lines| Mutex::new(Pace::new(lines));
+        let pace = |lines| Mutex::new(LogRateLimiter::new(lines));
         Self {
-            strangers: pace(STRANGERS_MAX),
-            refusals: pace(REFUSALS_MAX),
+            auth_failures: pace(AUTH_FAILURES_MAX),
+            denials: pace(DENIALS_MAX),
             changes: pace(CHANGES_MAX),
         }
     }
 }
 
 impl Audit {
-    /// Logs that a client was not let in: what failed, and why. The user that it named is left
-    /// out: some people type their password there.
+    /// Logs a failed authentication or TLS handshake. Omits the user name, which is sometimes a
+    /// mistyped password.
     pub(crate) fn turned_away(
         &self,
         connection: &ConnectionContext,
@@ -69,23 +67,23 @@ impl Audit {
         now_ms: i64,
     ) {
         let address = connection.peer.ip().to_canonical();
-        let admitted = self.strangers.lock().unpoisoned().admit(&address, now_ms);
+        let admitted = self.auth_failures.lock().unpoisoned().admit(&address, now_ms);
         let Some(left_out) = admitted else { return };
         let error: String = reason.to_string().chars().take(REASON_MAX).collect();
         let listener = &connection.listener;
         tracing::info!(%address, %listener, error, left_out, "{what}");
     }
 
-    /// Logs that a client may not do what it asks for.
+    /// Logs a denied operation.
     pub(crate) fn refused(
         &self,
-        occasion: Occasion<'_>,
+        context: Occasion<'_>,
         operation: Operation,
         resource: Resource<'_>,
     ) {
-        let Occasion { requester, api, now_ms } = occasion;
+        let Occasion { requester, api, now_ms } = context;
         let client = (requester.principal, requester.address);
-        let admitted = self.refusals.lock().unpoisoned().admit(&client, now_ms);
+        let admitted = self.denials.lock().unpoisoned().admit(&client, now_ms);
         let Some(left_out) = admitted else { return };
         tracing::info!(
             principal = name(&requester.principal.to_string()),
@@ -100,26 +98,26 @@ impl Audit {
         );
     }
 
-    /// Logs what a client has deleted at this broker.
-    pub(crate) fn deleted(&self, occasion: Occasion<'_>, thing: &str) {
-        self.changed(occasion, &name(thing), "");
+    /// Logs a deletion on this broker.
+    pub(crate) fn deleted(&self, context: Occasion<'_>, resource: &str) {
+        self.changed(context, &name(resource), "");
     }
 
-    /// Logs which parts of a thing a client has changed at this broker, if any.
+    /// Logs the changed parts of a resource on this broker, if any.
     pub(crate) fn changed_parts(
         &self,
-        occasion: Occasion<'_>,
-        thing: &str,
+        context: Occasion<'_>,
+        resource: &str,
         parts: impl Iterator<Item = String>,
     ) {
         let parts: Vec<String> = parts.collect();
         let Some(parts) = request::listed(&parts, |part| name(part)) else { return };
-        self.changed(occasion, &format!("{}: {parts}", name(thing)), "");
+        self.changed(context, &format!("{}: {parts}", name(resource)), "");
     }
 
-    /// Logs what a client has changed, and the errors if a part was not possible.
-    pub(crate) fn changed(&self, occasion: Occasion<'_>, what: &str, errors: &str) {
-        let Occasion { requester, api, now_ms } = occasion;
+    /// Logs a change, with the errors of any parts that failed.
+    pub(crate) fn changed(&self, context: Occasion<'_>, what: &str, errors: &str) {
+        let Occasion { requester, api, now_ms } = context;
         let client = (requester.principal, requester.address);
         let admitted = self.changes.lock().unpoisoned().admit(&client, now_ms);
         let Some(left_out) = admitted else { return };
@@ -136,7 +134,7 @@ impl Audit {
     }
 }
 
-/// A name that a client has chosen, as a part of one line.
+/// Escapes and truncates a client-supplied name.
 fn name(text: &str) -> String {
     let mut name: String = text.chars().take(NAME_MAX).flat_map(char::escape_debug).collect();
     if text.chars().nth(NAME_MAX).is_some() {

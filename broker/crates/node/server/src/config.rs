@@ -1,4 +1,4 @@
-//! The node's configuration: the properties file, and what it means.
+//! Parsing and validation of the node's configuration.
 
 mod access;
 mod bounds;

@@ -1,4 +1,4 @@
-//! The seam to the controller: what handlers ask it, whether it runs in this process or not.
+//! The interface to the active controller, local or remote.
 
 mod cluster;
 mod forward;
@@ -9,7 +9,7 @@ mod voters;
 
 pub use cluster::ClusterController;
 pub use handle::ControllerHandle;
-pub(crate) use handle::answer;
+pub(crate) use handle::typed_response;
 pub(crate) use voters::add_voter_wait;
 pub use voters::{VoterChange, VoterChanged};
 
@@ -22,12 +22,12 @@ use barnabas_wire::{ApiKey, SecretBytes};
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-/// The active controller cannot be reached: worth another try.
+/// The active controller is unreachable. Retriable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no controller is active")]
 pub struct ControllerUnavailable;
 
-/// What a node knows of the metadata quorum.
+/// A node's local view of the metadata quorum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QuorumState {
     /// The active controller, if one is known.
@@ -36,68 +36,66 @@ pub struct QuorumState {
     pub kraft_version: i16,
 }
 
-/// Which controller a request is for.
+/// The controller that a request targets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
-    /// The active one, wherever it runs.
+    /// The active controller, on any node.
     #[default]
     Cluster,
-    /// That of this process: the client takes it for the active one, and gets `NOT_CONTROLLER` if
-    /// it is not.
+    /// The controller in this process. The client gets `NOT_CONTROLLER` if it is not active.
     Process,
 }
 
-/// What became of an envelope.
+/// The outcome of forwarding an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Delivery {
-    /// The controller has answered the request inside: with these bytes, header included.
+    /// The response to the embedded request, including its header.
     Answered(SecretBytes),
-    /// The controller takes no envelopes from this node. It runs in the same process, say, or is of
-    /// an earlier release. Nothing has been done.
+    /// The controller accepts no envelopes from this node, for example because it is in the same
+    /// process or of an earlier release. The request was not applied.
     Declined,
-    /// The controller has no answer to the request inside, and may have acted on it. Another
-    /// attempt would fail in the same way.
+    /// The controller failed to produce a response and may have applied the request. A retry would
+    /// fail in the same way.
     Failed,
     /// No controller could be reached.
     Unanswered,
-    /// It is not the active controller any more, or the connection broke: it may have acted on the
-    /// request.
+    /// The controller lost leadership or the connection broke. The request may have been applied.
     Unknown,
 }
 
-/// A way to the active controller.
+/// A link to the active controller.
 pub trait ControllerLink: Debug + Send + Sync {
-    /// Asks the active controller, on behalf of a principal that may ask this. The answer comes
-    /// when what it says is committed and, if clients look for its effect, in this node's image.
+    /// Sends an already authorized request to the controller. Completes once the change is
+    /// committed and, if visible to clients, applied to this node's image.
     ///
-    /// Within the cluster, it retries while no controller is active, or another one becomes it.
+    /// With [`Reach::Cluster`], retries across controller elections.
     fn ask(
         &self,
         reach: Reach,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>>;
 
-    /// Hands the request of a client, which is for `api`, to the active controller. It is tried
-    /// once, and where that fails, on return there may be another controller. An answer comes when
-    /// clients can see its effect at this node.
+    /// Makes one attempt to forward a client's `api` request to the active controller, which may
+    /// have changed by the time a failure is returned. A response is returned once its effect is
+    /// visible on this node.
     fn deliver(
         &self,
         api: ApiKey,
         envelope: EnvelopeRequest,
         deadline: Instant,
     ) -> BoxFuture<'_, Delivery> {
-        // A link to a controller in this process.
+        // The default suits a controller in this process.
         drop((api, envelope, deadline));
         Box::pin(async { Delivery::Declined })
     }
 
-    /// How far the replicas of the metadata log are.
+    /// The replication progress of the metadata log.
     fn describe_quorum(
         &self,
         reach: Reach,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>>;
 
-    /// What this node knows of the quorum without asking.
+    /// The locally known quorum state.
     fn quorum_state(&self) -> QuorumState;
 
     /// Adds or removes a voter of the metadata quorum.
@@ -106,12 +104,12 @@ pub trait ControllerLink: Debug + Send + Sync {
         reach: Reach,
         change: VoterChange,
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
-        // A link without a quorum behind it.
+        // The default suits a link without a quorum.
         drop((reach, change));
         Box::pin(async { Err(ControllerUnavailable) })
     }
 
-    /// Hands a request of another member to the metadata quorum of this process.
+    /// Passes a peer's request to the metadata quorum of this process.
     fn peer(
         &self,
         request: barnabas_quorum::Request,

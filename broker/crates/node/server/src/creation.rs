@@ -1,5 +1,5 @@
-//! Topics that a client needs and that do not exist: they are made in the background. Who asked
-//! waits no longer than it takes when all is well: the answers to its other requests wait, too.
+//! Automatic topic creation in the background. A request waits only briefly for it, because it also
+//! delays the client's other responses.
 
 mod refusals;
 
@@ -15,88 +15,86 @@ use barnabas_wire::api::create_topics::{
 use tokio::time::timeout;
 
 use crate::controller_link::ControllerHandle;
-use refusals::Refusals;
+use refusals::RejectionCache;
 
-/// How long a request waits for the topics that it needs, ms. It counts from the request's arrival,
-/// so that the waits of requests that take turns do not add up.
-const PATIENCE_MS: i64 = 1_000;
-/// How long the controller may take, ms (`request.timeout.ms`).
+/// How long a request waits for its topics. Measured from its arrival, so that the waits of queued
+/// requests do not add up.
+const MAX_WAIT_MS: i64 = 1_000;
+/// The timeout of the CreateTopics request (`request.timeout.ms`).
 const TIMEOUT_MS: i32 = 30_000;
-/// Topics that are made at a time. Without a controller none is, and clients ask again and again.
-const MAX: usize = 1_000;
+/// Maximum creations in flight. Without a controller none completes, and clients keep retrying.
+const IN_FLIGHT_MAX: usize = 1_000;
 
-/// A topic that the controller refused, and why.
+/// A topic that the controller rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NotCreated {
-    /// The name of the refused topic.
     pub topic: String,
-    /// What the controller said.
+    /// The controller's error message.
     pub reason: String,
 }
 
-/// Names of the topics that are being made, and of those that were refused. Clones share them.
+/// Tracks in-flight and rejected topic creations. Clones share state.
 #[derive(Clone, Debug)]
 pub(crate) struct Creations {
     clock: Arc<dyn Clock>,
     names: Arc<Mutex<BTreeSet<String>>>,
-    refusals: Arc<Mutex<Refusals>>,
+    rejections: Arc<Mutex<RejectionCache>>,
 }
 
 impl Creations {
-    /// No topics yet.
     #[must_use]
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        Self { clock, names: Arc::default(), refusals: Arc::default() }
+        Self { clock, names: Arc::default(), rejections: Arc::default() }
     }
 
-    /// Takes out the topics whose pause after a refusal is not over, and says why they were
-    /// refused.
+    /// Removes topics that are backing off after a rejection, and returns their errors.
     pub(crate) fn take_paused(&self, topics: &mut Vec<CreatableTopic>) -> Vec<NotCreated> {
-        self.refusals.lock().unpoisoned().take_paused(topics, self.clock.monotonic_ms())
+        self.rejections.lock().unpoisoned().take_paused(topics, self.clock.monotonic_ms())
     }
 
-    /// Has topics made, but for those that are being made already. Afterwards they are in the
-    /// image, or the client has to try again. Returns those that the controller refused;
-    /// [`Self::take_paused`] finds them for `pause`. The request arrived at `received_ms`.
+    /// Creates the topics that are not already in flight. On return they are in the image, or the
+    /// client must retry. Returns rejected topics, which [`Self::take_paused`] reports for the
+    /// duration `pause`. The request arrived at `received_ms`.
     ///
-    /// `not_made` gets each topic that this call does not make, maybe after it has returned.
+    /// `on_not_created` is called for each topic that this call does not create, possibly after it
+    /// returns.
     pub(crate) async fn create(
         &self,
         controller: &ControllerHandle,
         mut topics: Vec<CreatableTopic>,
         pause: Duration,
         received_ms: i64,
-        not_made: impl Fn(&str) + Send + 'static,
+        on_not_created: impl Fn(&str) + Send + 'static,
     ) -> Vec<NotCreated> {
         for skipped in topics.extract_if(.., |topic| !self.begin(&topic.name)) {
-            not_made(&skipped.name);
+            on_not_created(&skipped.name);
         }
         if topics.is_empty() {
             return Vec::new();
         }
-        // It goes on, also when the client has gone.
+        // Creation continues even if the client disconnects.
         let created =
-            machine::spawn(create(self.clone(), controller.clone(), topics, pause, not_made));
-        let left_ms = u64::try_from(received_ms + PATIENCE_MS - self.clock.monotonic_ms());
+            machine::spawn(create(self.clone(), controller.clone(), topics, pause, on_not_created));
+        let left_ms = u64::try_from(received_ms + MAX_WAIT_MS - self.clock.monotonic_ms());
         match timeout(Duration::from_millis(left_ms.unwrap_or(0)), created).await {
-            Ok(Ok(refused)) => refused,
+            Ok(Ok(rejected)) => rejected,
             _ => Vec::new(),
         }
     }
 
     fn begin(&self, name: &str) -> bool {
         let mut names = self.names();
-        names.len() < MAX && names.insert(name.to_owned())
+        names.len() < IN_FLIGHT_MAX && names.insert(name.to_owned())
     }
 
-    fn end(&self, names: &[String], refused: &[NotCreated], pause: Duration) {
+    fn end(&self, names: &[String], rejected: &[NotCreated], pause: Duration) {
         if !pause.is_zero() {
             let now_ms = self.clock.monotonic_ms();
-            self.refusals.lock().unpoisoned().note(refused, now_ms, pause);
+            self.rejections.lock().unpoisoned().note(rejected, now_ms, pause);
         }
-        let mut under_way = self.names();
+        let mut in_flight = self.names();
         for name in names {
-            under_way.remove(name);
+            in_flight.remove(name);
         }
     }
 
@@ -110,35 +108,35 @@ async fn create(
     controller: ControllerHandle,
     topics: Vec<CreatableTopic>,
     pause: Duration,
-    not_made: impl Fn(&str),
+    on_not_created: impl Fn(&str),
 ) -> Vec<NotCreated> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
-    let refused = match controller.ask(request).await {
+    let rejected = match controller.ask(request).await {
         Ok(response) => {
             let failed = response.topics.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
-            failed.for_each(|topic| not_made(&topic.name));
-            refused(response)
+            failed.for_each(|topic| on_not_created(&topic.name));
+            rejected(response)
         }
         Err(_) => {
-            tracing::warn!(?names, "topics not created: no controller answered");
-            names.iter().map(String::as_str).for_each(not_made);
+            tracing::warn!(?names, "failed to create topics: no controller responded");
+            names.iter().map(String::as_str).for_each(on_not_created);
             Vec::new()
         }
     };
-    creations.end(&names, &refused, pause);
-    refused
+    creations.end(&names, &rejected, pause);
+    rejected
 }
 
-fn refused(response: CreateTopicsResponse) -> Vec<NotCreated> {
-    let mut refused = Vec::new();
+fn rejected(response: CreateTopicsResponse) -> Vec<NotCreated> {
+    let mut rejected = Vec::new();
     for topic in response.topics {
         let code = topic.error_code;
         if code != ErrorCode::NONE && code != ErrorCode::TOPIC_ALREADY_EXISTS {
             let reason = topic.error_message.unwrap_or_default();
             tracing::warn!(topic = topic.name, ?code, reason, "topic not created");
-            refused.push(NotCreated { topic: topic.name, reason });
+            rejected.push(NotCreated { topic: topic.name, reason });
         }
     }
-    refused
+    rejected
 }

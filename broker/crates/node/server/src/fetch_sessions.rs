@@ -9,10 +9,10 @@ use barnabas_wire::Uuid;
 /// The fetch sessions of a broker.
 pub(crate) type FetchSessions = SessionCache<SessionKey, Watch>;
 
-/// What one fetch reads.
+/// The partitions that one fetch reads.
 pub(crate) type Plan = FetchPlan<SessionKey, Watch>;
 
-/// A topic as a client names it.
+/// A topic as identified in a Fetch request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TopicRef {
     /// By id, from Fetch version 13 on.
@@ -21,7 +21,7 @@ pub enum TopicRef {
     Name(Arc<str>),
 }
 
-/// A partition as a client names it.
+/// A partition as identified in a Fetch request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SessionKey {
     pub topic: TopicRef,

@@ -1,4 +1,4 @@
-//! Replication between brokers: followers fetch, leaders keep the in-sync replicas.
+//! Replication tasks: replica fetchers and ISR maintenance.
 
 mod alter;
 mod failure;
@@ -13,8 +13,7 @@ use std::sync::Arc;
 
 use crate::node::Node;
 
-/// Does the broker's share of replication for as long as it is polled: to be dropped before the
-/// logs are closed.
+/// Runs the broker's replication tasks. Drop the future before closing the logs.
 pub async fn replicate(node: Arc<Node>) {
     tokio::join!(run::run(&node), alter::send(&node), watch::watch_followers(&node));
 }

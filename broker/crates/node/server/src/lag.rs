@@ -1,6 +1,6 @@
-//! Measures how far groups are behind. The coordinator of a group knows its offsets, and asks the
-//! leaders of the partitions for the ends: a request to each, now and then, whatever the number of
-//! groups. It has to ask others for the offsets of share groups only.
+//! Measures consumer lag. The group coordinator has the committed offsets and periodically queries
+//! each leader for end offsets, regardless of the number of groups. Only share group offsets are
+//! read from other brokers.
 
 mod shares;
 
@@ -22,23 +22,23 @@ use tokio::task::yield_now;
 
 use crate::node::Node;
 
-/// Time between two measurements. Each waits up to twice [`ANSWER_MAX`]: what is shown is at most
-/// 18 s old.
+/// Time between measurements. Each waits up to twice [`RESPONSE_TIMEOUT`], so reported values are
+/// at most 18 s old.
 const INTERVAL: Duration = Duration::from_secs(9);
-/// How long another broker may take to answer.
-const ANSWER_MAX: Duration = Duration::from_secs(3);
-/// Partitions in one request: a leader serves others between two of them.
-const ASKED_AT_ONCE: usize = 1_000;
-/// Groups that are measured without a pause, in which the thread serves clients.
-const MEASURED_AT_ONCE: usize = 100;
+/// Timeout for requests to other brokers.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Bounded so that the leader can serve other clients between requests.
+const PARTITIONS_PER_REQUEST: usize = 1_000;
+/// Groups measured before yielding to other tasks.
+const GROUPS_PER_YIELD: usize = 100;
 /// `ListOffsetsRequest.LATEST_TIMESTAMP`.
 const LATEST: i64 = -1;
-/// `ListOffsetsRequest.CONSUMER_REPLICA_ID`: the answer is the high watermark.
+/// `ListOffsetsRequest.CONSUMER_REPLICA_ID`, which selects the high watermark.
 const CONSUMER: i32 = -1;
 
 type Partition = (Arc<str>, i32);
 
-/// Measures the groups of this broker for as long as it runs and somebody reads its metrics.
+/// Periodically measures this broker's groups while its metrics are being scraped.
 pub async fn measure_lag(node: Arc<Node>) {
     let mut meter = LagMeter::default();
     loop {
@@ -51,21 +51,21 @@ pub async fn measure_lag(node: Arc<Node>) {
     }
 }
 
-/// Measures the groups of this broker, and shows the result in its metrics.
+/// Measures this broker's groups and updates the lag metrics.
 pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
     let mut groups = unmeasured(node, usize::MAX).await;
     let ends = ends(node, &groups).await;
     let now_ms = node.clock.monotonic_ms();
     meter.note(&ends, now_ms);
-    for some in groups.chunks_mut(MEASURED_AT_ONCE) {
-        meter.measure(some, &ends, now_ms);
+    for chunk in groups.chunks_mut(GROUPS_PER_YIELD) {
+        meter.measure(chunk, &ends, now_ms);
         yield_now().await;
     }
     node.monitoring.metrics.lags.set(groups);
 }
 
-/// Measures up to so many groups of this broker, for somebody who looks now and then. Nothing is
-/// remembered, so that unread records have no age.
+/// Measures up to `groups_max` groups once. Keeps no history, so the age of unread records is
+/// unavailable.
 pub async fn measure_some(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
     let mut groups = unmeasured(node, groups_max).await;
     let ends = ends(node, &groups).await;
@@ -73,17 +73,17 @@ pub async fn measure_some(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> 
     groups
 }
 
-/// Up to so many groups of this broker, with their offsets.
+/// Up to `groups_max` groups of this broker, with their offsets.
 async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
-    // Others have the offsets of share groups, and may be slow to answer. Those that are committed
-    // here are read afterwards, so that they are as new as the ends.
+    // Share group offsets are remote and may be slow to read. Read local offsets afterwards, so
+    // that they are as fresh as the end offsets.
     let mut shares = shares::topics(node, groups_max).await;
     let mut groups: Vec<GroupLag> = Vec::new();
     for shard in node.coordinators.groups.all() {
         let mut last: Option<String> = None;
         loop {
-            let room = groups_max - groups.len();
-            let next = shard.progress(last.as_deref(), MEASURED_AT_ONCE.min(room));
+            let remaining = groups_max - groups.len();
+            let next = shard.progress(last.as_deref(), GROUPS_PER_YIELD.min(remaining));
             let Some(progress) = next.last() else { break };
             last = Some(progress.group.clone());
             groups.extend(next.into_iter().map(|progress| group(progress, &mut shares)));
@@ -93,7 +93,7 @@ async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
     groups
 }
 
-/// A group with its offsets. `shares` has those of share groups.
+/// Builds a group's entry. Share group offsets are taken from `shares`.
 fn group(progress: Progress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> GroupLag {
     let Progress { group, members, is_share, topics } = progress;
     if is_share {
@@ -110,7 +110,7 @@ fn group(progress: Progress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> Gr
     GroupLag { group, members, topics: topics.collect(), is_left_out: false }
 }
 
-/// The high watermarks of all partitions that groups read, as far as their leaders answer.
+/// The high watermarks of all consumed partitions whose leaders respond.
 async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> Ends {
     let image = node.cluster.image.load_full();
     let mut ends = Ends::default();
@@ -130,12 +130,12 @@ async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> Ends {
             }
         }
     }
-    let answers = elsewhere.into_iter().map(|(leader, partitions)| {
+    let responses = elsewhere.into_iter().map(|(leader, partitions)| {
         let (node, image) = (Arc::clone(node), Arc::clone(&image));
-        let asked = async move { ask(&node, &image, leader, &partitions).await };
-        tokio::time::timeout(ANSWER_MAX, asked)
+        let query = async move { list_end_offsets(&node, &image, leader, &partitions).await };
+        tokio::time::timeout(RESPONSE_TIMEOUT, query)
     });
-    for ((topic, number), end) in join_all(answers).await.into_iter().flatten().flatten() {
+    for ((topic, number), end) in join_all(responses).await.into_iter().flatten().flatten() {
         ends.entry(topic).or_default().insert(number, end);
     }
     ends
@@ -144,8 +144,8 @@ async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> Ends {
 /// The partitions in which some group has an offset.
 async fn read_by(groups: &[GroupLag]) -> BTreeMap<&str, BTreeSet<i32>> {
     let mut read: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
-    for some in groups.chunks(MEASURED_AT_ONCE) {
-        for topic in some.iter().flat_map(|group| &group.topics) {
+    for chunk in groups.chunks(GROUPS_PER_YIELD) {
+        for topic in chunk.iter().flat_map(|group| &group.topics) {
             let partitions = topic.partitions.iter().map(|it| it.partition);
             read.entry(topic.topic.as_str()).or_default().extend(partitions);
         }
@@ -154,8 +154,8 @@ async fn read_by(groups: &[GroupLag]) -> BTreeMap<&str, BTreeSet<i32>> {
     read
 }
 
-/// Asks a leader for the high watermarks of its partitions.
-async fn ask(
+/// Queries a leader for the high watermarks of its partitions.
+async fn list_end_offsets(
     node: &Node,
     image: &Image,
     leader: i32,
@@ -168,11 +168,11 @@ async fn ask(
     };
     let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
     let mut ends = Vec::with_capacity(partitions.len());
-    for asked in partitions.chunks(ASKED_AT_ONCE) {
-        match node.cluster.peers.call(&to, request(asked), ANSWER_MAX).await {
+    for query in partitions.chunks(PARTITIONS_PER_REQUEST) {
+        match node.cluster.peers.call(&to, request(query), RESPONSE_TIMEOUT).await {
             Ok(response) => ends.extend(found(response)),
             Err(error) => {
-                tracing::debug!(leader, %error, "cannot ask a leader for the ends of partitions");
+                tracing::debug!(leader, %error, "failed to list a leader's end offsets");
                 break;
             }
         }
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn leaders_are_asked_for_each_partition_once() {
+    async fn queries_each_partition_once() {
         let with = |name: &str, offsets: &[(i32, i64)]| {
             let progress = Progress {
                 group: name.to_owned(),
@@ -230,12 +230,12 @@ mod tests {
         assert_eq!(read, BTreeMap::from([("t", BTreeSet::from([0, 2]))]));
         let partitions = [("t", 0), ("t", 2), ("u", 0)];
         let request = request(&partitions.map(|(topic, number)| (Arc::<str>::from(topic), number)));
-        let asked = request.topics.iter().map(|it| (it.name.as_str(), it.partitions.len()));
-        assert_eq!(asked.collect::<Vec<_>>(), [("t", 2), ("u", 1)]);
+        let query = request.topics.iter().map(|it| (it.name.as_str(), it.partitions.len()));
+        assert_eq!(query.collect::<Vec<_>>(), [("t", 2), ("u", 1)]);
     }
 
     #[test]
-    fn a_share_group_that_nobody_asked_about_is_left_out() {
+    fn omits_unqueried_share_group() {
         let mut shares = BTreeMap::from([("a".to_owned(), vec![TopicLag::default()])]);
         let found = ["a", "b"].map(|name| {
             let name = name.to_owned();
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_partition_has_no_end() {
+    fn failed_partition_has_no_end_offset() {
         let partition = |partition_index, error_code, offset| ListOffsetsPartitionResponse {
             partition_index,
             error_code,

@@ -1,10 +1,10 @@
-//! The shell: listeners, connections, handlers, disk threads, timers, HTTP.
+//! Request handlers and the wiring of a node.
 //!
-//! It decides nothing: it parses, authorizes, calls a core and executes what the core answers.
-//! Clock, tasks, connections and disks come from `barnabas_runtime`, so that a whole cluster can
-//! run inside one process.
+//! Handlers parse and authorize a request, call an I/O-free core, and execute its decisions. The
+//! clock, tasks, connections and disks come from `barnabas_runtime`, so that a whole cluster can
+//! run in one process.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are not simulated"))]
 
 pub mod access;
 pub mod api;

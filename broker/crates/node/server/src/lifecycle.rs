@@ -1,5 +1,5 @@
-//! A broker's life in the cluster: it registers, follows the metadata, is fenced and unfenced, and
-//! leaves (`org.apache.kafka.server.BrokerLifecycleManager`, `BrokerMetadataPublisher`).
+//! The broker lifecycle: registration, metadata publishing, fencing and controlled shutdown
+//! (`org.apache.kafka.server.BrokerLifecycleManager`, `BrokerMetadataPublisher`).
 
 mod assign;
 mod beat;
@@ -26,15 +26,15 @@ use crate::controller_link::ClusterController;
 use crate::http::{BrokerState, Health};
 use crate::node::Node;
 
-/// How a broker behaves in the cluster.
+/// Lifecycle settings of a node.
 #[derive(Debug)]
 pub struct LifecycleOptions {
-    /// What it registers as a broker; none for a node that is a controller only.
+    /// The broker registration; `None` for a controller-only node.
     pub registration: Option<Registration>,
-    /// The listeners that it registers as a controller; empty for a node that is a broker only.
+    /// The controller listeners to register; empty for a broker-only node.
     pub controller_listeners: Vec<ControllerListener>,
-    /// The listener by which the active controller looks after brokers
-    /// (`inter.broker.listener.name`); of a broker without it, the first.
+    /// The listener on which the active controller probes brokers (`inter.broker.listener.name`).
+    /// Falls back to a broker's first listener.
     pub inter_broker_listener: String,
     /// `barnabas.broker.silence.timeout.ms`.
     pub silence_timeout: Duration,
@@ -44,21 +44,21 @@ pub struct LifecycleOptions {
     pub registration_timeout: Duration,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
-    /// The state that probes see.
+    /// The state reported to probes.
     pub health: Arc<Health>,
 }
 
-/// The broker did not become part of the cluster.
+/// The broker failed to join or remain in the cluster.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LifecycleError {
-    /// The controller refused until the time was over.
+    /// Registration did not succeed before the timeout.
     #[error("the broker could not register: {0}")]
     Registration(String),
     /// The metadata log failed.
-    #[error("the metadata log failed, nothing can be decided any more: {0}")]
+    #[error("the metadata log failed: {0}")]
     Metadata(Arc<MetadataError>),
-    /// The active controller knows another process under this id.
+    /// Another process has registered with this node id.
     #[error(
         "another process has registered as broker {0} and has taken its place: only one process \
          may run with this node.id"
@@ -72,7 +72,7 @@ pub struct Lifecycle {
     node: Arc<Node>,
     link: MetadataLink,
     events: Arc<ClusterEventLog>,
-    /// Whether others may need this node to decide.
+    /// Whether this node is a controller, which other nodes may depend on.
     is_controller: bool,
     applied: watch::Receiver<i64>,
     failure: watch::Receiver<Option<Arc<MetadataError>>>,
@@ -80,27 +80,28 @@ pub struct Lifecycle {
     health: Arc<Health>,
     controlled_shutdown: bool,
     epoch: Arc<AtomicI64>,
-    /// Asks the heartbeats to leave the cluster; the answer says that the broker may stop.
+    /// Requests a controlled shutdown from the heartbeat task, which replies when the broker may
+    /// stop.
     leave: Option<oneshot::Sender<oneshot::Sender<()>>>,
 }
 
-/// How long a broker asks to leave before it stops all the same.
+/// Timeout of a controlled shutdown.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a controller that stops waits for brokers that stop, too.
+/// How long a stopping controller waits for brokers that are also stopping.
 const LINGER: Duration = Duration::from_secs(3);
 
-/// A node that has applied all metadata, and is not served yet: as a broker it is fenced.
+/// A node that has caught up with the metadata but is not serving yet. A broker is still fenced.
 #[derive(Debug)]
 #[must_use = "the node has to enter the cluster"]
 pub struct Joining {
     lifecycle: Lifecycle,
-    beats: Option<beat::Beats>,
+    heartbeats: Option<beat::HeartbeatSender>,
 }
 
-/// Brings the node to the door of the cluster: a broker is registered on return, and has applied
-/// all metadata.
+/// Starts joining the cluster. On return, a broker is registered and has applied all metadata.
 ///
 /// # Errors
+///
 /// [`LifecycleError`].
 pub async fn start(
     node: Arc<Node>,
@@ -115,7 +116,7 @@ pub async fn start(
     let id = node.cluster.identity.node_id;
     let (image, dialer) = (&node.cluster.image, &node.cluster.controller_dialer);
     let controller = ClusterController::new(id, image, &thread, watcher.clone(), dialer);
-    // A node is brought into the cluster once.
+    // A node is started only once.
     let _ = node.cluster.controller.set(Arc::new(controller));
     let MetadataThread { published, leadership, failure, .. } = thread;
     let (replace, replaced) = watch::channel(false);
@@ -153,65 +154,67 @@ pub async fn start(
         leave: None,
     };
     let Some(registration) = registration else {
-        return Ok(Joining { lifecycle, beats: None });
+        return Ok(Joining { lifecycle, heartbeats: None });
     };
     let interval = options.heartbeat_interval;
-    let mut beats = beat::Beats { node, applied: watcher, interval, epoch, health };
+    let mut heartbeats = beat::HeartbeatSender { node, applied: watcher, interval, epoch, health };
     tokio::select! {
         biased;
-        joined = beats.join(&registration, options.registration_timeout) => joined?,
+        joined = heartbeats.join(&registration, options.registration_timeout) => joined?,
         error = lifecycle.failed() => return Err(error),
     }
-    for restriction in
-        unenforced::restrictions(&beats.node.cluster.image.load(), &*beats.node.security.authorizer)
-    {
+    for restriction in unenforced::restrictions(
+        &heartbeats.node.cluster.image.load(),
+        &*heartbeats.node.security.authorizer,
+    ) {
         tracing::warn!("{restriction}");
     }
-    Ok(Joining { lifecycle, beats: Some(beats) })
+    Ok(Joining { lifecycle, heartbeats: Some(heartbeats) })
 }
 
 impl Joining {
-    /// Enters the cluster: on return the node leads what it should lead, and may serve. To be
-    /// called when clients and other nodes can connect: a broker that refuses them counts as gone.
+    /// Unfences the broker. On return it leads its partitions and may serve. Call this once the
+    /// listeners accept connections: a broker that refuses them is considered failed.
     ///
     /// # Errors
+    ///
     /// [`LifecycleError`].
     pub async fn enter(self) -> Result<Lifecycle, LifecycleError> {
-        let Self { mut lifecycle, beats } = self;
-        let Some(mut beats) = beats else {
+        let Self { mut lifecycle, heartbeats } = self;
+        let Some(mut heartbeats) = heartbeats else {
             lifecycle.health.set(BrokerState::Running);
             return Ok(lifecycle);
         };
         tokio::select! {
             biased;
-            () = beats.enter() => {}
+            () = heartbeats.enter() => {}
             error = lifecycle.failed() => return Err(error),
         }
-        let (node, epoch) = (Arc::clone(&beats.node), Arc::clone(&beats.epoch));
-        let assign = assign::send(node, epoch, beats.applied.clone());
+        let (node, epoch) = (Arc::clone(&heartbeats.node), Arc::clone(&heartbeats.epoch));
+        let assign = assign::send(node, epoch, heartbeats.applied.clone());
         machine::spawn(assign);
         let (leave, leaving) = oneshot::channel();
         lifecycle.leave = Some(leave);
-        machine::spawn(beats.run(leaving));
+        machine::spawn(heartbeats.run(leaving));
         Ok(lifecycle)
     }
 }
 
 impl Lifecycle {
-    /// The epoch of the registration: what `.kafka_cleanshutdown` has to say.
+    /// The broker epoch, to be written to `.kafka_cleanshutdown`.
     #[must_use]
     pub fn broker_epoch(&self) -> i64 {
         self.epoch.load(Ordering::Acquire)
     }
 
-    /// A way to the metadata thread, for the requests of other quorum members.
+    /// The link to the metadata thread, for requests from other quorum members.
     #[must_use]
     pub fn link(&self) -> &MetadataLink {
         &self.link
     }
 
-    /// Waits until the metadata log fails, or another process has this broker's place: the process
-    /// must stop then.
+    /// Waits until the metadata log fails or another process replaces this broker. The process must
+    /// then stop.
     pub async fn failed(&self) -> LifecycleError {
         let mut replaced = self.replaced.clone();
         let (mut failure, id) = (self.failure.clone(), self.node.cluster.identity.node_id);
@@ -222,11 +225,11 @@ impl Lifecycle {
         }
     }
 
-    /// Leaves the cluster: leaders move away, then the controller allows to stop. To be called
-    /// while requests are still served.
+    /// Performs a controlled shutdown, which moves leadership away. Call this while requests are
+    /// still served.
     pub async fn leave(&mut self) {
         if self.failure.borrow().is_some() {
-            self.abdicate();
+            self.resign_leadership();
         }
         let Some(leave) = self.leave.take() else {
             return self.health.set(BrokerState::ShuttingDown);
@@ -235,30 +238,30 @@ impl Lifecycle {
         let (reply, allowed) = oneshot::channel();
         let wait = self.controlled_shutdown && leave.send(reply).is_ok();
         if wait && tokio::time::timeout(LEAVE_TIMEOUT, allowed).await.is_err() {
-            tracing::warn!("stops without the controller's leave");
+            tracing::warn!("controlled shutdown timed out; stopping without controller approval");
         }
         self.health.set(BrokerState::ShuttingDown);
     }
 
-    /// Without its metadata log, a broker never learns that its leaders have moved. So it stops
-    /// leading now, and its last heartbeat asks to be fenced at once.
-    fn abdicate(&mut self) {
+    /// Resigns all leadership, since a broker without its metadata log cannot see leader changes.
+    /// Its last heartbeat requests immediate fencing.
+    fn resign_leadership(&mut self) {
         self.node.replicas.partitions.step_down();
         self.health.set_stall(Some("the metadata log failed"));
         let leader = self.node.cluster.controller.get().and_then(|link| link.quorum_state().leader);
         if leader == Some(self.node.cluster.identity.node_id) {
-            // It does not learn of the next controller either.
+            // This node cannot discover the next controller either.
             self.leave = None;
         }
     }
 
-    /// Leaves the metadata quorum, whose leader resigns first, and closes the metadata log.
+    /// Leaves the metadata quorum, resigning first if leader, and closes the metadata log.
     ///
-    /// When a whole cluster is stopped, those who leave it need controllers: these wait a moment
-    /// for the brokers that are about to.
+    /// A controller first waits briefly for brokers in controlled shutdown, which need it when the
+    /// whole cluster stops.
     pub async fn stop(&self) {
         if self.is_controller && tokio::time::timeout(LINGER, self.others_left()).await.is_err() {
-            tracing::info!("stops before other brokers that want to");
+            tracing::info!("stopping the controller while other brokers are still shutting down");
         }
         self.link.shut_down().await;
         self.events.flush();
@@ -282,7 +285,7 @@ async fn metadata_failure(
             return error;
         }
         if failure.changed().await.is_err() {
-            // The thread ended as it should.
+            // The thread exited normally.
             std::future::pending::<()>().await;
         }
     }

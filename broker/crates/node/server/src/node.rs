@@ -36,7 +36,7 @@ use crate::access::{ClientQuotas, connection_rates};
 pub struct Node {
     /// The node's source of wall time and monotonic time.
     pub clock: Arc<dyn Clock>,
-    /// What its connections share.
+    /// State shared by all connections.
     pub connections: Arc<Connections>,
     /// This node's identity and configuration, the cluster metadata, and links to other nodes.
     pub cluster: ClusterState,
@@ -50,10 +50,10 @@ pub struct Node {
     pub monitoring: Monitoring,
 }
 
-/// What a node is made of.
+/// The inputs to [`Node::new`].
 #[derive(Debug)]
 pub struct NodeParts {
-    /// Who it is.
+    /// The node id and cluster id.
     pub identity: Identity,
     /// The node's source of wall time and monotonic time.
     pub clock: Arc<dyn Clock>,
@@ -61,9 +61,9 @@ pub struct NodeParts {
     pub limits: Limits,
     /// The properties file and its overrides.
     pub properties: Arc<BTreeMap<String, String>>,
-    /// The log directories, open.
+    /// The open log directories.
     pub dirs: Vec<Arc<LogDir>>,
-    /// Log directories that could not be opened: they count as failed.
+    /// Log directories that could not be opened and are treated as offline.
     pub absent_dirs: Vec<PathBuf>,
     /// `replica.lag.time.max.ms`.
     pub replica_lag_time_max_ms: i64,
@@ -118,9 +118,9 @@ impl Node {
         }
     }
 
-    /// Does what the next image says. To be called with every published image in turn.
+    /// Applies a metadata image. Must be called with every published image, in order.
     pub async fn apply(&self, image: &Arc<Image>, changes: &Changes) {
-        // Rights count before the logs are open, which may take long.
+        // Apply ACLs first, because opening logs may be slow.
         self.security.authorizer.apply(&image.acls);
         if changes.acls {
             self.replicas.sessions.lock().unpoisoned().rights_changed();
@@ -142,7 +142,7 @@ impl Node {
         self.coordinators.share_partitions.apply(image);
     }
 
-    /// Takes over what an image says about this broker's configs, topics' apart.
+    /// Applies the dynamic broker configs of an image, but not topic configs.
     fn apply_configs(&self, image: &Image) {
         let live = LiveConfig::new(Arc::clone(&self.cluster.properties));
         let live = live.with_image(self.cluster.identity.node_id, image);
@@ -172,7 +172,7 @@ impl Node {
             .set_verifies(live.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE));
     }
 
-    /// Takes over what an image says about the use of this broker.
+    /// Applies the client quotas and connection rate limits of an image.
     pub fn apply_quotas(&self, image: &Image) {
         self.security.quotas.apply(image);
         let live = LiveConfig::new(Arc::clone(&self.cluster.properties));
@@ -181,7 +181,7 @@ impl Node {
     }
 }
 
-/// No connections yet, with the limits of the properties file.
+/// Creates the connection state with the static limits.
 fn connections(limits: Limits, live: &LiveConfig) -> Connections {
     let admitted = ConnectionLimits {
         total: limits.max_connections,

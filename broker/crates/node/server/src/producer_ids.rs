@@ -21,10 +21,11 @@ struct Block {
 }
 
 impl ProducerIds {
-    /// An id that nobody had before, for a client of the broker `broker_id`.
+    /// Allocates a new producer id on broker `broker_id`.
     ///
     /// # Errors
-    /// `COORDINATOR_LOAD_IN_PROGRESS`, which clients retry, while no block can be had.
+    ///
+    /// Fails with the retriable `COORDINATOR_LOAD_IN_PROGRESS` if no block is available.
     pub(crate) async fn next(
         &self,
         broker_id: i32,
@@ -55,11 +56,11 @@ async fn allocate(
             Ok(Block { next, end: next + i64::from(block.producer_id_len) })
         }
         Ok(response) => {
-            tracing::warn!(?response, "no block of producer ids");
+            tracing::warn!(?response, "failed to allocate a producer id block");
             Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
         }
         Err(error) => {
-            tracing::warn!(%error, "no block of producer ids");
+            tracing::warn!(%error, "failed to allocate a producer id block");
             Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
         }
     }

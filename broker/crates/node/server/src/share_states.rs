@@ -1,8 +1,8 @@
-//! What the group coordinator asks share coordinators: they keep the state of the partitions that
-//! share groups consume (`PersisterStateManager`).
+//! Requests from the group coordinator to share coordinators, which store share partition state
+//! (`PersisterStateManager`).
 //!
-//! Each partition of a group has a coordinator of its own. A request goes to all of them side by
-//! side, and those that are not ready are asked again.
+//! Each share partition has its own coordinator. Requests are sent concurrently and retried for
+//! coordinators that are not ready.
 
 mod ends;
 mod requests;
@@ -23,41 +23,41 @@ use crate::node::Node;
 
 /// A partition of a topic.
 pub(crate) type Partition = (Uuid, i32);
-/// What came of a request, for each partition.
+/// Per-partition results of a request.
 pub(crate) type Results<T> = BTreeMap<Partition, Result<T, ErrorCode>>;
 
-/// What a response says about partitions.
-type Answers<T> = Vec<(Partition, Result<T, ErrorCode>)>;
+/// Per-partition results in one response.
+type ResponseEntries<T> = Vec<(Partition, Result<T, ErrorCode>)>;
 
-/// Pauses before those that are not ready are asked again. A new coordinator loads its log first.
-const PAUSES_MS: [u64; 4] = [200, 400, 800, 1_600];
+/// Retry backoffs. A new coordinator must load its log first.
+const BACKOFFS_MS: [u64; 4] = [200, 400, 800, 1_600];
 
-/// A request to share coordinators, for partitions with something to say about each.
-struct Question<'a, P, B, A> {
+/// A request fanned out to share coordinators, with a payload `P` per partition.
+struct FanOut<'a, P, B, A> {
     node: &'a Node,
     group: &'a str,
-    /// The partitions that have no final answer yet.
+    /// Partitions without a final result.
     pending: BTreeMap<Partition, P>,
-    /// Makes the request for some of them, by topic.
+    /// Builds the request for one coordinator's partitions, grouped by topic.
     build: B,
-    /// Reads the response to it.
+    /// Parses a response.
     read: A,
 }
 
-impl<P, B, A> Question<'_, P, B, A>
+impl<P, B, A> FanOut<'_, P, B, A>
 where
     P: Copy,
 {
-    /// Asks until every partition has its answer, or it is too late.
-    async fn ask<R, T>(mut self) -> Results<T>
+    /// Retries until every partition has a final result or the retries are exhausted.
+    async fn send<R, T>(mut self) -> Results<T>
     where
         R: StateRequest,
         B: Fn(BTreeMap<Uuid, Vec<(i32, P)>>) -> R,
-        A: Fn(R::Response) -> Answers<T>,
+        A: Fn(R::Response) -> ResponseEntries<T>,
     {
         let mut results = Results::new();
-        for pause_ms in PAUSES_MS.into_iter().map(Some).chain([None]) {
-            results.extend(self.ask_once::<R, T>().await);
+        for pause_ms in BACKOFFS_MS.into_iter().map(Some).chain([None]) {
+            results.extend(self.send_once::<R, T>().await);
             self.pending.retain(|partition, _| match results.get(partition) {
                 Some(Ok(_)) => false,
                 Some(Err(error)) => is_retriable(*error),
@@ -69,11 +69,11 @@ where
         results
     }
 
-    async fn ask_once<R, T>(&self) -> Results<T>
+    async fn send_once<R, T>(&self) -> Results<T>
     where
         R: StateRequest,
         B: Fn(BTreeMap<Uuid, Vec<(i32, P)>>) -> R,
-        A: Fn(R::Response) -> Answers<T>,
+        A: Fn(R::Response) -> ResponseEntries<T>,
     {
         let node = self.node;
         if node.cluster.image.load().topics.by_name(SHARE_STATE_TOPIC).is_none() {
@@ -94,11 +94,11 @@ where
                 topics.entry(topic_id).or_default().push((partition, *payload));
             }
         }
-        let asked = by_coordinator.into_iter().map(|(coordinator, topics)| {
+        let requests = by_coordinator.into_iter().map(|(coordinator, topics)| {
             node.coordinators.persister.ask_broker(&image, coordinator, (self.build)(topics))
         });
         let mut results = Results::new();
-        for response in join_all(asked).await.into_iter().flatten() {
+        for response in join_all(requests).await.into_iter().flatten() {
             results.extend((self.read)(response));
         }
         for partition in self.pending.keys() {

@@ -1,4 +1,4 @@
-//! Client metrics (KIP-714): what clients are asked for, and what becomes of what they send.
+//! Client metrics (KIP-714): subscriptions, pushes and export.
 
 mod collector;
 mod queue;
@@ -20,31 +20,32 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::PushTelemetryRequest;
 use bytes::Bytes;
 
-/// The metrics of clients.
+/// Manages client metrics subscriptions and pushes.
 #[derive(Debug)]
 pub struct ClientTelemetry {
     instances: Mutex<Instances>,
     max_bytes: usize,
     metrics: TelemetryMetrics,
-    /// Where the metrics go; none if they go nowhere.
+    /// The exporter, if a collector is configured.
     pub collector: Option<Arc<Collector>>,
 }
 
 impl ClientTelemetry {
-    /// Without subscriptions and collector. A push has at most `max_bytes`, decompressed, too.
+    /// Starts without subscriptions or collector. `max_bytes` limits a push before and after
+    /// decompression.
     #[must_use]
     pub fn new(max_bytes: usize, metrics: TelemetryMetrics) -> Self {
         let instances = Mutex::new(Instances::new(max_bytes));
         Self { instances, max_bytes, metrics, collector: None }
     }
 
-    /// The same with a collector.
+    /// Sets the collector.
     #[must_use]
     pub fn with_collector(self, collector: Option<Arc<Collector>>) -> Self {
         Self { collector, ..self }
     }
 
-    /// Takes over the subscriptions of an image, if they changed.
+    /// Applies the subscriptions of an image, if they changed.
     pub fn apply(&self, image: &Image, changes: &Changes) {
         let is_subscription = |kind: ConfigResourceType| kind == ConfigResourceType::ClientMetrics;
         if !changes.configs.iter().any(|resource| is_subscription(resource.resource_type)) {
@@ -57,17 +58,17 @@ impl ClientTelemetry {
             }
             match ClientMetricsConfig::new(configs) {
                 Ok(config) => subscriptions.push(config),
-                // Apache Kafka takes more patterns: it was stored there.
+                // Stored by Apache Kafka, which accepts more patterns.
                 Err(error) => {
                     let name = &resource.name;
-                    tracing::warn!(%name, %error, "a client metrics subscription is left out");
+                    tracing::warn!(%name, %error, "ignoring invalid client metrics subscription");
                 }
             }
         }
         self.ask(|instances| instances.subscribe(Subscriptions::new(subscriptions)));
     }
 
-    /// What a client is asked for.
+    /// Returns a client's subscription.
     ///
     /// # Errors
     /// The error code for the response.
@@ -76,11 +77,11 @@ impl ClientTelemetry {
         client: &Client<'_>,
         now_ms: i64,
     ) -> Result<Subscription, ErrorCode> {
-        let asked = self.ask(|instances| instances.ask(client, now_ms));
-        asked.inspect_err(|error| self.metrics.count_error(*error))
+        let result = self.ask(|instances| instances.ask(client, now_ms));
+        result.inspect_err(|error| self.metrics.count_error(*error))
     }
 
-    /// Takes the metrics of a client.
+    /// Accepts a client's metrics.
     ///
     /// # Errors
     /// The error code for the response.
@@ -97,7 +98,7 @@ impl ClientTelemetry {
             bytes: request.metrics.len(),
         };
         let checked = self.ask(|instances| instances.push(client, push, now_ms));
-        let taken = checked.and_then(|()| {
+        let result = checked.and_then(|()| {
             let metrics = self.decompress(request)?;
             let Some(collector) = &self.collector else { return Ok(()) };
             collector.add(client, principal, &metrics).map_err(|error| match error {
@@ -105,7 +106,7 @@ impl ClientTelemetry {
                 LabelError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
             })
         });
-        taken.inspect_err(|error| self.metrics.count_error(*error))
+        result.inspect_err(|error| self.metrics.count_error(*error))
     }
 
     fn decompress(&self, request: &PushTelemetryRequest) -> Result<Bytes, ErrorCode> {
@@ -120,11 +121,11 @@ impl ClientTelemetry {
         })
     }
 
-    /// Asks the core. Nothing else is done under its lock.
-    fn ask<T>(&self, question: impl FnOnce(&mut Instances) -> T) -> T {
+    /// Runs `action` under the lock and updates the instance gauge.
+    fn ask<T>(&self, action: impl FnOnce(&mut Instances) -> T) -> T {
         let mut instances = self.instances.lock().unpoisoned();
-        let answer = question(&mut instances);
+        let result = action(&mut instances);
         self.metrics.instances.set(i64::try_from(instances.len()).unwrap_or(i64::MAX));
-        answer
+        result
     }
 }

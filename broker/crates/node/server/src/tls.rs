@@ -1,4 +1,4 @@
-//! TLS of a node: of its listeners, and of its connections to other nodes.
+//! TLS for a node's listeners and its connections to other nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use barnabas_tls::{TlsConnector, TlsDialer, TlsError, TlsListener, TlsSettings};
 
 use crate::config::BrokerConfig;
 
-/// Pause between two looks whether stores were written.
-const LOOK: Duration = Duration::from_secs(5);
+/// Interval between checks for changed key and trust stores.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What the connections of a node are encrypted with.
+/// A node's TLS contexts.
 #[derive(Debug, Default)]
 pub struct NodeTls {
     contexts: Vec<Context>,
@@ -35,7 +35,7 @@ enum Direction {
     Outgoing(Arc<TlsConnector>),
 }
 
-/// A listener whose `ssl.*` configs cannot be used; who wrote them is at fault.
+/// A listener's `ssl.*` configs are unusable.
 #[derive(Debug, thiserror::Error)]
 #[error("TLS of the listener {listener}: {source}")]
 pub struct ListenerError {
@@ -44,10 +44,10 @@ pub struct ListenerError {
 }
 
 impl NodeTls {
-    /// Reads the stores of every listener that is encrypted, this node's and those that it connects
-    /// to.
+    /// Loads the stores of all TLS listeners that this node serves or connects to.
     ///
     /// # Errors
+    ///
     /// [`ListenerError`].
     pub fn new(config: &BrokerConfig) -> Result<Self, ListenerError> {
         let live = LiveConfig::new(config.file());
@@ -60,7 +60,7 @@ impl NodeTls {
         }
         let brokers = &config.inter_broker_listener_name;
         let trusts = |name| live.of_listener(brokers, name).is_some();
-        // A controller only looks whether brokers live, and can do without.
+        // A controller only probes brokers for liveness, which works without TLS.
         let needs_brokers = config.roles.broker
             || trusts("ssl.truststore.location")
             || trusts("ssl.truststore.certificates");
@@ -89,7 +89,7 @@ impl NodeTls {
         Ok(())
     }
 
-    /// What a listener accepts connections with; none if it does not encrypt them.
+    /// The TLS acceptor of a listener; `None` for plaintext.
     #[must_use]
     pub fn listener(&self, name: &str) -> Option<Arc<TlsListener>> {
         self.contexts.iter().find_map(|context| match &context.direction {
@@ -98,7 +98,7 @@ impl NodeTls {
         })
     }
 
-    /// Opens connections to a listener of other nodes, encrypted if it wants that.
+    /// A dialer for a listener on other nodes, with TLS if the listener requires it.
     #[must_use]
     pub fn dialer(&self, listener: &str, plain: &Arc<dyn Dialer>) -> Arc<dyn Dialer> {
         let connector = self.contexts.iter().find_map(|context| match &context.direction {
@@ -125,7 +125,7 @@ impl NodeTls {
         })
     }
 
-    /// Takes over changed configs, for connections to come.
+    /// Applies changed configs to future connections.
     pub fn configure(&self, live: &LiveConfig) {
         for context in &self.contexts {
             let settings = settings(live, &context.listener, context.protocol);
@@ -133,10 +133,10 @@ impl NodeTls {
         }
     }
 
-    /// Takes over stores that are written while the node runs, until it ends.
+    /// Reloads changed stores until the node stops.
     pub async fn watch(self: Arc<Self>) {
         while !self.contexts.is_empty() {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(RELOAD_INTERVAL).await;
             machine::wait_for_disk(|| {
                 for context in &self.contexts {
                     context.report(context.update(None));
@@ -191,8 +191,7 @@ fn settings(
 ) -> Result<TlsSettings, TlsError> {
     TlsSettings::read(|name| {
         if name == "ssl.client.auth" && protocol.has_sasl() {
-            // Where clients authenticate by SASL, only that very listener can ask for a
-            // certificate, too (KIP-684).
+            // On SASL listeners, only the listener-prefixed config enables mTLS (KIP-684).
             return live.set_for_listener(listener, name);
         }
         live.of_listener(listener, name)

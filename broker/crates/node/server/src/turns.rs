@@ -1,9 +1,7 @@
-//! The order in which a partition gets the batches of a producer, while the producer's transaction
-//! is verified.
+//! Preserves the order of a producer's batches during transaction verification.
 //!
-//! A client sends several batches without waiting for answers, and a partition takes them only in
-//! their order. The first one of a transaction waits for the coordinator (KIP-890). Those that
-//! come meanwhile line up behind it.
+//! Clients pipeline batches, and a partition accepts them only in sequence. The first batch of a
+//! transaction waits for the coordinator (KIP-890), so later batches queue behind it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,77 +10,76 @@ use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::oneshot;
 
-/// A partition, and the id of a producer.
-pub(crate) type Line = (PartitionKey, i64);
+/// A partition and a producer id.
+pub(crate) type QueueKey = (PartitionKey, i64);
 
-/// The lines of requests that wait. Clones share them.
+/// Queues of waiting requests. Clones share state.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Turns(Arc<Mutex<Lines>>);
+pub(crate) struct VerificationQueues(Arc<Mutex<QueueTails>>);
 
 #[derive(Debug, Default)]
-struct Lines {
-    /// The last request in each line, with a receiver that is notified when it finishes.
-    last: BTreeMap<Line, (u64, oneshot::Receiver<()>)>,
+struct QueueTails {
+    /// The last request in each queue, with a receiver that is notified when it finishes.
+    last: BTreeMap<QueueKey, (u64, oneshot::Receiver<()>)>,
     requests: u64,
 }
 
-/// The place of a request in some lines. When it is dropped, the next request has its turn.
+/// A request's position in one or more queues. Dropping it unblocks the next request.
 #[derive(Debug)]
-pub(crate) struct Turn {
-    turns: Turns,
+pub(crate) struct QueueTicket {
+    queues: VerificationQueues,
     request: u64,
-    lines: BTreeSet<Line>,
+    keys: BTreeSet<QueueKey>,
     earlier: Vec<oneshot::Receiver<()>>,
     _finished: Vec<oneshot::Sender<()>>,
 }
 
-impl Turns {
-    /// Whether somebody is in a line.
+impl VerificationQueues {
+    /// Whether the queue holds any request.
     #[must_use]
-    pub(crate) fn is_taken(&self, line: &Line) -> bool {
-        self.lines().last.contains_key(line)
+    pub(crate) fn is_occupied(&self, key: &QueueKey) -> bool {
+        self.tails().last.contains_key(key)
     }
 
-    /// Takes a place at the end of each line. All of them at once: two requests never wait for each
-    /// other.
+    /// Joins all the queues atomically, so that two requests cannot deadlock.
     #[must_use]
-    pub(crate) fn line_up(&self, wanted: BTreeSet<Line>) -> Turn {
-        let mut lines = self.lines();
-        lines.requests += 1;
-        let request = lines.requests;
+    pub(crate) fn enqueue(&self, keys: BTreeSet<QueueKey>) -> QueueTicket {
+        let mut tails = self.tails();
+        tails.requests += 1;
+        let request = tails.requests;
         let (mut earlier, mut finished) = (Vec::new(), Vec::new());
-        for line in &wanted {
+        for key in &keys {
             let (sender, receiver) = oneshot::channel();
-            let before = lines.last.insert(*line, (request, receiver));
+            let before = tails.last.insert(*key, (request, receiver));
             earlier.extend(before.map(|(_, finished)| finished));
             finished.push(sender);
         }
-        drop(lines);
-        Turn { turns: self.clone(), request, lines: wanted, earlier, _finished: finished }
+        drop(tails);
+        QueueTicket { queues: self.clone(), request, keys, earlier, _finished: finished }
     }
 
-    fn lines(&self) -> MutexGuard<'_, Lines> {
+    fn tails(&self) -> MutexGuard<'_, QueueTails> {
         self.0.lock().unpoisoned()
     }
 }
 
-impl Turn {
+impl QueueTicket {
     /// Waits until all earlier requests have finished.
-    pub(crate) async fn comes(&mut self) {
+    pub(crate) async fn ready(&mut self) {
         while let Some(finished) = self.earlier.last_mut() {
-            // Nothing is ever sent: the other end is dropped.
+            // Completes when the sender is dropped.
             let _ = finished.await;
             self.earlier.pop();
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for QueueTicket {
     fn drop(&mut self) {
-        let mut lines = self.turns.lines();
-        for line in &self.lines {
-            if lines.last.get(line).is_some_and(|(request, _)| *request == self.request) {
-                lines.last.remove(line);
+        let mut tails = self.queues.tails();
+        for key in &self.keys {
+            if tails.last.get(key).is_some_and(|(request, _)| *request == self.request) {
+                tails.last.remove(key);
             }
         }
     }
@@ -95,36 +92,36 @@ mod tests {
 
     use super::*;
 
-    fn lines(partitions: &[i32]) -> BTreeSet<Line> {
-        let line =
+    fn keys(partitions: &[i32]) -> BTreeSet<QueueKey> {
+        let key =
             |partition: &i32| (PartitionKey { topic: Uuid([1; 16]), partition: *partition }, 7);
-        partitions.iter().map(line).collect()
+        partitions.iter().map(key).collect()
     }
 
     #[test]
-    fn requests_have_their_turn_in_the_order_in_which_they_came() {
-        let turns = Turns::default();
-        let mut first = turns.line_up(lines(&[0, 1]));
-        let mut second = turns.line_up(lines(&[1, 2]));
-        let mut third = turns.line_up(lines(&[2, 0]));
-        assert!(first.comes().now_or_never().is_some());
-        assert!(second.comes().now_or_never().is_none());
+    fn requests_proceed_in_arrival_order() {
+        let queues = VerificationQueues::default();
+        let mut first = queues.enqueue(keys(&[0, 1]));
+        let mut second = queues.enqueue(keys(&[1, 2]));
+        let mut third = queues.enqueue(keys(&[2, 0]));
+        assert!(first.ready().now_or_never().is_some());
+        assert!(second.ready().now_or_never().is_none());
         drop(first);
-        assert!(second.comes().now_or_never().is_some());
-        assert!(third.comes().now_or_never().is_none());
+        assert!(second.ready().now_or_never().is_some());
+        assert!(third.ready().now_or_never().is_none());
         drop(second);
-        assert!(third.comes().now_or_never().is_some());
+        assert!(third.ready().now_or_never().is_some());
     }
 
     #[test]
-    fn a_line_is_free_when_its_last_request_has_finished() {
-        let turns = Turns::default();
-        let line = lines(&[0]).pop_first().unwrap();
-        let first = turns.line_up(lines(&[0]));
-        let second = turns.line_up(lines(&[0]));
+    fn queue_is_empty_after_its_last_request() {
+        let queues = VerificationQueues::default();
+        let key = keys(&[0]).pop_first().unwrap();
+        let first = queues.enqueue(keys(&[0]));
+        let second = queues.enqueue(keys(&[0]));
         drop(first);
-        assert!(turns.is_taken(&line));
+        assert!(queues.is_occupied(&key));
         drop(second);
-        assert!(!turns.is_taken(&line));
+        assert!(!queues.is_occupied(&key));
     }
 }

@@ -1,11 +1,11 @@
-//! The seam to access control (`org.apache.kafka.server.authorizer.Authorizer`).
+//! The authorizer interface (`org.apache.kafka.server.authorizer.Authorizer`).
 
 use std::fmt::Debug;
 
 use barnabas_metadata::image::AclsImage;
 use barnabas_security::{Operation, Requester, Resource, ResourceType};
 
-/// Decides who may do what. Handlers ask it for every resource that a request names.
+/// Authorizes operations. Handlers call it for every resource in a request.
 pub trait Authorizer: Debug + Send + Sync {
     /// Whether the requester may do `operation` to `resource`.
     fn allows(
@@ -23,15 +23,15 @@ pub trait Authorizer: Debug + Send + Sync {
         resource_type: ResourceType,
     ) -> bool;
 
-    /// Whether ACLs decide: then they can be seen and changed.
+    /// Whether this authorizer uses ACLs, which enables the ACL APIs.
     fn has_acls(&self) -> bool;
 
-    /// Whether it has what it decides by: a node has no ACLs until it has read the metadata.
+    /// Whether the initial ACLs have been loaded from the metadata log.
     fn is_ready(&self) -> bool {
         true
     }
 
-    /// Takes over the ACLs of the metadata.
+    /// Applies the ACLs of a metadata image.
     fn apply(&self, acls: &AclsImage);
 }
 

@@ -16,14 +16,14 @@ use barnabas_security::Requester;
 
 use super::{Quotas, Usage};
 
-/// Clients with metrics of their own, for each quota. Others are added up.
+/// Maximum clients with individual metrics, per quota. The rest are aggregated.
 const SHOWN_MAX: usize = 1_000;
 
-/// Measures what clients use of this broker, and whom it has to slow down.
+/// Tracks client usage of this broker and computes throttle times.
 #[derive(Debug)]
 pub struct ClientQuotas {
     clock: Arc<dyn Clock>,
-    /// A wait for request time is no longer than a sample of it.
+    /// Caps the request quota's throttle time at one sample window.
     busy_wait_max: Duration,
     produced: Metered<NamedRate>,
     fetched: Metered<NamedRate>,
@@ -32,7 +32,7 @@ pub struct ClientQuotas {
 }
 
 impl ClientQuotas {
-    /// Nobody has a limit yet.
+    /// Creates a quota manager with no limits set.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>, configs: &LiveConfig) -> Self {
         let mutation_window = window(configs, "controller.quota.window");
@@ -57,14 +57,13 @@ impl Quotas for ClientQuotas {
         let busy = self.busy.record(client, usage.busy.as_secs_f64() * 100.0, now_ms);
         let busy = busy.min(self.busy_wait_max);
         let produced = self.produced.record(client, usage.produced_bytes as f64, now_ms);
-        // One batch may be larger than all that the limit allows in a window. It has to be sent
-        // some time.
+        // A single batch may exceed the quota of a whole window, but must be sent eventually.
         let bytes = usage.fetched_bytes.min(self.fetch_bytes_max(requester)) as f64;
         let fetched = self.fetched.record(client, bytes, now_ms);
         let wait = busy.max(produced).max(fetched);
         if !wait.is_zero() {
             self.fetched.record(client, -bytes, now_ms);
-            // The wait counts for one quota only, as with Apache Kafka.
+            // As in Apache Kafka, the throttle time is attributed to one quota only.
             let exceeded = if busy == wait {
                 &self.busy
             } else if produced == wait {
@@ -78,8 +77,8 @@ impl Quotas for ClientQuotas {
     }
 
     fn fetch_bytes_max(&self, requester: Requester<'_>) -> usize {
-        let most = self.fetched.when_limited(|meters| meters.most(client(requester)));
-        most.flatten().map_or(usize::MAX, |most| most as usize)
+        let max = self.fetched.when_limited(|meters| meters.most(client(requester)));
+        max.flatten().map_or(usize::MAX, |max| max as usize)
     }
 
     fn mutate(&self, requester: Requester<'_>, partitions: f64) {
@@ -109,7 +108,7 @@ impl Quotas for ClientQuotas {
     }
 }
 
-/// Meters that cost nothing while nobody has a limit.
+/// Meters that skip locking while no limit is set.
 #[derive(Debug)]
 struct Metered<M> {
     is_limited: AtomicBool,
@@ -132,11 +131,11 @@ impl<M: Meter> Metered<M> {
         meters.set_limits(limits);
     }
 
-    fn when_limited<T>(&self, ask: impl FnOnce(&mut Meters<M>) -> T) -> Option<T> {
-        self.is_limited().then(|| ask(&mut self.meters.lock().unpoisoned()))
+    fn when_limited<T>(&self, action: impl FnOnce(&mut Meters<M>) -> T) -> Option<T> {
+        self.is_limited().then(|| action(&mut self.meters.lock().unpoisoned()))
     }
 
-    /// Who has used nothing of it does not wait for what it used before.
+    /// Records usage and returns the throttle time. Zero usage is never throttled.
     fn record(&self, client: Client<'_>, amount: f64, now_ms: i64) -> Duration {
         if amount == 0.0 {
             return Duration::ZERO;
@@ -146,7 +145,7 @@ impl<M: Meter> Metered<M> {
 }
 
 impl Metered<NamedRate> {
-    /// What [`SHOWN_MAX`] clients have used lately, and all others together.
+    /// Recent usage of the [`SHOWN_MAX`] busiest clients, plus the total of the rest.
     fn uses(&self, now_ms: i64) -> Vec<QuotaUse> {
         let uses = self.when_limited(|rates| {
             let readings = rates.busiest(SHOWN_MAX, now_ms);
@@ -166,7 +165,7 @@ fn quota_use(reading: Reading<'_>) -> QuotaUse {
     }
 }
 
-/// The window that configs with this prefix set. They never change.
+/// Reads the quota window from the static configs with this prefix.
 fn window(configs: &LiveConfig, prefix: &str) -> Window {
     let number = |name| match configs.layers().value(&format!("{prefix}.{name}")) {
         Some(Value::Integer(number)) => u32::try_from(number).unwrap_or(u32::MAX),
@@ -180,7 +179,7 @@ fn client(requester: Requester<'_>) -> Client<'_> {
     Client { user: requester.principal.name(), client_id }
 }
 
-/// What the metadata says of one quota.
+/// Collects the limits for one quota key from the metadata.
 fn limits(image: &QuotasImage, key: &str) -> Limits {
     let mut limits = Limits::default();
     for (entity, quotas) in image.iter() {

@@ -1,4 +1,4 @@
-//! How fast connections may come: configs of the broker, and quotas of addresses (KIP-612).
+//! Connection creation rate limits from broker configs and IP quotas (KIP-612).
 
 use std::net::IpAddr;
 
@@ -9,7 +9,7 @@ use barnabas_quotas::ConnectionRates;
 
 const CONFIG: &str = "max.connection.creation.rate";
 
-/// The limits that are set.
+/// Returns the configured limits.
 #[must_use]
 pub fn connection_rates(configs: &LiveConfig, quotas: &QuotasImage) -> ConnectionRates {
     let unlimited = i64::from(i32::MAX);
@@ -30,7 +30,7 @@ pub fn connection_rates(configs: &LiveConfig, quotas: &QuotasImage) -> Connectio
             Some(Ok(address)) => {
                 rates.by_address.insert(address.to_canonical(), *limit);
             }
-            // Apache Kafka takes host names, too.
+            // Apache Kafka also accepts host names.
             Some(Err(_)) => {}
         }
     }
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_its_own_quota_however_it_is_written() {
+    fn ip_quotas_use_canonical_addresses() {
         let mut delta = Delta::new(&Image::default());
         for (address, value) in [
             (Some("192.0.2.1"), 1.0),

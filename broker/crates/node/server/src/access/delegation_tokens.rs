@@ -1,4 +1,4 @@
-//! The delegation tokens that clients log in with (`DelegationTokenCache`).
+//! Delegation token authentication (`DelegationTokenCache`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Mutex;
@@ -8,19 +8,19 @@ use barnabas_metadata::image::TokensImage;
 use barnabas_runtime::Unpoisoned;
 use barnabas_security::sasl::{DelegationKey, DelegationToken, ScramCredential, ScramMechanism};
 
-/// Credentials that are kept.
+/// Maximum number of cached credentials.
 const CREDENTIALS_MAX: usize = 10_000;
 
-/// What clients prove that log in with a delegation token.
+/// Derives the SCRAM credentials of delegation tokens.
 #[derive(Debug, Default)]
 pub struct DelegationTokens {
     key: Option<DelegationKey>,
-    /// Those that were needed, by token: it takes milliseconds to make one.
+    /// Cached by token, because deriving a credential takes milliseconds.
     credentials: Mutex<HashMap<(ScramMechanism, String), ScramCredential>>,
 }
 
 impl DelegationTokens {
-    /// Tokens of the key in the properties file; none without one.
+    /// Reads the secret key from the properties. Tokens are disabled without it.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
         let secret = properties.get("delegation.token.secret.key");
@@ -28,14 +28,14 @@ impl DelegationTokens {
         Self { key, credentials: Mutex::default() }
     }
 
-    /// What the HMACs of tokens are made with; none if there are no tokens.
+    /// The HMAC key, or `None` if tokens are disabled.
     #[must_use]
     pub fn key(&self) -> Option<&DelegationKey> {
         self.key.as_ref()
     }
 
-    /// The token with this id, if it is valid at `now_ms`, milliseconds since the epoch. What a
-    /// client is asked is made of `seed`.
+    /// Returns the token if it is valid at `now_ms` (Unix time). The SCRAM challenge is derived
+    /// from `seed`.
     #[must_use]
     pub fn find(
         &self,

@@ -1,5 +1,4 @@
-//! Access control by the ACLs of the metadata
-//! (`org.apache.kafka.metadata.authorizer.StandardAuthorizer`).
+//! ACL-based authorization (`org.apache.kafka.metadata.authorizer.StandardAuthorizer`).
 
 use arc_swap::ArcSwap;
 use barnabas_bugs::{Bug, is_seeded};
@@ -10,7 +9,7 @@ use barnabas_security::{Operation, Requester, Resource, ResourceType};
 
 use super::Authorizer;
 
-/// Decides by rules whose ACLs follow the metadata.
+/// Authorizes against the ACLs in the metadata log.
 #[derive(Debug)]
 pub struct StandardAuthorizer {
     state: ArcSwap<AclRules>,
@@ -19,12 +18,12 @@ pub struct StandardAuthorizer {
 #[derive(Debug)]
 struct AclRules {
     rules: AccessRules,
-    /// What the ACLs of the rules are made from.
+    /// The image from which the ACLs in `rules` were built.
     image: AclsImage,
 }
 
 impl StandardAuthorizer {
-    /// An authorizer that waits for the ACLs of these rules.
+    /// Creates an authorizer that becomes ready once ACLs are applied.
     #[must_use]
     pub fn new(rules: AccessRules) -> Self {
         Self { state: ArcSwap::from_pointee(AclRules { rules, image: AclsImage::default() }) }
@@ -77,8 +76,8 @@ impl Authorizer for StandardAuthorizer {
     }
 }
 
-/// An entry of the metadata. None for one with a code from a later version: no request is about
-/// that.
+/// Converts a metadata record. Returns `None` for codes from a later version, which cannot match
+/// any request.
 fn acl(entry: &AccessControlEntryRecord) -> Option<Acl<'_>> {
     Some(Acl {
         resource_type: ResourceType::from_code(entry.resource_type)?,
@@ -108,7 +107,7 @@ mod tests {
         delta.finish(Provenance::default()).0
     }
 
-    /// Allows everybody to read the topic `t`.
+    /// Allows all users to read the topic `t`.
     fn grant(id: u8) -> MetadataRecord {
         let entry = AccessControlEntryRecord {
             id: Uuid([id; 16]),
@@ -128,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn acls_count_from_the_image_that_has_them_to_the_one_that_has_not() {
+    fn applies_added_and_removed_acls() {
         let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
         let principal = Principal::anonymous();
         let address = "10.0.0.1".parse().unwrap();

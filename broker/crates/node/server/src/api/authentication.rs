@@ -1,5 +1,4 @@
-//! Listeners with SASL: a connection proves who it is before it may ask for anything
-//! (`SaslServerAuthenticator`).
+//! SASL authentication, which must complete before requests are served (`SaslServerAuthenticator`).
 
 use std::future::{Ready, pending, ready};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -26,65 +25,67 @@ use crate::access::Principal;
 use crate::config::SaslListener;
 use crate::node::Node;
 
-/// A session that ended is not served, but may be renewed.
+/// An expired session accepts only re-authentication.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the session has ended and the client did not authenticate again")]
-struct SessionEnded;
+#[error("the session expired and the client did not re-authenticate")]
+struct SessionExpired;
 
 /// The authentication of one connection.
 #[derive(Debug)]
 pub(super) struct Authentication {
     listener: Arc<SaslListener>,
-    progress: Mutex<Progress>,
+    state: Mutex<SaslState>,
 }
 
 #[derive(Debug)]
-struct Progress {
+struct SaslState {
     authenticator: Authenticator,
-    /// Whether messages of the mechanism come in SaslAuthenticate, not as they are (KIP-152).
+    /// Whether SASL tokens are wrapped in SaslAuthenticate requests (KIP-152).
     are_wrapped: bool,
 }
 
-/// What is done with a request.
+/// How a request on a SASL connection is handled.
 pub(super) enum Turn {
-    /// It is served to whoever sent it.
+    /// Serve the request as this principal.
     Serve(Principal),
-    /// It is part of the authentication, and answered.
+    /// The request was part of the SASL exchange, and this is its response.
     Answered(Pending),
 }
 
 impl Authentication {
-    /// That of a new connection; none for one without SASL.
+    /// Returns `None` if the connection does not use SASL.
     pub(super) fn new(node: &Node, connection: &ConnectionContext) -> Option<Self> {
         let listener = Arc::clone(node.security.sasl.listeners.get(&*connection.listener)?);
         if listener.is_encrypted.is_some_and(|needed| needed != connection.is_encrypted) {
             return None;
         }
         let authenticator = Authenticator::new(Arc::clone(&listener.mechanisms));
-        let progress = Mutex::new(Progress { authenticator, are_wrapped: false });
-        Some(Self { listener, progress })
+        let state = Mutex::new(SaslState { authenticator, are_wrapped: false });
+        Some(Self { listener, state })
     }
 
-    /// The largest request that may come next.
+    /// The size limit for the next request.
     pub(super) fn max_frame_bytes(&self, node: &Node) -> usize {
-        let is_somebody = self.progress().authenticator.principal().is_some();
-        if is_somebody { usize::MAX } else { node.security.sasl.max_message_bytes }
+        let is_authenticated = self.state().authenticator.principal().is_some();
+        if is_authenticated { usize::MAX } else { node.security.sasl.max_message_bytes }
     }
 
-    /// Takes the next request.
+    /// Processes the next request.
     ///
     /// # Errors
-    /// It must not come now, or is malformed: the connection ends without an answer.
+    ///
+    /// Fails if the request is unexpected or malformed. The connection is then closed without a
+    /// response.
     pub(super) fn take(
         &self,
         node: &Arc<Node>,
         connection: &Arc<ConnectionContext>,
         frame: &Bytes,
     ) -> Result<Turn, BadRequest> {
-        let mut progress = self.progress();
-        let authenticator = &mut progress.authenticator;
+        let mut state = self.state();
+        let authenticator = &mut state.authenticator;
         if authenticator.has_failed() {
-            // The connection ends with the answer that is under way.
+            // The connection closes once the pending failure response is sent.
             return Ok(Turn::Answered(Box::pin(pending())));
         }
         let now_ms = node.clock.monotonic_ms();
@@ -94,23 +95,23 @@ impl Authentication {
             if !begins {
                 let has_ended = authenticator.has_ended(now_ms);
                 return if has_ended {
-                    Err(SessionEnded.into())
+                    Err(SessionExpired.into())
                 } else {
                     Ok(Turn::Serve(principal))
                 };
             }
         }
         let exchange = Exchange { authentication: self, node, connection, now_ms };
-        if authenticator.expects_token() && !progress.are_wrapped {
-            return Ok(Turn::Answered(exchange.raw(&mut progress, frame)?));
+        if authenticator.expects_token() && !state.are_wrapped {
+            return Ok(Turn::Answered(exchange.raw(&mut state, frame)?));
         }
         let mut call = dispatch::open(node, connection, &Principal::anonymous(), frame.clone())?;
         call.context.is_login = true;
-        exchange.answer(&mut progress, call).map(Turn::Answered)
+        exchange.answer(&mut state, call).map(Turn::Answered)
     }
 
-    fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unpoisoned()
+    fn state(&self) -> MutexGuard<'_, SaslState> {
+        self.state.lock().unpoisoned()
     }
 }
 
@@ -118,7 +119,7 @@ fn is_handshake(frame: &Bytes) -> bool {
     frame.first_chunk() == Some(&(ApiKey::SaslHandshake as i16).to_be_bytes())
 }
 
-/// One request of an authentication.
+/// One step of a SASL exchange.
 struct Exchange<'a> {
     authentication: &'a Authentication,
     node: &'a Arc<Node>,
@@ -127,33 +128,37 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    fn answer(&self, progress: &mut Progress, mut call: Call) -> Result<Pending, BadRequest> {
+    fn answer(&self, state: &mut SaslState, mut call: Call) -> Result<Pending, BadRequest> {
         match call.context.key {
-            key if key != ApiKey::SaslAuthenticate && progress.authenticator.expects_token() => {
-                self.out_of_turn(progress, &mut call)
+            key if key != ApiKey::SaslAuthenticate && state.authenticator.expects_token() => {
+                self.reject_unexpected(state, &mut call)
             }
             ApiKey::ApiVersions => {
-                progress.authenticator.may_ask_versions()?;
+                state.authenticator.may_ask_versions()?;
                 Ok(dispatch::run(call)?)
             }
             ApiKey::SaslHandshake => {
                 let request = call.decode::<SaslHandshakeRequest>()?;
-                self.handshake(progress, &call, &request.mechanism)
+                self.handshake(state, &call, &request.mechanism)
             }
             ApiKey::SaslAuthenticate => {
                 let SecretBytes(token) = call.decode::<SaslAuthenticateRequest>()?.auth_bytes;
-                let verdict = self.token(progress, &token)?;
-                self.authenticated(&call, verdict)
+                let step = self.token(state, &token)?;
+                self.authenticated(&call, step)
             }
             _ => Err(Unexpected.into()),
         }
     }
 
-    /// Refuses a request that comes where a message of the mechanism has to, and ends the
-    /// connection. Only requests that belong to a login get an answer.
-    fn out_of_turn(&self, progress: &mut Progress, call: &mut Call) -> Result<Pending, BadRequest> {
+    /// Rejects a request sent in place of a SASL token and closes the connection. Only ApiVersions
+    /// and SaslHandshake get a response.
+    fn reject_unexpected(
+        &self,
+        state: &mut SaslState,
+        call: &mut Call,
+    ) -> Result<Pending, BadRequest> {
         let error_code = ErrorCode::ILLEGAL_SASL_STATE;
-        let answered = match call.context.key {
+        let completed = match call.context.key {
             ApiKey::ApiVersions => {
                 call.decode::<ApiVersionsRequest>()?;
                 let response = ApiVersionsResponse { error_code, ..ApiVersionsResponse::default() };
@@ -166,19 +171,19 @@ impl Exchange<'_> {
             }
             _ => return Err(Unexpected.into()),
         };
-        progress.authenticator.break_off();
-        self.failed("it has begun to log in, and sends another request");
-        Ok(self.last(answered))
+        state.authenticator.break_off();
+        self.failed("unexpected request during the SASL exchange");
+        Ok(self.last(completed))
     }
 
     fn handshake(
         &self,
-        progress: &mut Progress,
+        state: &mut SaslState,
         call: &Call,
         mechanism: &str,
     ) -> Result<Pending, BadRequest> {
-        let handshake = progress.authenticator.handshake(mechanism)?;
-        progress.are_wrapped = call.context.version >= 1;
+        let handshake = state.authenticator.handshake(mechanism)?;
+        state.are_wrapped = call.context.version >= 1;
         let enabled = self.authentication.listener.mechanisms.iter();
         let mut response = SaslHandshakeResponse {
             error_code: ErrorCode::NONE,
@@ -188,13 +193,13 @@ impl Exchange<'_> {
             return Ok(now(call.encode::<SaslHandshakeRequest, _>(response)?));
         }
         response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
-        self.failed("it asks for a mechanism that is not enabled");
+        self.failed("the client requested a mechanism that is not enabled");
         Ok(self.last(call.encode::<SaslHandshakeRequest, _>(last(response))?))
     }
 
-    fn authenticated(&self, call: &Call, verdict: Verdict) -> Result<Pending, BadRequest> {
+    fn authenticated(&self, call: &Call, step: Verdict) -> Result<Pending, BadRequest> {
         let mut response = SaslAuthenticateResponse::default();
-        match verdict {
+        match step {
             Verdict::Continue(message) => response.auth_bytes = SecretBytes(message.into()),
             Verdict::Accepted { message, lifetime_ms } => {
                 response.auth_bytes = SecretBytes(message.into());
@@ -209,34 +214,37 @@ impl Exchange<'_> {
         Ok(now(call.encode::<SaslAuthenticateRequest, _>(response)?))
     }
 
-    /// A message without a header, after the first version of SaslHandshake: a failure has no
-    /// answer.
-    fn raw(&self, progress: &mut Progress, token: &[u8]) -> Result<Pending, BadRequest> {
-        let answered = |outgoing, hang_up| Answered { outgoing, throttle: Duration::ZERO, hang_up };
-        let message = match self.token(progress, token)? {
+    /// Handles a raw token after SaslHandshake v0. Failures get no response.
+    fn raw(&self, state: &mut SaslState, token: &[u8]) -> Result<Pending, BadRequest> {
+        let completed =
+            |outgoing, hang_up| Answered { outgoing, throttle: Duration::ZERO, hang_up };
+        let message = match self.token(state, token)? {
             Verdict::Continue(message) | Verdict::Accepted { message, .. } => message,
-            Verdict::Denied(_) => return Ok(self.last(answered(None, true))),
+            Verdict::Denied(_) => return Ok(self.last(completed(None, true))),
         };
         let size = u32::try_from(message.len()).unwrap_or_default().to_be_bytes();
         let frame = Frame { bytes: [&size[..], &message].concat().into(), cuts: Vec::new() };
-        Ok(now(answered(Some(Outgoing { frame, files: Vec::new() }), false)))
+        Ok(now(completed(Some(Outgoing { frame, files: Vec::new() }), false)))
     }
 
-    fn token(&self, progress: &mut Progress, token: &[u8]) -> Result<Verdict, Unexpected> {
+    fn token(&self, state: &mut SaslState, token: &[u8]) -> Result<Verdict, Unexpected> {
         let nonce = random_text(&machine::random::<[u8; 26]>());
         let image = self.node.cluster.image.load();
-        let users =
-            Known { listener: &self.authentication.listener, image: &image, node: self.node };
-        let verdict = progress.authenticator.token(self.now_ms, token, &nonce, &users)?;
-        match &verdict {
+        let users = ListenerUsers {
+            listener: &self.authentication.listener,
+            image: &image,
+            node: self.node,
+        };
+        let step = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
+        match &step {
             Verdict::Continue(_) => {}
             Verdict::Accepted { .. } => self.count(true),
             Verdict::Denied(error) => self.failed(error),
         }
-        Ok(verdict)
+        Ok(step)
     }
 
-    /// The login is over: that is logged and counted.
+    /// Logs and counts a failed authentication.
     fn failed(&self, error: impl std::fmt::Display) {
         let audit = &self.node.security.audit;
         audit.turned_away(self.connection, "authentication failed", &error, self.now_ms);
@@ -247,35 +255,35 @@ impl Exchange<'_> {
         self.node.monitoring.metrics.access.authenticated(&self.connection.listener, is_accepted);
     }
 
-    /// The answer to somebody who was not let in: late, so that guessing takes its time.
-    fn last(&self, answered: Answered) -> Pending {
+    /// Delays a failure response to slow down password guessing.
+    fn last(&self, completed: Answered) -> Pending {
         let delay = self.node.security.sasl.failure_delay;
         Box::pin(async move {
             tokio::time::sleep(delay).await;
-            Ok(answered)
+            Ok(completed)
         })
     }
 }
 
-fn now(answered: Answered) -> Pending {
-    let answered: Ready<Result<Answered, BadRequest>> = ready(Ok(answered));
-    Box::pin(answered)
+fn now(completed: Answered) -> Pending {
+    let completed: Ready<Result<Answered, BadRequest>> = ready(Ok(completed));
+    Box::pin(completed)
 }
 
-/// A response after which the connection ends.
+/// A response after which the connection is closed.
 fn last<M>(message: M) -> Reply<M> {
     Reply { hang_up: true, ..Reply::new(message, Vec::new()) }
 }
 
-/// The users of a listener: those of PLAIN are in the configuration, those of SCRAM and
-/// delegation tokens in the metadata.
-struct Known<'a> {
+/// Credential lookup for a listener: PLAIN from the configuration, SCRAM and delegation tokens from
+/// the metadata.
+struct ListenerUsers<'a> {
     listener: &'a SaslListener,
     image: &'a Image,
     node: &'a Node,
 }
 
-impl Users for Known<'_> {
+impl Users for ListenerUsers<'_> {
     fn password(&self, user: &str) -> Option<&Secret> {
         self.listener.passwords.get(user)
     }
@@ -286,7 +294,7 @@ impl Users for Known<'_> {
     }
 }
 
-impl ScramUsers for Known<'_> {
+impl ScramUsers for ListenerUsers<'_> {
     fn credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
         let record = self.image.scram.get(mechanism.id(), user)?;
         Some(ScramCredential {

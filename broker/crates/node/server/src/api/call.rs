@@ -1,4 +1,4 @@
-//! One request: decoded for its handler, charged, and its response encoded.
+//! Request decoding, quota accounting and response encoding.
 
 use std::time::{Duration, Instant};
 
@@ -15,64 +15,65 @@ use super::questions;
 use super::reply::{IntoReply, Reply};
 use crate::access::Usage;
 
-/// A request that cannot be answered.
+/// An error that prevents any response.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BadRequest {
-    /// Its bytes are not what its header says.
+    /// The body does not match the header's API and version.
     #[error("malformed request: {0}")]
     Decode(#[from] DecodeError),
-    /// Our response does not fit its version: we are at fault.
-    #[error("cannot encode the response: {0}")]
+    /// The response is invalid for its version, which is a broker bug.
+    #[error("failed to encode the response: {0}")]
     Encode(#[from] EncodeError),
-    /// It names more than there can be.
-    #[error("{} of {bytes} bytes: it may have {max_bytes}", key.name())]
+    /// The request exceeds the size limit of its API.
+    #[error("{} request of {bytes} bytes exceeds the limit of {max_bytes}", key.name())]
     TooLong {
         key: ApiKey,
         /// The size of the request's frame.
         bytes: usize,
-        /// The largest that is answered.
+        /// The size limit.
         max_bytes: usize,
     },
     /// The API is not served here, or not in that version.
     #[error("{} version {version} is not served on this listener", key.name())]
     Unsupported { key: ApiKey, version: i16 },
-    /// A client on the inter-broker listener is over a limit of its address.
+    /// A client on the inter-broker listener exceeds a per-address limit.
     #[error(transparent)]
     Refused(#[from] Refusal),
 }
 
-/// What a route's function gets.
+/// An undecoded request, as passed to a route.
 pub(super) struct Call {
     pub(super) context: RequestContext,
     pub(super) body: Decoder,
     pub(super) frame_bytes: usize,
     pub(super) started: Instant,
-    /// Serves the request inside this one, if there is any.
+    /// Dispatches the request embedded in an Envelope.
     pub(super) serve: fn(Self) -> Result<Pending, BadRequest>,
 }
 
 impl Call {
-    /// The request. The frame goes with it: what waits for replicas keeps no records in memory.
+    /// Decodes the request and releases the frame, so that a request waiting for replication holds
+    /// no records in memory.
     pub(super) fn decode<R: Request>(&mut self) -> Result<R, BadRequest> {
         let (bytes, max_bytes) = (self.frame_bytes, questions::max_bytes(R::KEY));
         if bytes > max_bytes {
             return Err(BadRequest::TooLong { key: R::KEY, bytes, max_bytes });
         }
-        // What follows the message is ignored, as Kafka does: librdkafka 2 leaves bytes behind some
-        // Metadata requests.
+        // Ignore trailing bytes, as Kafka does: librdkafka 2 sends them after some Metadata
+        // requests.
         let mut body = std::mem::replace(&mut self.body, Decoder::new(Bytes::new()));
         Ok(R::decode(&mut body, self.context.version)?)
     }
 
-    pub(super) fn encode<R, A>(&self, answer: A) -> Result<Answered, BadRequest>
+    pub(super) fn encode<R, A>(&self, response: A) -> Result<Answered, BadRequest>
     where
         R: Request,
         A: IntoReply<R::Response>,
     {
-        self.finish(self.context.version, answer.into_reply())
+        self.finish(self.context.version, response.into_reply())
     }
 
-    /// Charges the request before it encodes the answer, because that contains the throttle time.
+    /// Charges the request, then encodes the response with the resulting throttle time.
     pub(super) fn finish<M: Message>(
         &self,
         version: i16,
@@ -84,7 +85,7 @@ impl Call {
         let (outgoing, errors) = match message {
             None => (None, ErrorCounts::default()),
             Some(mut message) => {
-                // The controller's answer may contain a longer throttle time than this broker's.
+                // The controller's response may contain a longer throttle time than this broker's.
                 let given_ms = message.throttle_time_ms().unwrap_or(0).max(0).unsigned_abs();
                 throttle = throttle.max(Duration::from_millis(given_ms.into()));
                 let ms = i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX);
@@ -97,7 +98,7 @@ impl Call {
         let total = self.started.elapsed();
         let times = RequestTimes { total, local: self.context.local_time(self.started, total) };
         self.context.node().monitoring.metrics.requests.answered(key, times, &errors);
-        // A controller only returns the time: the broker that forwarded the request counts it.
+        // For forwarded requests, the forwarding broker records the throttle metric.
         if !throttle.is_zero() && self.context.connection.role == ListenerRole::Broker {
             self.context
                 .node()
@@ -111,7 +112,8 @@ impl Call {
 
     fn charge(&self) -> Duration {
         if self.context.is_login {
-            // The first request of the user pays for it. Otherwise all logins would share a quota.
+            // Charged to the user's first request. Otherwise all authentications would share a
+            // quota.
             return Duration::ZERO;
         }
         let is_produce = self.context.key == ApiKey::Produce;

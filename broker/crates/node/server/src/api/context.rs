@@ -1,4 +1,4 @@
-//! What a handler knows about a request besides its body.
+//! Per-request context for handlers.
 
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
@@ -20,31 +20,31 @@ const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 #[derive(Clone, Debug)]
 pub struct RequestContext {
     node: Arc<Node>,
-    /// The connection it came over.
+    /// The connection on which the request arrived.
     pub connection: Arc<ConnectionContext>,
-    /// Who it acts for.
+    /// The principal that the request is authorized as.
     pub principal: Principal,
     /// The API that the request calls.
     pub key: ApiKey,
     /// Version of the request and of the response to it.
     pub version: i16,
-    /// To be returned to the client.
+    /// Echoed in the response.
     pub correlation_id: i32,
-    /// The client's name for itself.
+    /// The client id from the request header.
     pub client_id: Option<String>,
     /// Every API that is served, by ascending key.
     pub(super) apis: &'static [ApiKey],
-    /// Monotonic time at which the request was whole, ms.
+    /// Monotonic time at which the request was fully received.
     pub received_ms: i64,
-    /// When it began to wait for others, if it did.
+    /// When local processing ended and the request first had to wait.
     waits_since: OnceLock<Instant>,
-    /// Whether a node has forwarded it, with the name of its client.
+    /// Whether a node forwarded the request on behalf of a client.
     is_forwarded: bool,
-    /// Whether it is answered without the controller, which could not be reached in time.
+    /// Whether forwarding timed out, so the request completes without a controller.
     is_given_up: bool,
-    /// Whether it is a step of a login, before which the user is not known.
+    /// Whether the request is part of a SASL exchange, so the user is not yet known.
     pub(super) is_login: bool,
-    /// Whether it should have gone to another controller.
+    /// Set if the request did not reach the active controller.
     pub(super) missed: Missed,
 }
 
@@ -74,8 +74,7 @@ impl RequestContext {
         }
     }
 
-    /// What is known of a request that a node has forwarded over this connection: who sent it, and
-    /// from where.
+    /// Creates the context of a forwarded request, with the original principal and address.
     pub(super) fn forwarded(
         &self,
         (principal, address): (&Principal, IpAddr),
@@ -93,7 +92,7 @@ impl RequestContext {
         Self { is_forwarded: true, ..context }
     }
 
-    /// The same request, once it is too late to look for a controller.
+    /// Returns a copy for use after forwarding has timed out.
     pub(super) fn given_up(&self) -> Self {
         Self { is_given_up: true, ..self.clone() }
     }
@@ -108,7 +107,7 @@ impl RequestContext {
         &self.node.security
     }
 
-    /// Who sent the request.
+    /// The principal, address and client id of the sender.
     #[must_use]
     pub fn requester(&self) -> Requester<'_> {
         Requester {
@@ -118,27 +117,26 @@ impl RequestContext {
         }
     }
 
-    /// Notes that others are waited for from now on.
+    /// Marks the end of local processing.
     pub(super) fn begin_to_wait(&self) {
-        // What follows the first wait belongs to it, as in Apache Kafka.
+        // As in Apache Kafka, everything after the first wait is remote time.
         let _ = self.waits_since.set(Instant::now());
     }
 
-    /// How long a request that came at `started` took until it waited, or `total` if it did not.
-    /// Not known on controller listeners: the thread of the metadata log does not report when it
-    /// waits.
+    /// Time from `started` to the first wait, or `total` without a wait. `None` on controller
+    /// listeners, because the metadata log thread does not report waits.
     pub(super) fn local_time(&self, started: Instant, total: Duration) -> Option<Duration> {
         let waited = self.waits_since.get().map(|since| since.duration_since(started));
         (self.connection.role == ListenerRole::Broker).then(|| waited.unwrap_or(total))
     }
 
-    /// What the request has used, bytes apart. Also a request without quotas has to take it, or
-    /// the next one of the connection is charged for it.
+    /// Takes the thread time used so far. Quota-exempt requests must call this too, or the
+    /// connection's next request is charged for them.
     pub(super) fn take_usage(&self) -> Usage {
         Usage { busy: self.connection.busy.take(), ..Usage::default() }
     }
 
-    /// Charges the client; returns for how long it is throttled.
+    /// Charges the client and returns the throttle time.
     pub(super) fn charge(&self, usage: Usage) -> Duration {
         if self.is_own_of_node() || self.is_from_broker() {
             return Duration::ZERO;
@@ -158,27 +156,27 @@ impl RequestContext {
         if is_exempt { Ok(()) } else { self.connection.address_limits.admit_client() }
     }
 
-    /// Whether this is a request that brokers send to each other, on their listener and with their
-    /// permission. Nothing else on that listener is exempt from quotas, except replica fetches.
+    /// Whether this is an inter-broker API on the inter-broker listener, sent with `ClusterAction`.
+    /// Only these requests and replica fetches are exempt from quotas there.
     fn is_from_broker(&self) -> bool {
         self.connection.is_internal
             && is_sent_by_brokers(self.key, self.version)
             && self.has_cluster_action()
     }
 
-    /// Until the ACLs are loaded, a broker cannot be told from a client.
+    /// Until the ACLs are loaded, brokers and clients are indistinguishable.
     fn has_cluster_action(&self) -> bool {
         !self.node.security.authorizer.is_ready()
             || self.shows(Operation::ClusterAction, Resource::Cluster)
     }
 
-    /// Whether it came over a listener that is dedicated to nodes.
+    /// Whether the request arrived on a listener dedicated to nodes.
     pub(super) fn is_among_nodes(&self) -> bool {
         self.connection.is_internal || self.is_own_of_node()
     }
 
-    /// Whether a node asks the controller in its own name. Those of earlier releases do that for
-    /// their clients, too. Quotas do not apply: a broker whose heartbeats wait is fenced.
+    /// Whether a node sent this to the controller under its own principal, as earlier releases also
+    /// do for their clients. Exempt from quotas: delayed heartbeats would fence a broker.
     pub(super) fn is_own_of_node(&self) -> bool {
         self.connection.role == ListenerRole::Controller && !self.is_forwarded
     }
@@ -195,8 +193,7 @@ impl RequestContext {
         UserController { occasion, audit: &self.node.security.audit, handle, missed }
     }
 
-    /// Whether the principal may do `operation` to `resource`, which it asks for: a refusal is
-    /// audited.
+    /// Authorizes `operation` on `resource` and audits a denial.
     #[must_use]
     pub fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
         let is_allowed = self.shows(operation, resource);
@@ -206,20 +203,18 @@ impl RequestContext {
         is_allowed
     }
 
-    /// Whether the principal may do `operation` to `resource`, where the answer depends on it and
-    /// nothing is refused.
+    /// Authorizes without auditing, for checks that only filter or shape the response.
     #[must_use]
     pub fn shows(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.node.security.authorizer.allows(self.requester(), operation, resource)
     }
 
-    /// What lines of the audit say of this request.
+    /// The request's fields for audit log entries.
     pub(super) fn occasion(&self) -> Occasion<'_> {
         Occasion { requester: self.requester(), api: self.key, now_ms: self.received_ms }
     }
 
-    /// The bit field of the operations that are allowed on `resource` (KIP-430); none for whoever
-    /// may not see it.
+    /// The bit field of authorized operations on `resource` (KIP-430). Empty without `Describe`.
     #[must_use]
     pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
         if !self.shows(Operation::Describe, resource) {
@@ -233,7 +228,7 @@ impl RequestContext {
     }
 }
 
-/// The APIs that brokers call on each other, apart from Fetch and the login. Throttling one of
+/// The APIs that brokers call on each other, apart from Fetch and SASL. Throttling one of
 /// them would mute a connection that replication or a coordinator depends on.
 fn is_sent_by_brokers(key: ApiKey, version: i16) -> bool {
     match key {

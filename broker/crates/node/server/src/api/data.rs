@@ -1,4 +1,4 @@
-//! Records: what producers, consumers and followers send and read.
+//! Data plane APIs for producers, consumers and followers.
 
 pub(super) mod delete_records;
 pub(super) mod describe_producers;

@@ -1,4 +1,4 @@
-//! From a frame to the handler of its API.
+//! Dispatches request frames to their handlers.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -16,12 +16,12 @@ use super::table::{KEYS, ROUTES};
 use crate::access::Principal;
 use crate::node::Node;
 
-/// Parses the header of a frame and calls the API's handler, which does nothing before it is
-/// polled.
+/// Parses the header and returns the handler's future, which is inert until polled.
 ///
 /// # Errors
-/// [`BadRequest`]: the header is malformed or names what is not served, or the client's address
-/// is over a limit.
+///
+/// Fails if the header is malformed, the API or version is unsupported, or the client exceeds a
+/// per-address limit.
 pub(super) fn start(
     node: &Arc<Node>,
     connection: &Arc<ConnectionContext>,

@@ -1,5 +1,5 @@
-//! Envelope: a node forwards what a client has asked it. The request is served as if the client had
-//! sent it to this controller (KIP-590, `EnvelopeUtils`).
+//! Envelope: serves a forwarded request as if the client had sent it to this controller (KIP-590,
+//! `EnvelopeUtils`).
 
 use std::future::poll_fn;
 use std::net::IpAddr;
@@ -14,16 +14,15 @@ use bytes::Bytes;
 use super::call::{BadRequest, Call};
 use crate::access::{Operation, Principal, Resource};
 
-/// The only type of principals that there is.
+/// The only supported principal type.
 pub(super) const USER: &str = "User";
-/// Bytes before the header of a frame, which contain its size.
+/// Length of a frame's size prefix.
 pub(super) const SIZE: usize = 4;
 
-/// Serves the API.
 pub(super) fn serve(mut call: Call) -> Pending {
     Box::pin(async move {
         let request = call.decode::<EnvelopeRequest>()?;
-        let (response_data, error_code) = match answer(&call, request).await {
+        let (response_data, error_code) = match serve_embedded(&call, request).await {
             Ok(response) => (Some(SecretBytes(response)), ErrorCode::NONE),
             Err(error_code) => (None, error_code),
         };
@@ -32,10 +31,10 @@ pub(super) fn serve(mut call: Call) -> Pending {
     })
 }
 
-/// The response to the request inside, with its header.
-async fn answer(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes, ErrorCode> {
+/// Serves the embedded request and returns its response, including the header.
+async fn serve_embedded(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes, ErrorCode> {
     if !call.context.security().authorizer.is_ready() {
-        // It would refuse what ACLs allow. The broker asks again.
+        // Without ACLs, authorized requests would be denied. The broker retries.
         return Err(ErrorCode::NOT_CONTROLLER);
     }
     if !call.context.allows(Operation::ClusterAction, Resource::Cluster) {
@@ -45,18 +44,18 @@ async fn answer(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes, ErrorCo
     let (missed, busy) = (inner.context.missed.clone(), inner.context.connection.busy.clone());
     let mut pending = (call.serve)(inner).map_err(|error| fault(&error))?;
     let measured = poll_fn(|cx| busy.measure(|| pending.as_mut().poll(cx)));
-    let answered = measured.await.map_err(|error| {
+    let completed = measured.await.map_err(|error| {
         error.downcast_ref::<BadRequest>().map_or(ErrorCode::UNKNOWN_SERVER_ERROR, fault)
     })?;
     if missed.is_so() {
         return Err(ErrorCode::NOT_CONTROLLER);
     }
-    let outgoing = answered.outgoing.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
+    let outgoing = completed.outgoing.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
     Ok(outgoing.frame.bytes.slice(SIZE..))
 }
 
-/// The request inside. What is wrong with the envelope itself has other errors than a request that
-/// this node cannot read.
+/// Extracts the embedded request. An invalid envelope and an unreadable request have different
+/// error codes.
 fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
     let principal = principal(envelope.request_principal)
         .ok_or(ErrorCode::PRINCIPAL_DESERIALIZATION_FAILURE)?;
@@ -65,7 +64,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
     let frame_bytes = request.len();
     let mut body = Decoder::new(request);
     let header = RequestHeader::decode(&mut body).map_err(|_| ErrorCode::UNSUPPORTED_VERSION)?;
-    // Envelope is none of them.
+    // This also rejects nested envelopes.
     if !header.api_key.is_forwardable() {
         return Err(ErrorCode::INVALID_REQUEST);
     }

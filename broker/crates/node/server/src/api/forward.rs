@@ -1,5 +1,5 @@
-//! Requests of clients that the active controller serves. A broker forwards them with the name and
-//! the address of the client, whose rights the controller looks at (KIP-590, `ForwardingManager`).
+//! Forwards client requests to the active controller, which authorizes them with the client's
+//! principal and address (KIP-590, `ForwardingManager`).
 
 mod repeat;
 
@@ -21,15 +21,14 @@ use super::envelope::{SIZE, USER};
 use crate::controller_link::Delivery;
 use repeat::Repeat;
 
-/// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
-/// is set.
-const TRY: Duration = Duration::from_secs(30);
+/// How long to retry across elections and disconnects, unless `request.timeout.ms` is set.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves an API, rights included.
+/// A handler that authorizes and serves a request.
 type Handler<R> = for<'a> fn(&'a RequestContext, R) -> BoxFuture<'a, <R as Request>::Response>;
 
-/// Has the active controller serve a request. Where that is this process, or takes no envelopes,
-/// `handle` serves it.
+/// Forwards a request to the active controller. Calls `handle` instead if the controller is in this
+/// process or does not accept envelopes.
 pub(super) async fn forward<R: Repeat>(
     ctx: &RequestContext,
     request: R,
@@ -40,16 +39,16 @@ pub(super) async fn forward<R: Repeat>(
         Some(link) if ctx.connection.role == ListenerRole::Broker => link,
         _ => return handle(ctx, request).await,
     };
-    let limit = cluster.controller_dialer.timeouts().request.unwrap_or(TRY);
+    let limit = cluster.controller_dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT);
     let deadline = Instant::now() + limit.max(request.least_wait());
     let before = cluster.image.load_full();
     let mut sent = request.clone();
-    // Whether an earlier attempt may have done what is asked.
+    // Whether an earlier attempt may have been applied.
     let mut maybe_done = false;
     let response = loop {
-        let Ok(letter) = Letter::new(ctx, &sent) else { break handle(ctx, sent).await };
-        let version = letter.version;
-        match link.deliver(R::KEY, letter.envelope, deadline).await {
+        let Ok(wrapped) = WrappedRequest::new(ctx, &sent) else { break handle(ctx, sent).await };
+        let version = wrapped.version;
+        match link.deliver(R::KEY, wrapped.envelope, deadline).await {
             Delivery::Answered(SecretBytes(response)) => match read::<R>(response, version) {
                 Some(response) => break response,
                 None => break handle(&ctx.given_up(), sent).await,
@@ -74,15 +73,15 @@ pub(super) async fn forward<R: Repeat>(
 }
 
 /// A request in its envelope.
-struct Letter {
-    /// The version of the request inside.
+struct WrappedRequest {
+    /// The version of the embedded request.
     version: i16,
     envelope: EnvelopeRequest,
 }
 
-impl Letter {
-    /// In the client's version, as that decides about the answer. Only a repeated request may need
-    /// a newer one.
+impl WrappedRequest {
+    /// Encodes in the client's version, which determines the response. Only a retry may need a
+    /// newer version.
     fn new<R: Request>(ctx: &RequestContext, request: &R) -> Result<Self, EncodeError> {
         let encode = |version| {
             let (id, client) = (ctx.correlation_id, ctx.client_id.as_deref());
@@ -113,5 +112,8 @@ fn read<R: Request>(response: Bytes, version: i16) -> Option<R::Response> {
     let mut body = Decoder::new(response);
     let read = ResponseHeader::decode(&mut body, R::KEY, version)
         .and_then(|_| R::Response::decode(&mut body, version));
-    read.inspect_err(|error| tracing::warn!(api = %R::KEY, %error, "the controller's answer")).ok()
+    read.inspect_err(
+        |error| tracing::warn!(api = %R::KEY, %error, "failed to decode the controller's response"),
+    )
+    .ok()
 }

@@ -8,26 +8,26 @@ use barnabas_wire::ErrorCode;
 use super::context::RequestContext;
 use super::refused::Refused;
 
-/// What one request changes, against the quota of its client.
+/// Charges one request's partition mutations to the client's quota.
 pub(super) struct Mutations<'a> {
     ctx: &'a RequestContext,
-    /// Clients that do not know the error are served, and wait afterwards.
+    /// Whether to reject requests over the quota. Older clients are served, then throttled.
     is_strict: bool,
     wait: Duration,
-    /// Partitions, by topic.
+    /// Charged partition counts by topic.
     charged: HashMap<String, usize>,
 }
 
 impl<'a> Mutations<'a> {
-    /// `strict_since` is the version whose clients know THROTTLING_QUOTA_EXCEEDED.
+    /// `strict_since` is the first version that supports THROTTLING_QUOTA_EXCEEDED.
     pub(super) fn new(ctx: &'a RequestContext, strict_since: i16) -> Self {
         let is_strict = ctx.version >= strict_since;
         Self { ctx, is_strict, wait: Duration::ZERO, charged: HashMap::new() }
     }
 
-    /// Charges the partitions of a topic, which are refused if the quota is exceeded already.
+    /// Charges a topic's partitions. In strict mode, fails if the quota is already exceeded.
     pub(super) fn charge(&mut self, topic: &str, partitions: usize) -> Result<(), Refused> {
-        // What nodes of earlier releases forward, they have charged.
+        // Nodes of earlier releases charge requests before forwarding them.
         if self.ctx.is_own_of_node() {
             return Ok(());
         }
@@ -50,7 +50,7 @@ impl<'a> Mutations<'a> {
         Ok(())
     }
 
-    /// Gives back what was charged for topics that did not change.
+    /// Refunds the charges for topics that did not change.
     pub(super) fn give_back<'t>(&self, topics: impl Iterator<Item = &'t str>) {
         let partitions: usize = topics.filter_map(|topic| self.charged.get(topic)).sum();
         if partitions > 0 {
@@ -58,7 +58,7 @@ impl<'a> Mutations<'a> {
         }
     }
 
-    /// Gives back what was charged for a topic, also after the request was answered.
+    /// Returns a callback that refunds a topic's charge, even after the response is sent.
     pub(super) fn refund(self) -> impl Fn(&str) + Send + use<> {
         let (ctx, charged) = (self.ctx.clone(), self.charged);
         move |topic| {
@@ -68,7 +68,6 @@ impl<'a> Mutations<'a> {
         }
     }
 
-    /// For how long the client is throttled.
     pub(super) fn throttle_time_ms(&self) -> i32 {
         i32::try_from(self.wait.as_millis()).unwrap_or(i32::MAX)
     }

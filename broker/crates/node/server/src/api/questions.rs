@@ -1,5 +1,5 @@
-//! Requests that only ask. Each thing that they name has an answer, whether there is such a thing
-//! or not.
+//! Size limits and deduplication for read-only requests, which return an entry for every requested
+//! item, even a nonexistent one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,24 +8,25 @@ use futures::future::join_all;
 
 use super::portions::portions;
 
-/// The longest such request, bytes: the shortest answer takes many times the memory of a name.
-const QUESTION_MAX_BYTES: usize = 16 << 20;
+/// Maximum size of a read-only request. Even the smallest response entry takes many times the
+/// memory of its name.
+const QUERY_MAX_BYTES: usize = 16 << 20;
 
-/// How long a request of an API may be, beside what is allowed to all.
+/// The API's request size limit, in addition to the global limit.
 pub(super) fn max_bytes(key: ApiKey) -> usize {
-    if only_asks(key) { QUESTION_MAX_BYTES } else { usize::MAX }
+    if is_read_only(key) { QUERY_MAX_BYTES } else { usize::MAX }
 }
 
-/// Whether a frame is such a request, and not too long to be answered.
-pub(super) fn is_question(frame: &[u8]) -> bool {
-    key_of(frame).is_some_and(only_asks) && frame.len() <= QUESTION_MAX_BYTES
+/// Whether a frame is a read-only request within the size limit.
+pub(super) fn is_query(frame: &[u8]) -> bool {
+    key_of(frame).is_some_and(is_read_only) && frame.len() <= QUERY_MAX_BYTES
 }
 
 pub(super) fn key_of(frame: &[u8]) -> Option<ApiKey> {
     frame.first_chunk().and_then(|key| ApiKey::try_from(i16::from_be_bytes(*key)).ok())
 }
 
-pub(super) fn only_asks(key: ApiKey) -> bool {
+pub(super) fn is_read_only(key: ApiKey) -> bool {
     matches!(
         key,
         ApiKey::ConsumerGroupDescribe
@@ -56,57 +57,56 @@ pub(super) fn only_asks(key: ApiKey) -> bool {
     )
 }
 
-/// What a request names, each once: the description of a single thing may be long.
+/// Deduplicates names, because a single description may be large.
 pub(super) fn once(named: Vec<String>) -> impl Iterator<Item = String> {
     let mut seen = BTreeSet::new();
     named.into_iter().filter(move |name| seen.insert(name.clone()))
 }
 
-/// The answers to what a request asks about each thing, one for each. `name` says which thing that
-/// is, and `add` takes what the request asks about the same thing further on.
-pub(super) async fn answer_each<T, A: Future>(
-    asked: Vec<T>,
+/// Returns one response per distinct `name`. `add` merges duplicate entries.
+pub(super) async fn respond_to_each<T, A: Future>(
+    requested: Vec<T>,
     name: fn(&T) -> &str,
     add: fn(&mut T, T),
-    answer: impl Fn(T) -> A,
+    respond: impl Fn(T) -> A,
 ) -> Vec<A::Output> {
-    let asked = together(asked, name, add);
-    let mut answers = Vec::with_capacity(asked.len());
-    for some in portions(asked) {
-        // Side by side: each may have to wait for other brokers.
-        answers.extend(join_all(some.into_iter().map(&answer)).await);
+    let requested = merge_duplicates(requested, name, add);
+    let mut responses = Vec::with_capacity(requested.len());
+    for chunk in portions(requested) {
+        // Run concurrently, since each may wait for other brokers.
+        responses.extend(join_all(chunk.into_iter().map(&respond)).await);
     }
-    answers
+    responses
 }
 
-/// What a request asks about each thing, with what it asks about the same thing further on.
-fn together<T>(asked: Vec<T>, name: fn(&T) -> &str, add: fn(&mut T, T)) -> Vec<T> {
-    let mut places = BTreeMap::new();
+/// Merges entries with the same name into the first of them.
+fn merge_duplicates<T>(requested: Vec<T>, name: fn(&T) -> &str, add: fn(&mut T, T)) -> Vec<T> {
+    let mut indexes = BTreeMap::new();
     let mut all: Vec<T> = Vec::new();
-    for one in asked {
-        let place = *places.entry(name(&one).to_owned()).or_insert(all.len());
-        match all.get_mut(place) {
-            Some(known) => add(known, one),
-            None => all.push(one),
+    for entry in requested {
+        let index = *indexes.entry(name(&entry).to_owned()).or_insert(all.len());
+        match all.get_mut(index) {
+            Some(known) => add(known, entry),
+            None => all.push(entry),
         }
     }
     all
 }
 
-/// Adds topics to those that are asked about. `None` stands for all.
-pub(super) fn add_topics<T>(asked: &mut Option<Vec<T>>, more: Option<Vec<T>>) {
-    *asked = asked.take().zip(more).map(|(mut asked, more)| {
-        asked.extend(more);
-        asked
+/// Merges two topic selections. `None` selects all topics.
+pub(super) fn add_topics<T>(requested: &mut Option<Vec<T>>, more: Option<Vec<T>>) {
+    *requested = requested.take().zip(more).map(|(mut requested, more)| {
+        requested.extend(more);
+        requested
     });
 }
 
-/// The partitions that a request has named so far.
+/// The partitions seen so far in a request.
 #[derive(Debug, Default)]
 pub(super) struct Named(BTreeMap<String, BTreeSet<i32>>);
 
 impl Named {
-    /// Leaves out the partitions of a topic that the request has named before.
+    /// Removes partitions that occurred earlier in the request.
     pub(super) fn keep_new(&mut self, topic: &str, partitions: &mut Vec<i32>) {
         let seen = self.0.entry(topic.to_owned()).or_default();
         partitions.retain(|partition| seen.insert(*partition));
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_named_again_is_left_out() {
+    fn removes_duplicates() {
         let names = ["b", "a", "b"].map(str::to_owned).to_vec();
         assert!(once(names).eq(["b", "a"]));
         let mut named = Named::default();
@@ -133,23 +133,23 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_about_the_same_group_comes_together() {
-        let asked =
+    fn merges_entries_for_the_same_group() {
+        let requested =
             |group: &str, topics: Option<&[i32]>| (group.to_owned(), topics.map(<[i32]>::to_vec));
         let groups = vec![
-            asked("a", Some(&[1])),
-            asked("b", Some(&[2])),
-            asked("a", Some(&[3])),
-            asked("b", None),
-            asked("b", Some(&[4])),
+            requested("a", Some(&[1])),
+            requested("b", Some(&[2])),
+            requested("a", Some(&[3])),
+            requested("b", None),
+            requested("b", Some(&[4])),
         ];
-        let found = together(
+        let found = merge_duplicates(
             groups,
             |(group, _)| group,
             |known, more| {
                 add_topics(&mut known.1, more.1);
             },
         );
-        assert_eq!(found, [asked("a", Some(&[1, 3])), asked("b", None)]);
+        assert_eq!(found, [requested("a", Some(&[1, 3])), requested("b", None)]);
     }
 }

@@ -1,8 +1,8 @@
-//! Why a part of a request is refused.
+//! Per-resource errors.
 
 use barnabas_wire::ErrorCode;
 
-/// The error of a part of a request: a topic, say, or a config.
+/// The error for one resource of a request, such as a topic or config.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Refused {
     pub(super) code: ErrorCode,
@@ -15,7 +15,7 @@ impl Refused {
     }
 }
 
-/// What is said of every resource when no controller can be reached: clients try again.
+/// The retriable error for every resource when no controller is reachable.
 pub(super) fn no_controller() -> Refused {
     Refused::new(ErrorCode::NOT_CONTROLLER, "No controller is active: try again.")
 }

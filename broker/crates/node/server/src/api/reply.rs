@@ -1,27 +1,27 @@
-//! What handlers return.
+//! Handler return types.
 
 use std::time::Duration;
 
 use barnabas_runtime::network::FileSlice;
 use barnabas_wire::Message;
 
-/// A response that is more, or less, than a message.
+/// An optional response, with its file slices, throttle time and connection handling.
 #[derive(Debug)]
 pub struct Reply<M> {
     /// The response; `None` when the client expects none (Produce with acks=0).
     pub message: Option<M>,
-    /// What fills the response's external records, in the order they appear in it.
+    /// File slices for the response's external records, in order.
     pub files: Vec<FileSlice>,
-    /// For how long the client is throttled, if the handler has charged the request. Otherwise it
-    /// is charged when it is answered.
+    /// The throttle time, if the handler has charged the request. Otherwise the request is charged
+    /// when the response is encoded.
     pub throttle: Option<Duration>,
-    /// Whether the connection ends: the one way to report a failure to a client that expects no
-    /// response.
+    /// Whether to close the connection, the only way to report a failure to a client that expects
+    /// no response.
     pub hang_up: bool,
 }
 
 impl<M> Reply<M> {
-    /// A response, with what fills its external records.
+    /// Creates a reply from a response and the file slices of its external records.
     pub fn new(message: M, files: Vec<FileSlice>) -> Self {
         Self { message: Some(message), files, throttle: None, hang_up: false }
     }
@@ -32,9 +32,9 @@ impl<M> Reply<M> {
     }
 }
 
-/// What a handler may return for a response `M`: the message itself or a [`Reply`].
+/// A handler's return type: the response `M` itself or a [`Reply`].
 pub trait IntoReply<M> {
-    /// Wraps a message in a reply; a reply stays as it is.
+    /// Converts the value into a reply.
     fn into_reply(self) -> Reply<M>;
 }
 

@@ -1,4 +1,4 @@
-//! A line of the API table.
+//! Entries of the routing table.
 
 use barnabas_net::{ListenerRole, Pending};
 use barnabas_wire::{ApiKey, Request, VersionRange};
@@ -18,7 +18,7 @@ impl Route {
         Self { key: R::KEY, call }
     }
 
-    /// The API whose requests take this route.
+    /// The route's API key.
     #[must_use]
     pub fn key(&self) -> ApiKey {
         self.key
@@ -30,7 +30,7 @@ impl Route {
         served::versions(self.key)
     }
 
-    /// Whether listeners of this role serve it.
+    /// Whether listeners of this role serve the API.
     #[must_use]
     pub fn is_served_on(&self, role: ListenerRole) -> bool {
         served::is_served_on(self.key, role)
@@ -64,7 +64,7 @@ macro_rules! route {
 }
 pub(super) use route;
 
-/// As `route!`, for what the active controller decides: a broker forwards it.
+/// Like `route!`, for APIs that brokers forward to the active controller.
 macro_rules! forwarded {
     ($request:ident, $handler:path $(, $component:ident)*) => {
         $crate::api::route::Route::new::<barnabas_wire::api::$request>(|mut call| {

@@ -1,4 +1,4 @@
-//! Who may do what.
+//! ACLs, SASL, SCRAM credentials and delegation tokens.
 
 mod acls;
 pub(super) mod alter_user_scram_credentials;

@@ -1,4 +1,4 @@
-//! The APIs as what answers connections.
+//! Connects the network layer to the request handlers.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::questions;
 use crate::access::Principal;
 use crate::node::Node;
 
-/// Answers connections with the APIs of a node.
+/// Returns a service that serves the node's APIs.
 #[must_use]
 pub fn service(node: &Arc<Node>) -> Arc<dyn Service> {
     Arc::new(Apis { node: Arc::clone(node) })
@@ -26,7 +26,7 @@ struct Apis {
 
 impl Service for Apis {
     fn connect(&self, connection: ConnectionContext) -> Box<dyn Session> {
-        Box::new(Client {
+        Box::new(ClientSession {
             node: Arc::clone(&self.node),
             authentication: Authentication::new(&self.node, &connection),
             principal: connection.principal.clone(),
@@ -40,26 +40,26 @@ impl Service for Apis {
     }
 }
 
-/// Whoever is at the other end of a connection.
+/// The state of one client connection.
 #[derive(Debug)]
-struct Client {
+struct ClientSession {
     node: Arc<Node>,
     connection: Arc<ConnectionContext>,
-    /// Who it is on a listener without SASL.
+    /// The principal on a listener without SASL.
     principal: Principal,
-    /// How it proves who it is on a listener with SASL.
+    /// The authentication state on a SASL listener.
     authentication: Option<Authentication>,
 }
 
-/// The records that a member of a share group has over the connection are free for others.
-impl Drop for Client {
+/// Releases the records that share group members acquired over this connection.
+impl Drop for ClientSession {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
         self.node.coordinators.share_partitions.hang_up((Arc::clone(listener), *peer));
     }
 }
 
-impl Session for Client {
+impl Session for ClientSession {
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest> {
         let Some(authentication) = &self.authentication else {
             return Ok(start(&self.node, &self.connection, &self.principal, frame)?);
@@ -70,10 +70,10 @@ impl Session for Client {
         }
     }
 
-    /// An answer must not be older than the one before it: librdkafka takes a new topic that a
-    /// later Metadata lacks for deleted, and drops the records that it has for it.
+    /// A response must not be staler than its predecessor: if a later Metadata response lacks a new
+    /// topic, librdkafka considers it deleted and drops its records.
     fn waits_for_earlier(&self, frame: &[u8]) -> bool {
-        questions::is_question(frame)
+        questions::is_query(frame)
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
@@ -88,7 +88,7 @@ impl Session for Client {
 }
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch
-/// that outlived its connection would lock records that nobody receives. An InitProducerId could
+/// that outlived its connection would lock records without a consumer. An InitProducerId could
 /// finish after its retry, bump the epoch again and fence the live producer. A ShareAcknowledge
 /// acts before it waits, and would delay the release of its member's other records.
 fn may_act_after_waiting(key: ApiKey) -> bool {
@@ -101,7 +101,7 @@ fn may_act_after_waiting(key: ApiKey) -> bool {
             | ApiKey::SyncGroup
     );
     let must_end = matches!(key, ApiKey::InitProducerId | ApiKey::ShareAcknowledge);
-    !is_long_poll && !must_end && !questions::only_asks(key)
+    !is_long_poll && !must_end && !questions::is_read_only(key)
 }
 
 #[cfg(test)]

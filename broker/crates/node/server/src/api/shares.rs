@@ -1,5 +1,4 @@
-//! Share groups (KIP-932): what their members fetch and acknowledge, and the state that outlives a
-//! leader.
+//! Share groups (KIP-932): fetching, acknowledgements and durable share state.
 
 mod acknowledged;
 pub(super) mod delete_share_group_state;

@@ -1,4 +1,4 @@
-//! Which handler serves which API.
+//! The routing table.
 
 use barnabas_wire::ApiKey;
 use barnabas_wire::api::EnvelopeRequest;

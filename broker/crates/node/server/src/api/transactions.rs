@@ -1,4 +1,4 @@
-//! Transactions, as clients, their coordinators and administrators see them.
+//! Transaction APIs for producers, coordinators and administrators.
 
 pub(super) mod add_offsets_to_txn;
 pub(super) mod add_partitions_to_txn;
@@ -9,7 +9,7 @@ pub(super) mod write_txn_markers;
 
 use barnabas_wire::ErrorCode;
 
-/// An error in a code that the client knows: PRODUCER_FENCED is younger than most of the requests.
+/// Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for versions that predate it.
 pub(super) fn known_error(error: ErrorCode, version: i16, fenced_since: i16) -> ErrorCode {
     let is_unknown = error == ErrorCode::PRODUCER_FENCED && version < fenced_since;
     if is_unknown { ErrorCode::INVALID_PRODUCER_EPOCH } else { error }

@@ -1,4 +1,4 @@
-//! The controller, asked for a client.
+//! Controller access on behalf of a client.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,10 +9,10 @@ use barnabas_wire::ErrorCode;
 
 use crate::audit::{self, Audit, Occasion};
 use crate::controller_link::{
-    ControllerHandle, ControllerUnavailable, VoterChange, VoterChanged, answer,
+    ControllerHandle, ControllerUnavailable, VoterChange, VoterChanged, typed_response,
 };
 
-/// Whether a request found no active controller, where it was sent to one.
+/// A flag set when a request fails to reach the active controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Missed(Arc<AtomicBool>);
 
@@ -26,7 +26,7 @@ impl Missed {
     }
 }
 
-/// The way to the controller for the request of a client: what that changes is audited.
+/// A controller handle that audits the changes made by a client's request.
 #[derive(Debug)]
 pub struct UserController<'a> {
     pub(super) occasion: Occasion<'a>,
@@ -39,21 +39,21 @@ impl UserController<'_> {
     /// As [`ControllerHandle::ask`].
     ///
     /// # Errors
-    /// When there is no active controller.
-    pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, ControllerUnavailable> {
-        let request = question.into();
+    /// Fails if there is no active controller.
+    pub async fn ask<Q: Question>(&self, typed: Q) -> Result<Q::Answer, ControllerUnavailable> {
+        let request = typed.into();
         let change = audit::describe(&request);
         let response = self.handle.send(request).await.inspect_err(|_| self.missed.note())?;
         if let Some(change) = change {
             self.audit.changed(self.occasion, &change, &audit::errors(&response));
         }
-        answer::<Q>(response)
+        typed_response::<Q>(response)
     }
 
     /// As [`ControllerHandle::describe_quorum`].
     ///
     /// # Errors
-    /// When the quorum has no leader.
+    /// Fails if the quorum has no leader.
     pub async fn describe_quorum(&self) -> Result<QuorumView, ControllerUnavailable> {
         self.handle.describe_quorum().await.inspect_err(|_| self.missed.note())
     }
@@ -61,7 +61,7 @@ impl UserController<'_> {
     /// As [`ControllerHandle::change_voters`].
     ///
     /// # Errors
-    /// When the quorum has no leader.
+    /// Fails if the quorum has no leader.
     pub async fn change_voters(
         &self,
         change: VoterChange,
@@ -70,11 +70,11 @@ impl UserController<'_> {
             VoterChange::Add(request) => request.voter_id,
             VoterChange::Remove(request) => request.voter_id,
         };
-        let asked = self.handle.change_voters(change).await;
-        if asked.as_ref().map_or(true, VoterChanged::is_refusal) {
+        let result = self.handle.change_voters(change).await;
+        if result.as_ref().map_or(true, VoterChanged::is_refusal) {
             self.missed.note();
         }
-        let changed = asked?;
+        let changed = result?;
         let error = (changed.code != ErrorCode::NONE).then(|| changed.code.to_string());
         let what = format!("voter {voter}");
         self.audit.changed(self.occasion, &what, error.as_deref().unwrap_or_default());

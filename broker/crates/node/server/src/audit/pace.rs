@@ -1,17 +1,17 @@
-//! How many lines a client may cause.
+//! Per-client rate limiting of audit entries.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
 
-/// The time in which lines are counted.
+/// Length of a rate limit window.
 const WINDOW_MS: i64 = 10_000;
 /// Clients with a counter of their own. The others share one, which bounds both the memory and the
 /// lines of a window.
 const CLIENTS_MAX: usize = 10_000;
 
-/// Counts the lines of clients.
+/// Counts log lines per client.
 #[derive(Debug)]
-pub(super) struct Pace {
+pub(super) struct LogRateLimiter {
     lines_max: u32,
     /// Names can be long, so the map holds hashes. The random key prevents chosen collisions.
     hasher: RandomState,
@@ -25,10 +25,10 @@ pub(super) struct Pace {
 struct Counter {
     ends_ms: i64,
     lines: u32,
-    left_out: u64,
+    suppressed: u64,
 }
 
-impl Pace {
+impl LogRateLimiter {
     pub(super) fn new(lines_max: u32) -> Self {
         Self {
             lines_max,
@@ -39,7 +39,7 @@ impl Pace {
         }
     }
 
-    /// Whether a client may cause another line: how many were left out since the last one.
+    /// Returns the number of lines suppressed since the last one, or `None` to suppress this one.
     pub(super) fn admit(&mut self, client: &impl Hash, now_ms: i64) -> Option<u64> {
         let (key, lines_max) = (self.hasher.hash_one(client), self.lines_max);
         let counter = self.counter(key, now_ms);
@@ -47,11 +47,11 @@ impl Pace {
             *counter = Counter { ends_ms: now_ms + WINDOW_MS, lines: 0, ..*counter };
         }
         if counter.lines == lines_max {
-            counter.left_out += 1;
+            counter.suppressed += 1;
             return None;
         }
         counter.lines += 1;
-        Some(std::mem::take(&mut counter.left_out))
+        Some(std::mem::take(&mut counter.suppressed))
     }
 
     fn counter(&mut self, key: u64, now_ms: i64) -> &mut Counter {
@@ -73,28 +73,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_with_too_many_lines_is_counted_and_others_are_not_concerned() {
+    fn limits_clients_independently() {
         let (client, other) = ("10.0.0.1", "10.0.0.2");
-        let mut pace = Pace::new(2);
-        let admitted: Vec<_> = (0..5).map(|now_ms| pace.admit(&client, now_ms)).collect();
+        let mut limiter = LogRateLimiter::new(2);
+        let admitted: Vec<_> = (0..5).map(|now_ms| limiter.admit(&client, now_ms)).collect();
         assert_eq!(admitted, [Some(0), Some(0), None, None, None]);
-        assert_eq!(pace.admit(&other, 5), Some(0));
-        assert_eq!(pace.admit(&client, WINDOW_MS), Some(3));
-        assert_eq!(pace.admit(&client, WINDOW_MS), Some(0));
+        assert_eq!(limiter.admit(&other, 5), Some(0));
+        assert_eq!(limiter.admit(&client, WINDOW_MS), Some(3));
+        assert_eq!(limiter.admit(&client, WINDOW_MS), Some(0));
     }
 
     #[test]
     fn clients_share_a_counter_only_while_too_many_are_active() {
-        let mut pace = Pace::new(1);
+        let mut limiter = LogRateLimiter::new(1);
         for client in 0..CLIENTS_MAX {
-            assert_eq!([pace.admit(&client, 0), pace.admit(&client, 0)], [Some(0), None]);
+            assert_eq!([limiter.admit(&client, 0), limiter.admit(&client, 0)], [Some(0), None]);
         }
         let others = CLIENTS_MAX..CLIENTS_MAX + 100;
-        assert_eq!(others.clone().filter_map(|client| pace.admit(&client, 1)).count(), 1);
-        assert_eq!(pace.counters.len(), CLIENTS_MAX);
-        assert_eq!(pace.admit(&0_usize, WINDOW_MS), Some(1));
+        assert_eq!(others.clone().filter_map(|client| limiter.admit(&client, 1)).count(), 1);
+        assert_eq!(limiter.counters.len(), CLIENTS_MAX);
+        assert_eq!(limiter.admit(&0_usize, WINDOW_MS), Some(1));
         for client in others {
-            assert_eq!(pace.admit(&client, WINDOW_MS + 1), Some(0), "a window after the sweep");
+            assert_eq!(limiter.admit(&client, WINDOW_MS + 1), Some(0), "a window after the sweep");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What administrators ask of the controller, in words, and what came of it. Values of configs may
-//! be secrets: only their names are logged.
+//! Formats controller requests and their errors for the audit log. Config values may be secret, so
+//! only names are logged.
 
 use barnabas_controller::{Request, Response, TokenPrincipal, acl_filter};
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
@@ -12,64 +12,62 @@ use barnabas_wire::api::create_acls::AclCreation;
 
 use super::name;
 
-/// Things that a line names.
-const THINGS_MAX: usize = 20;
+/// Maximum items listed in one entry.
+const ITEMS_MAX: usize = 20;
 
-/// What is to be changed; none for what other nodes ask, and for what only looks.
+/// Describes the requested change. `None` for inter-node and read-only requests.
 pub(crate) fn describe(request: &Request) -> Option<String> {
     match request {
-        Request::CreateTopics(asked) if !asked.validate_only => {
-            listed(&asked.topics, |topic| name(&topic.name))
+        Request::CreateTopics(body) if !body.validate_only => {
+            listed(&body.topics, |topic| name(&topic.name))
         }
-        Request::DeleteTopics(asked) => listed(&asked.topics, |topic| match &topic.name {
+        Request::DeleteTopics(body) => listed(&body.topics, |topic| match &topic.name {
             Some(known) => name(known),
             None => topic.topic_id.to_string(),
         }),
-        Request::CreatePartitions(asked) if !asked.validate_only => {
-            listed(&asked.topics, |topic| format!("{}: {}", name(&topic.name), topic.count))
+        Request::CreatePartitions(body) if !body.validate_only => {
+            listed(&body.topics, |topic| format!("{}: {}", name(&topic.name), topic.count))
         }
-        Request::AlterPartitionReassignments(asked) => {
-            listed(&asked.topics, |topic| name(&topic.name))
+        Request::AlterPartitionReassignments(body) => {
+            listed(&body.topics, |topic| name(&topic.name))
         }
-        Request::ElectLeaders(asked) => match &asked.topic_partitions {
+        Request::ElectLeaders(body) => match &body.topic_partitions {
             Some(topics) => listed(topics, |topic| name(&topic.topic)),
             None => Some("all topics".to_owned()),
         },
-        Request::AlterConfigs(asked) if !asked.validate_only => {
-            listed(&asked.resources, |resource| {
+        Request::AlterConfigs(body) if !body.validate_only => listed(&body.resources, |resource| {
+            let names = listed(&resource.configs, |config| name(&config.name));
+            configs(resource.resource_type, &resource.resource_name, names.as_deref())
+        }),
+        Request::IncrementalAlterConfigs(body) if !body.validate_only => {
+            listed(&body.resources, |resource| {
                 let names = listed(&resource.configs, |config| name(&config.name));
                 configs(resource.resource_type, &resource.resource_name, names.as_deref())
             })
         }
-        Request::IncrementalAlterConfigs(asked) if !asked.validate_only => {
-            listed(&asked.resources, |resource| {
-                let names = listed(&resource.configs, |config| name(&config.name));
-                configs(resource.resource_type, &resource.resource_name, names.as_deref())
-            })
-        }
-        Request::AlterClientQuotas(asked) if !asked.validate_only => listed(&asked.entries, quotas),
-        Request::AlterUserScramCredentials(asked) => {
-            let set = asked.upsertions.iter().map(|it| ("set", it.mechanism, &it.name));
-            let deleted = asked.deletions.iter().map(|it| ("delete", it.mechanism, &it.name));
+        Request::AlterClientQuotas(body) if !body.validate_only => listed(&body.entries, quotas),
+        Request::AlterUserScramCredentials(body) => {
+            let set = body.upsertions.iter().map(|it| ("set", it.mechanism, &it.name));
+            let deleted = body.deletions.iter().map(|it| ("delete", it.mechanism, &it.name));
             listed(&set.chain(deleted).collect::<Vec<_>>(), |(verb, mechanism, user)| {
                 let mechanism =
                     ScramMechanism::from_id(*mechanism).map_or("unknown", |it| it.name());
                 format!("{verb} {mechanism} of {}", name(user))
             })
         }
-        Request::CreateAcls(asked) => listed(&asked.creations, |creation| acls(&created(creation))),
-        Request::DeleteAcls(asked) => listed(&asked.filters, |filter| acls(&acl_filter(filter))),
-        Request::CreateDelegationToken(asked) => {
-            let owner = TokenPrincipal::owner(&asked.user, &asked.request);
+        Request::CreateAcls(body) => listed(&body.creations, |creation| acls(&created(creation))),
+        Request::DeleteAcls(body) => listed(&body.filters, |filter| acls(&acl_filter(filter))),
+        Request::CreateDelegationToken(body) => {
+            let owner = TokenPrincipal::owner(&body.user, &body.request);
             Some(format!("delegation token of {}", name(&owner.to_string())))
         }
         // The request identifies the token only by its HMAC, which is a secret.
         Request::ExpireDelegationToken(_) | Request::RenewDelegationToken(_) => {
             Some("delegation token".to_owned())
         }
-        Request::UnregisterBroker(asked) => Some(format!("broker {}", asked.broker_id)),
-        Request::UpdateFeatures(asked) if !asked.validate_only => {
-            listed(&asked.feature_updates, |update| {
+        Request::UnregisterBroker(body) => Some(format!("broker {}", body.broker_id)),
+        Request::UpdateFeatures(body) if !body.validate_only => {
+            listed(&body.feature_updates, |update| {
                 format!("{}: {}", name(&update.feature), update.max_version_level)
             })
         }
@@ -77,42 +75,36 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
     }
 }
 
-/// Why some of it was not done.
+/// The distinct error codes in a response.
 pub(crate) fn errors(response: &Response) -> String {
     let mut codes: Vec<ErrorCode> = match response {
-        Response::CreateTopics(answer) => answer.topics.iter().map(|it| it.error_code).collect(),
-        Response::DeleteTopics(answer) => answer.responses.iter().map(|it| it.error_code).collect(),
-        Response::CreatePartitions(answer) => {
-            answer.results.iter().map(|it| it.error_code).collect()
+        Response::CreateTopics(body) => body.topics.iter().map(|it| it.error_code).collect(),
+        Response::DeleteTopics(body) => body.responses.iter().map(|it| it.error_code).collect(),
+        Response::CreatePartitions(body) => body.results.iter().map(|it| it.error_code).collect(),
+        Response::AlterPartitionReassignments(body) => {
+            let partitions = body.responses.iter().flat_map(|topic| &topic.partitions);
+            partitions.map(|it| it.error_code).chain([body.error_code]).collect()
         }
-        Response::AlterPartitionReassignments(answer) => {
-            let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-            partitions.map(|it| it.error_code).chain([answer.error_code]).collect()
-        }
-        Response::ElectLeaders(answer) => {
+        Response::ElectLeaders(body) => {
             let partitions =
-                answer.replica_election_results.iter().flat_map(|it| &it.partition_result);
-            partitions.map(|it| it.error_code).chain([answer.error_code]).collect()
+                body.replica_election_results.iter().flat_map(|it| &it.partition_result);
+            partitions.map(|it| it.error_code).chain([body.error_code]).collect()
         }
-        Response::AlterConfigs(answer) => answer.responses.iter().map(|it| it.error_code).collect(),
-        Response::IncrementalAlterConfigs(answer) => {
-            answer.responses.iter().map(|it| it.error_code).collect()
+        Response::AlterConfigs(body) => body.responses.iter().map(|it| it.error_code).collect(),
+        Response::IncrementalAlterConfigs(body) => {
+            body.responses.iter().map(|it| it.error_code).collect()
         }
-        Response::AlterClientQuotas(answer) => {
-            answer.entries.iter().map(|it| it.error_code).collect()
+        Response::AlterClientQuotas(body) => body.entries.iter().map(|it| it.error_code).collect(),
+        Response::AlterUserScramCredentials(body) => {
+            body.results.iter().map(|it| it.error_code).collect()
         }
-        Response::AlterUserScramCredentials(answer) => {
-            answer.results.iter().map(|it| it.error_code).collect()
-        }
-        Response::CreateAcls(answer) => answer.results.iter().map(|it| it.error_code).collect(),
-        Response::DeleteAcls(answer) => {
-            answer.filter_results.iter().map(|it| it.error_code).collect()
-        }
-        Response::CreateDelegationToken(answer) => vec![answer.error_code],
-        Response::ExpireDelegationToken(answer) => vec![answer.error_code],
-        Response::RenewDelegationToken(answer) => vec![answer.error_code],
-        Response::UnregisterBroker(answer) => vec![answer.error_code],
-        Response::UpdateFeatures(answer) => vec![answer.error_code],
+        Response::CreateAcls(body) => body.results.iter().map(|it| it.error_code).collect(),
+        Response::DeleteAcls(body) => body.filter_results.iter().map(|it| it.error_code).collect(),
+        Response::CreateDelegationToken(body) => vec![body.error_code],
+        Response::ExpireDelegationToken(body) => vec![body.error_code],
+        Response::RenewDelegationToken(body) => vec![body.error_code],
+        Response::UnregisterBroker(body) => vec![body.error_code],
+        Response::UpdateFeatures(body) => vec![body.error_code],
         _ => Vec::new(),
     };
     codes.retain(|code| *code != ErrorCode::NONE);
@@ -121,10 +113,10 @@ pub(crate) fn errors(response: &Response) -> String {
     codes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// The first things, and how many there are beside them; none for no things.
-pub(super) fn listed<T>(things: &[T], text: impl Fn(&T) -> String) -> Option<String> {
-    let mut texts: Vec<_> = things.iter().take(THINGS_MAX).map(text).collect();
-    let others = things.len() - texts.len();
+/// Joins the first items and counts the rest. `None` if there are no items.
+pub(super) fn listed<T>(items: &[T], text: impl Fn(&T) -> String) -> Option<String> {
+    let mut texts: Vec<_> = items.iter().take(ITEMS_MAX).map(text).collect();
+    let others = items.len() - texts.len();
     if others > 0 {
         texts.push(format!("{others} more"));
     }
@@ -139,7 +131,7 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))
 }
 
-/// As `user app, client-id default: producer_byte_rate 1000`.
+/// Formats as `user app, client-id default: producer_byte_rate 1000`.
 fn quotas(entry: &EntryData) -> String {
     let entity = listed(&entry.entity, |part| {
         let named = part.entity_name.as_deref().map_or_else(|| "default".to_owned(), name);
@@ -164,7 +156,7 @@ fn created(creation: &AclCreation) -> AclFilter {
     }
 }
 
-/// As `Allow Read Topic Literal orders for User:app from *`.
+/// Formats as `Allow Read Topic Literal orders for User:app from *`.
 fn acls(filter: &AclFilter) -> String {
     let any = || "any".to_owned();
     let text = |text: &Option<String>| text.as_deref().map_or_else(any, name);

@@ -1,12 +1,11 @@
-//! Who may do what, as far as the configuration says.
+//! Authorization configs.
 
 use barnabas_security::acl::{AccessRules, SuperUsers};
 
 use super::error::SettingsError;
 use super::settings::Settings;
 
-/// The rules of access control; none without `authorizer.class.name`, when everybody may do
-/// everything.
+/// Returns the access rules, or `None` (allow all) without `authorizer.class.name`.
 pub(super) fn access(settings: &Settings) -> Result<Option<AccessRules>, SettingsError> {
     let name = "super.users";
     let super_users = SuperUsers::parse(settings.text(name)?.unwrap_or_default())

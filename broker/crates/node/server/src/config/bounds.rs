@@ -1,17 +1,16 @@
-//! Bounds of single requests.
+//! Per-request limits.
 
 use std::collections::BTreeMap;
 
 use barnabas_metadata::config::{Layers, Value};
 use barnabas_metadata::image::ResourceConfigs;
 
-/// What one request may ask for and cause. None is dynamic.
+/// Static configs that limit a single request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestBounds {
-    /// `fetch.max.bytes`: the most that one Fetch answer holds.
+    /// `fetch.max.bytes`: the maximum size of a Fetch response.
     pub fetch_max_bytes: usize,
-    /// `max.request.partition.size.limit`: the most partitions in one DescribeTopicPartitions
-    /// answer.
+    /// `max.request.partition.size.limit`: maximum partitions per DescribeTopicPartitions response.
     pub described_partitions_max: i32,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
@@ -20,7 +19,7 @@ pub struct RequestBounds {
 }
 
 impl RequestBounds {
-    /// The bounds that a properties file sets. Its values were checked when it was read.
+    /// Reads the limits from already validated properties.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
         let none = ResourceConfigs::new();

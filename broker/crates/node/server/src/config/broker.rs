@@ -1,4 +1,4 @@
-//! What the settings mean to this node.
+//! The node's typed configuration.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,10 +23,10 @@ use super::telemetry::collector;
 use super::voter::{Voter, parse_servers, parse_voters};
 use crate::telemetry::CollectorSettings;
 
-/// A time that can still be added to a clock and does not come: a century.
+/// An effectively infinite timeout that does not overflow a clock: a century.
 const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// The configuration that a node starts with, checked as a whole.
+/// The validated startup configuration of a node.
 #[derive(Clone, Debug)]
 pub struct BrokerConfig {
     /// `node.id`.
@@ -41,9 +41,9 @@ pub struct BrokerConfig {
     pub metadata_log_dir: PathBuf,
     /// `listeners`.
     pub listeners: Vec<Listener>,
-    /// `advertised.listeners`, those of clients.
+    /// `advertised.listeners`, without controller listeners.
     pub advertised: Vec<AdvertisedListener>,
-    /// Where other nodes reach the controller listeners: as advertised, else as bound.
+    /// Controller listener endpoints: the advertised address, or else the bind address.
     pub controller_endpoints: Vec<AdvertisedListener>,
     /// `controller.listener.names`.
     pub controller_listener_names: Vec<String>,
@@ -59,15 +59,15 @@ pub struct BrokerConfig {
     pub buffers: SocketBuffers,
     /// `barnabas.http.listener`.
     pub http: Option<SocketAddr>,
-    /// `barnabas.telemetry.otlp.*`: who gets the metrics of clients.
+    /// `barnabas.telemetry.otlp.*`: the collector for client metrics.
     pub collector: Option<CollectorSettings>,
-    /// Access control, if there is any.
+    /// Access rules, if an authorizer is configured.
     pub access: Option<AccessRules>,
     protocols: BTreeMap<String, SecurityProtocol>,
     settings: Arc<Settings>,
 }
 
-/// Who votes.
+/// Metadata quorum configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quorum {
     /// `controller.quorum.voters`; empty for a dynamic quorum.
@@ -79,10 +79,11 @@ pub struct Quorum {
 }
 
 impl BrokerConfig {
-    /// Works out what checked settings mean together.
+    /// Builds the configuration from individually validated settings.
     ///
     /// # Errors
-    /// [`SettingsError`] for a setting that is missing and for those that contradict each other.
+    ///
+    /// Fails if a required setting is missing or settings conflict.
     pub fn new(settings: Settings) -> Result<Self, SettingsError> {
         let roles = Roles::new(&settings)?;
         let node_id = node_id(&settings)?;
@@ -124,19 +125,19 @@ impl BrokerConfig {
         })
     }
 
-    /// How a listener is protected, of this node or of others.
+    /// The security protocol of a listener on this or another node.
     #[must_use]
     pub fn protocol(&self, listener: &str) -> SecurityProtocol {
         self.protocols.get(listener).copied().unwrap_or_default()
     }
 
-    /// Every setting by name, for what has no field here.
+    /// All settings by name, including those without a field here.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// The file's settings as text. As in Kafka, the id is there by both of its names.
+    /// The static settings as text. As in Kafka, includes both `node.id` and `broker.id`.
     #[must_use]
     pub fn file(&self) -> Arc<BTreeMap<String, String>> {
         let mut values = self.settings.values().clone();
@@ -159,7 +160,7 @@ fn sasl(
         settings,
         Needs {
             listeners,
-            // A controller without this listener asks brokers only whether they live.
+            // A controller without this listener only probes brokers for liveness.
             brokers: own.filter(|name| *name == inter_broker).find(has_sasl),
             controllers: controller_names.first().map(String::as_str).filter(has_sasl),
         },
@@ -212,9 +213,9 @@ fn quorum(settings: &Settings, node_id: i32, roles: Roles) -> Result<Quorum, Set
     let named = voters.iter().any(|voter| voter.id == node_id);
     if !voters.is_empty() && named != roles.controller {
         let reason = if named {
-            format!("names {node_id}, which is no controller by process.roles")
+            format!("includes node {node_id}, but process.roles does not include controller")
         } else {
-            format!("does not name {node_id}, which is a controller by process.roles")
+            format!("must include node {node_id}, because process.roles includes controller")
         };
         return Err(SettingsError::invalid(name, reason));
     }
@@ -243,7 +244,7 @@ fn limits(settings: &Settings) -> Result<Limits, SettingsError> {
     })
 }
 
-/// As in Kafka, 0 and less are without limit. The largest request has to fit.
+/// As in Kafka, 0 or less means unlimited. The limit is raised to fit the largest request.
 fn max_queued_bytes(settings: &Settings, max_frame: usize) -> Result<Option<usize>, SettingsError> {
     let bytes = settings.integer("queued.max.request.bytes")?;
     let bytes = usize::try_from(bytes).ok().filter(|bytes| *bytes > 0);
@@ -266,7 +267,7 @@ fn http(settings: &Settings) -> Result<Option<SocketAddr>, SettingsError> {
     match settings.text(name)? {
         None | Some("") => Ok(None),
         Some(text) => text.parse().map(Some).map_err(|_| {
-            let reason = format!("{text}: expected an IP address and a port, as 0.0.0.0:8080");
+            let reason = format!("{text}: expected an IP address and a port, such as 0.0.0.0:8080");
             SettingsError::invalid(name, reason)
         }),
     }

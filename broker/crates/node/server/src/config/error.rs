@@ -1,4 +1,4 @@
-//! What is wrong with a node's configuration. The author of the file is at fault.
+//! Configuration errors.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use barnabas_metadata::config::ConfigError;
 use barnabas_properties::{EncodingError, SyntaxError};
 use thiserror::Error;
 
-/// Where a setting comes from.
+/// The source of a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// A line of a file.
@@ -34,7 +34,7 @@ pub enum SettingsError {
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// What the operating system reported.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// The file is not text in a supported encoding.
@@ -42,7 +42,7 @@ pub enum SettingsError {
     Encoding {
         /// The file that could not be decoded.
         path: PathBuf,
-        /// What is wrong with the bytes.
+        /// The decoding error.
         source: EncodingError,
     },
     /// A required config is not set.
@@ -58,10 +58,10 @@ pub enum SettingsError {
     Syntax {
         /// The file that could not be parsed.
         path: PathBuf,
-        /// Where and why.
+        /// The syntax error and its position.
         source: SyntaxError,
     },
-    /// A setting is rejected in a file with a continuation line that does not continue.
+    /// A setting is rejected in a file that has a broken line continuation.
     #[error(
         "{source}; line {line} has blanks after its final backslash, so its value does not \
          continue on the next line: remove them"
@@ -69,7 +69,7 @@ pub enum SettingsError {
     Continuation {
         /// The line with the backslash, from 1.
         line: usize,
-        /// Why the setting is rejected.
+        /// The original error.
         source: Box<SettingsError>,
     },
     /// An override has no `=`.
@@ -78,17 +78,17 @@ pub enum SettingsError {
     /// A setting is unknown, ill-typed, out of bounds or not supported.
     #[error("{origin}: {source}")]
     Setting {
-        /// Where it is.
+        /// The source of the setting.
         origin: Origin,
-        /// Why it is refused.
+        /// The validation error.
         source: ConfigError,
     },
-    /// Settings that are fine alone do not fit each other.
+    /// Individually valid settings conflict.
     #[error("{name}: {reason}")]
     Invalid {
         /// Config name.
         name: &'static str,
-        /// What is wrong and what to do.
+        /// The problem and how to fix it.
         reason: String,
     },
 }

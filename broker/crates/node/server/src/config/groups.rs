@@ -1,4 +1,4 @@
-//! Configs of consumer, share and streams groups that have to fit each other.
+//! Cross-validation of consumer, share and streams group configs.
 
 use super::error::SettingsError;
 use super::settings::Settings;
@@ -13,7 +13,7 @@ const STREAMS_SESSION: &str = "group.streams.session.timeout.ms";
 const STANDBYS: &str = "group.streams.num.standby.replicas";
 const STANDBYS_MAX: &str = "group.streams.max.standby.replicas";
 
-/// Configs with the names of their bounds, which count for single groups, too.
+/// Configs with their minimum and maximum configs, which also bound per-group overrides.
 const BOUNDED: [(&str, &str, &str); 12] = [
     (
         "group.consumer.assignment.interval.ms",
@@ -69,8 +69,7 @@ const BOUNDED: [(&str, &str, &str); 12] = [
     ),
 ];
 
-/// Checks that the configs are within their bounds, and that members can send a heartbeat before
-/// their session ends.
+/// Checks that configs are within bounds and heartbeat intervals are below session timeouts.
 pub(super) fn check_groups(settings: &Settings) -> Result<(), SettingsError> {
     for (name, min, max) in BOUNDED {
         let value = settings.integer(name)?;

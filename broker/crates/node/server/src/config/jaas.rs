@@ -9,7 +9,7 @@ use super::text::read_text;
 
 const SERVER_SECTION: &str = "KafkaServer";
 
-/// A JAAS file. A failure to read it counts only when a listener needs a module from it.
+/// A JAAS file. A read error is reported only when a listener needs one of its modules.
 #[derive(Clone, Debug)]
 pub(super) struct ServerJaas {
     path: String,
@@ -47,7 +47,7 @@ impl ServerJaas {
         Ok(found)
     }
 
-    /// Where the modules of a listener are looked up, for messages.
+    /// Describes the listener's section and file, for error messages.
     pub(super) fn place(&self, listener: &str) -> String {
         let section = self.file.as_ref().ok().map(|file| section_name(file, listener));
         format!("section {} of {}", section.as_deref().unwrap_or(SERVER_SECTION), self.path)

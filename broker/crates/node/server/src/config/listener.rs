@@ -17,29 +17,29 @@ use super::settings::Settings;
 pub struct Listener {
     /// Name, upper case.
     pub name: String,
-    /// Host; empty for every address of the machine.
+    /// Host; empty for all interfaces.
     pub host: String,
-    /// Port; 0 for any.
+    /// Port; 0 for an ephemeral port.
     pub port: u16,
-    /// Whom it serves.
+    /// Whether this is a broker or controller listener.
     pub role: ListenerRole,
-    /// How its connections are protected.
+    /// The security protocol.
     pub protocol: SecurityProtocol,
-    /// Another way in which they may be protected, while a cluster migrates.
+    /// A second protocol that is accepted during a migration.
     pub also: Option<SecurityProtocol>,
-    /// Whether nodes use it among themselves, and clients do not: that of controllers, and that
-    /// of `inter.broker.listener.name` unless it is the only one for clients.
+    /// Whether only nodes use the listener: true for controller listeners, and for the inter-broker
+    /// listener unless it is the only broker listener.
     pub is_internal: bool,
 }
 
 /// An address that is advertised to clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdvertisedListener {
-    /// Name of the listener that it leads to.
+    /// Listener name.
     pub name: String,
     /// Host; empty for the machine's name.
     pub host: String,
-    /// Port; 0 for the port that the listener was given.
+    /// Port; 0 for the listener's bound port.
     pub port: u16,
 }
 
@@ -50,12 +50,12 @@ pub(super) struct Listeners {
     pub(super) controllers: Vec<AdvertisedListener>,
     pub(super) controller_names: Vec<String>,
     pub(super) inter_broker: String,
-    /// How listeners are protected, those of other nodes included.
+    /// Security protocols by listener name, including listeners of other nodes.
     pub(super) protocols: BTreeMap<String, SecurityProtocol>,
 }
 
 impl Listener {
-    /// How its connections may be protected.
+    /// The accepted security protocols.
     pub fn protocols(&self) -> impl Iterator<Item = SecurityProtocol> {
         [Some(self.protocol), self.also].into_iter().flatten()
     }
@@ -96,7 +96,7 @@ fn listeners(
         let (listener, host, port) = endpoint(&text).map_err(invalid)?;
         if !seen.0.insert(listener.clone()) {
             return Err(invalid(format!(
-                "{listener} is given twice: each needs a name of its own"
+                "{listener} is given twice: listener names must be unique"
             )));
         }
         if port != 0 && !seen.1.insert((host.clone(), port)) {
@@ -114,7 +114,7 @@ fn listeners(
     Ok(listeners)
 }
 
-/// A controller listens for controllers, a broker for clients, and neither for the other.
+/// Checks that the node has listeners for each of its roles and for no other.
 fn check_roles(
     listeners: &[Listener],
     controller_names: &[String],
@@ -122,7 +122,7 @@ fn check_roles(
 ) -> Result<(), SettingsError> {
     let names = "controller.listener.names";
     let Some(first) = controller_names.first() else {
-        let reason = "must name the listener that controllers are reached by, as CONTROLLER";
+        let reason = "must name the listener used to reach controllers, such as CONTROLLER";
         return Err(SettingsError::invalid(names, reason));
     };
     for controller in controller_names {
@@ -133,23 +133,25 @@ fn check_roles(
             return Err(SettingsError::invalid(names, reason));
         }
         if !roles.controller && known {
-            let reason = format!("{first} is for controllers, which this node is not: remove it");
+            let reason = format!(
+                "{first} is a controller listener, but this node is not a controller: remove it"
+            );
             return Err(SettingsError::invalid("listeners", reason));
         }
     }
     let for_clients = listeners.iter().any(|listener| listener.role == ListenerRole::Broker);
     if roles.broker && !for_clients {
-        let reason = "there is none for clients: add PLAINTEXT://:9092".to_owned();
+        let reason = "a broker needs a client listener: add PLAINTEXT://:9092".to_owned();
         return Err(SettingsError::invalid("listeners", reason));
     }
     if !roles.broker && for_clients {
-        let reason = "a controller serves no clients: keep those of controller.listener.names";
+        let reason = "a controller serves no clients: keep only controller.listener.names";
         return Err(SettingsError::invalid("listeners", reason.to_owned()));
     }
     Ok(())
 }
 
-/// Finds the security protocol of each listener, those included that controllers are reached by.
+/// Resolves the security protocol of each local listener and controller listener.
 fn set_protocols(
     settings: &Settings,
     listeners: &mut [Listener],
@@ -174,11 +176,11 @@ fn set_protocols(
     for controller in controller_names {
         let protocol = match protocols.get(controller) {
             Some(protocol) => *protocol,
-            // Nobody who encrypts some connections wants others to be open by omission.
+            // If any listener uses TLS, do not silently default to plaintext.
             None if has_tls => {
                 let reason = format!(
-                    "has no protocol for {controller}, by which controllers are reached: add \
-                     {controller}:SSL, or {controller}:PLAINTEXT if that is meant"
+                    "has no protocol for {controller}, which is used to reach controllers: add \
+                     {controller}:SSL, or {controller}:PLAINTEXT if that is intended"
                 );
                 return Err(SettingsError::invalid(name, reason));
             }
@@ -189,7 +191,7 @@ fn set_protocols(
     Ok(protocols)
 }
 
-/// Finds what listeners accept besides, while a cluster migrates.
+/// Resolves the additional protocols that listeners accept during a migration.
 fn set_second_protocols(
     settings: &Settings,
     listeners: &mut [Listener],
@@ -203,8 +205,8 @@ fn set_second_protocols(
         let protocol = known.protocol;
         if protocol.has_tls() == also.has_tls() {
             return Err(invalid(format!(
-                "{listener}:{also}: connections are told apart by TLS, which {also} and {protocol} \
-                 do not differ in"
+                "{listener}:{also}: exactly one of {also} and {protocol} must use TLS, so that \
+                 connections can be distinguished"
             )));
         }
         known.also = Some(also);
@@ -234,7 +236,7 @@ fn protocols(
     Ok(protocols)
 }
 
-/// The advertised listeners: those for clients, and those of controllers.
+/// Returns the advertised broker listeners and controller listeners.
 fn advertised(
     settings: &Settings,
     listeners: &[Listener],
@@ -248,7 +250,7 @@ fn advertised(
             return Err(invalid(format!("{listener} is not among the listeners")));
         }
         if host == "0.0.0.0" || host == "::" {
-            let reason = format!("{host} leads nowhere: give an address that clients can reach");
+            let reason = format!("{host} is not routable: use an address that clients can reach");
             return Err(invalid(reason));
         }
         if given.iter().any(|known| known.name == listener) {

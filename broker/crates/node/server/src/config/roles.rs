@@ -3,10 +3,10 @@
 use super::error::SettingsError;
 use super::settings::Settings;
 
-/// What a process does.
+/// The roles of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Roles {
-    /// Keeps partitions and serves clients.
+    /// Stores partitions and serves clients.
     pub broker: bool,
     /// Votes in the metadata quorum, and may lead it.
     pub controller: bool,

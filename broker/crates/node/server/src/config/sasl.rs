@@ -24,14 +24,14 @@ pub use tokens::Tokens;
 const ENABLED: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
 const REAUTHENTICATION: &str = "connections.max.reauth.ms";
-/// Packages of Apache Kafka's login modules.
+/// Class names of Apache Kafka's login modules.
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 const BEARER_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
-/// What the options of PLAIN's users begin with.
+/// The prefix of JAAS options that define PLAIN users.
 const USER: &str = "user_";
 
-/// Authentication by SASL, as configured.
+/// The SASL configuration.
 #[derive(Clone, Debug, Default)]
 pub struct SaslConfig {
     /// The listeners with SASL, by name.
@@ -40,42 +40,42 @@ pub struct SaslConfig {
     pub failure_delay: Duration,
     /// `sasl.server.max.receive.size`: the largest request before authentication.
     pub max_message_bytes: usize,
-    /// What answers for users that there are not are made of.
+    /// Seed for the fake SCRAM challenges sent for unknown users.
     pub seed: Secret,
-    /// How this node authenticates to brokers, if it has to.
+    /// Credentials for connections to brokers, if required.
     pub to_brokers: Option<Credentials>,
-    /// How this node authenticates to controllers, if it has to.
+    /// Credentials for connections to controllers, if required.
     pub to_controllers: Option<Credentials>,
-    /// The OAuth servers that give the tokens for it, if they are from any.
+    /// The OAuth endpoints that issue this node's tokens, if any.
     pub token_endpoints: Vec<TokenEndpoint>,
 }
 
-/// How clients authenticate to one listener.
+/// The SASL configuration of one listener.
 #[derive(Debug)]
 pub struct SaslListener {
     /// `sasl.enabled.mechanisms`, each with its `connections.max.reauth.ms`.
     pub mechanisms: Arc<[(Mechanism, Option<i64>)]>,
-    /// Whether only encrypted connections have SASL, or only others; none for all of them.
+    /// Restricts SASL to TLS (`true`) or plaintext (`false`) connections. `None` means both.
     pub is_encrypted: Option<bool>,
-    /// The users of PLAIN.
+    /// PLAIN passwords by user.
     pub passwords: BTreeMap<String, Secret>,
-    /// Which tokens of OAUTHBEARER are valid; none if the mechanism is not enabled.
+    /// OAUTHBEARER token validation; `None` if the mechanism is disabled.
     pub tokens: Option<Tokens>,
 }
 
-/// What needs SASL.
+/// The listeners to configure SASL for.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Needs<'a> {
     /// This node's listeners.
     pub(super) listeners: &'a [Listener],
-    /// The listener of brokers, if connections to it need SASL.
+    /// The inter-broker listener, if it requires SASL.
     pub(super) brokers: Option<&'a str>,
-    /// The same for controllers.
+    /// The controller listener, if it requires SASL.
     pub(super) controllers: Option<&'a str>,
 }
 
 impl SaslConfig {
-    /// The keys for tokens of all listeners.
+    /// The token verification keys of all listeners.
     #[must_use]
     pub fn token_keys(&self) -> Vec<Arc<KnownKeys>> {
         let tokens = self.listeners.values().filter_map(|listener| listener.tokens.as_ref());
@@ -94,7 +94,7 @@ impl SaslConfig {
         }
         if settings.values().contains_key(JAAS) {
             tracing::warn!(
-                "{JAAS} is ignored, as in Apache Kafka: listeners have \
+                "{JAAS} is ignored, as in Apache Kafka: use \
                  listener.name.<listener>.<mechanism>.{JAAS}"
             );
         }
@@ -142,18 +142,18 @@ impl SaslConfig {
     }
 }
 
-/// Only controllers have a listener for controllers.
+/// Only controllers bind a controller listener.
 fn is_controller(listeners: &[Listener]) -> bool {
     listeners.iter().any(|listener| listener.role == ListenerRole::Controller)
 }
 
-/// The users of SCRAM are in the metadata. Controllers that run have it, and can let brokers in. To
-/// get it, they have to reach each other.
+/// Rejects SCRAM between controllers. Its credentials are in the metadata, which is available only
+/// once a quorum has formed. Brokers can still use it.
 fn check_among_controllers(settings: &Settings, name: &'static str) -> Result<(), SettingsError> {
     let Mechanism::Scram(mechanism) = chosen(settings, name)? else { return Ok(()) };
     let reason = format!(
-        "{} needs metadata, which controllers have only when they have reached each other: \
-         set it to PLAIN or OAUTHBEARER on nodes that are controllers",
+        "{} needs metadata, which is unavailable until the controllers form a quorum: set it to \
+         PLAIN or OAUTHBEARER on nodes that are controllers",
         mechanism.name()
     );
     Err(SettingsError::invalid(name, reason))
@@ -171,7 +171,7 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
         if mechanisms.iter().any(|(known, _)| *known == mechanism) {
             continue;
         }
-        mechanisms.push((mechanism, life(settings, listener, mechanism)?));
+        mechanisms.push((mechanism, session_lifetime_ms(settings, listener, mechanism)?));
         if mechanism == Mechanism::OauthBearer {
             accepted = Some(tokens::accepted(settings, listener)?);
         }
@@ -188,7 +188,7 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
         }
     }
     if mechanisms.is_empty() {
-        let reason = format!("{listener} needs at least one: set it to SCRAM-SHA-512, for example");
+        let reason = format!("{listener} needs at least one mechanism, such as SCRAM-SHA-512");
         return Err(SettingsError::invalid(ENABLED, reason));
     }
     let mechanisms = mechanisms.into();
@@ -202,8 +202,8 @@ fn mechanism(config: &'static str, name: &str) -> Result<Mechanism, SettingsErro
     })
 }
 
-/// How long a session lasts; without end for 0 and less.
-fn life(
+/// The session lifetime in ms. `None` (unlimited) for 0 or less.
+fn session_lifetime_ms(
     settings: &Settings,
     listener: &str,
     mechanism: Mechanism,
@@ -211,7 +211,7 @@ fn life(
     let own = of_listener(settings, listener, Some(mechanism), REAUTHENTICATION)
         .or_else(|| of_listener(settings, listener, None, REAUTHENTICATION));
     let ms = match own {
-        // It was checked when it was set.
+        // Already validated by `Settings::set`.
         Some(text) => text.parse().unwrap_or(0),
         None => settings.integer(REAUTHENTICATION)?,
     };
@@ -222,8 +222,8 @@ fn chosen(settings: &Settings, config: &'static str) -> Result<Mechanism, Settin
     mechanism(config, settings.text(config)?.unwrap_or_default())
 }
 
-/// How this node authenticates to others that have this listener: by the user that the listener's
-/// own login module names, or by a token. Where that is from an OAuth server, `endpoints` gets it.
+/// This node's credentials for the listener `to` on other nodes: the user in the listener's login
+/// module, or a token. An OAuth token endpoint is added to `endpoints`.
 fn login(
     settings: &Settings,
     to: &str,
@@ -375,7 +375,7 @@ mod tests {
         org.apache.kafka.common.security.scram.ScramLoginModule required \
         username=\"admin\" password=\"hunter2\";\n";
     const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-    /// A node that is a broker only, and logs in to controllers.
+    /// A broker-only node that authenticates to controllers.
     const BROKER: &str = "process.roles=broker\nnode.id=2\nlog.dirs=/tmp/a\n\
         listeners=SASL_PLAINTEXT://:9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n\
         controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\n\
@@ -391,12 +391,14 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_apache_kafka_s_is_understood() {
+    fn accepts_apache_kafka_config() {
         let of_jvm = "ssl.provider=SunJSSE\nssl.secure.random.implementation=SHA1PRNG\n";
         let config = config(&format!("{SCRAM}{of_jvm}")).expect("valid");
         assert_eq!(config.settings().inert().count(), 2, "each is reported");
         let login = config.sasl.to_brokers.as_ref();
-        let Some(Credentials::Fixed(login)) = login else { panic!("brokers log in: {login:?}") };
+        let Some(Credentials::Fixed(login)) = login else {
+            panic!("expected fixed credentials: {login:?}")
+        };
         assert_eq!((login.mechanism.name(), login.user.as_str()), ("SCRAM-SHA-512", "admin"));
         assert!(login.password.is("hunter2"));
         assert!(config.sasl.to_controllers.is_none());
@@ -406,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_a_broker_only_logs_in_to_controllers_with_scram() {
+    fn broker_only_node_uses_scram_to_controllers() {
         let name = "listener.name.controller.scram-sha-256.sasl.jaas.config";
         let missing = config_of(BROKER, SCRAM).expect_err("no password").to_string();
         assert!(missing.contains(&format!("{name} is missing")), "{missing}");
@@ -414,7 +416,9 @@ mod tests {
         let extra = format!("{SCRAM}{name}={module} username=\"node-2\" password=\"hunter3\";\n");
         let config = config_of(BROKER, &extra).expect("valid");
         let login = config.sasl.to_controllers.as_ref();
-        let Some(Credentials::Fixed(login)) = login else { panic!("it logs in: {login:?}") };
+        let Some(Credentials::Fixed(login)) = login else {
+            panic!("expected fixed credentials: {login:?}")
+        };
         assert_eq!((login.mechanism.name(), login.user.as_str()), ("SCRAM-SHA-256", "node-2"));
         assert!(login.password.is("hunter3"));
     }
@@ -429,8 +433,8 @@ mod tests {
         );
         let config = config(&extra).expect("valid");
         let listener = &config.sasl.listeners["SASL_PLAINTEXT"];
-        let lives: Vec<_> = listener.mechanisms.iter().map(|(_, life_ms)| *life_ms).collect();
-        assert_eq!(lives, [Some(9), Some(5)]);
+        let lifetimes: Vec<_> = listener.mechanisms.iter().map(|(_, life_ms)| *life_ms).collect();
+        assert_eq!(lifetimes, [Some(9), Some(5)]);
         assert!(listener.passwords.keys().eq(["a", "c"]));
     }
 
@@ -458,7 +462,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_can_show_a_token_to_each_other() {
+    fn nodes_authenticate_with_tokens() {
         let classes = "org.apache.kafka.common.security.oauthbearer";
         let extra = format!(
             "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,\
@@ -484,7 +488,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn errors_name_the_missing_setting() {
         let controller = "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,\
             CONTROLLER:SASL_PLAINTEXT\n";
         let of_controller = format!("{SCRAM}{controller}sasl.mechanism.controller.protocol=");
@@ -506,7 +510,7 @@ mod tests {
                 format!("{of_controller}SCRAM-SHA-512\n"),
                 "set it to PLAIN or OAUTHBEARER on nodes that are controllers",
             ),
-            (format!("{of_controller}OAUTHBEARER\n"), "have the token saved to a file"),
+            (format!("{of_controller}OAUTHBEARER\n"), "save the token to a file"),
             ("sasl.enabled.mechanisms=OAUTHBEARER\n".to_owned(), "set this to file:///path"),
         ];
         for (extra, expected) in cases {

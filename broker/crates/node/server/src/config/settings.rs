@@ -1,4 +1,4 @@
-//! Checked settings by name, with where each comes from.
+//! Validated settings by name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,23 +17,22 @@ use super::text::read_bytes;
 /// A system property in Apache Kafka, and a config here.
 const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 
-/// What becomes of a setting that no config has the name of.
+/// How to treat settings with unknown names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Unknown {
-    /// It is an error: most likely a typing error.
+    /// Fail, since the name is probably a typo.
     #[default]
     Refuse,
-    /// It is left out.
+    /// Ignore the setting.
     Ignore,
 }
 
-/// The settings of the file and its overrides, each known and well-typed; the later of two with
-/// one name counts.
+/// Validated settings from the file and its overrides. The last value for a name wins.
 #[derive(Clone, Default)]
 pub struct Settings {
     values: BTreeMap<String, String>,
     unknown: Unknown,
-    /// What was left out, with the reason.
+    /// Ignored settings, with the reason.
     ignored: BTreeMap<String, &'static str>,
     /// The properties file, if there is one.
     file: Option<PathBuf>,
@@ -42,7 +41,7 @@ pub struct Settings {
     jaas: Option<ServerJaas>,
 }
 
-/// Without values: some are passwords.
+/// Omits values, which may be passwords.
 impl fmt::Debug for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.values.keys()).finish()
@@ -50,7 +49,7 @@ impl fmt::Debug for Settings {
 }
 
 impl Settings {
-    /// None yet.
+    /// Creates empty settings.
     #[must_use]
     pub fn new(unknown: Unknown) -> Self {
         Self { unknown, ..Self::default() }
@@ -176,7 +175,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Why a setting that is refused for `error` can be left out instead.
+    /// The reason to ignore a setting that failed with `error`, if it can be ignored.
     fn ignorable(&self, error: &ConfigError) -> Option<&'static str> {
         let ConfigError::Unknown { name, .. } = error else { return None };
         let is_ignored = self.unknown == Unknown::Ignore;
@@ -189,7 +188,7 @@ impl Settings {
         &self.values
     }
 
-    /// Settings that cannot make a difference, with the reason.
+    /// Settings that have no effect, with the reason.
     pub fn inert(&self) -> impl Iterator<Item = (&str, &'static str)> {
         let known = self.values.iter().filter_map(|(name, value)| {
             let found = find(Scope::Broker, name).ok()?;
@@ -208,7 +207,7 @@ impl Settings {
         self.utf8.iter().filter(|name| self.values.contains_key(*name)).map(String::as_str)
     }
 
-    /// Lists that name something more than once, with what they do: it counts once.
+    /// List configs with duplicate items, and those items. Duplicates are ignored.
     pub fn repeated(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
         self.values.iter().filter_map(|(name, value)| {
             let is_list = find(Scope::Broker, name).ok()?.config_type == ConfigType::List;
@@ -218,10 +217,11 @@ impl Settings {
         })
     }
 
-    /// The text of a config, or its default; none when that is null. An empty text stands for null.
+    /// The text of a config or its default; `None` if null. For nullable configs, empty means null.
     ///
     /// # Errors
-    /// [`SettingsError::Missing`] when it must be set and is not.
+    ///
+    /// [`SettingsError::Missing`] if a required config is not set.
     pub fn text(&self, name: &'static str) -> Result<Option<&str>, SettingsError> {
         let unknown = |source| SettingsError::Setting { origin: Origin::Preset, source };
         let definition = lookup(Scope::Broker, name).map_err(unknown)?;
@@ -260,17 +260,18 @@ impl Settings {
         }
     }
 
-    /// An integer that fits where it is used.
+    /// An integer converted to `T`.
     ///
     /// # Errors
-    /// As [`Settings::integer`]; [`SettingsError::Invalid`] when it does not fit.
+    ///
+    /// As [`Settings::integer`]; [`SettingsError::Invalid`] if it is out of range.
     pub fn number<T: TryFrom<i64>>(&self, name: &'static str) -> Result<T, SettingsError> {
         let number = self.integer(name)?;
         T::try_from(number)
             .map_err(|_| SettingsError::invalid(name, format!("{number} is out of bounds")))
     }
 
-    /// A boolean; null counts as false.
+    /// A boolean; null is false.
     ///
     /// # Errors
     /// As [`Settings::text`].
@@ -278,7 +279,7 @@ impl Settings {
         Ok(self.value(name)? == Some(Value::Boolean(true)))
     }
 
-    /// A list; a text is taken apart at its commas, null counts as empty.
+    /// A list; a string is split at commas, and null is empty.
     ///
     /// # Errors
     /// As [`Settings::text`].

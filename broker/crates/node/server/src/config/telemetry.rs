@@ -1,4 +1,4 @@
-//! `barnabas.telemetry.otlp.*`: where the metrics of clients go.
+//! `barnabas.telemetry.otlp.*`: the export of client metrics.
 
 use barnabas_http::client::Url;
 use barnabas_tls::{TlsSettings, TrustStore};
@@ -9,19 +9,19 @@ use crate::telemetry::CollectorSettings;
 
 const ENDPOINT: &str = "barnabas.telemetry.otlp.endpoint";
 const TRUST_STORE: &str = "barnabas.telemetry.otlp.truststore.location";
-/// Where collectors take metrics, unless the address says otherwise.
+/// The default OTLP path, used if the URL has none.
 const PATH: &str = "/v1/metrics";
 
-/// The collector; none if metrics are not passed on.
+/// The collector settings; `None` if export is disabled.
 pub(super) fn collector(settings: &Settings) -> Result<Option<CollectorSettings>, SettingsError> {
     let Some(text) = settings.text(ENDPOINT)? else { return Ok(None) };
     let text = text.trim_end_matches('/');
     let has_path = text.split_once("://").is_some_and(|(_, rest)| rest.contains('/'));
     let path = if has_path { "" } else { PATH };
     let Some(url) = Url::parse(&format!("{text}{path}")) else {
-        // Not the text itself: it may hold a password.
-        let reason = "expected the address of an OpenTelemetry collector, without a user, as \
-                      http://HOST:4318";
+        // Do not echo the value, which may contain a password.
+        let reason =
+            "expected an OpenTelemetry collector URL without credentials, such as http://HOST:4318";
         return Err(SettingsError::invalid(ENDPOINT, reason));
     };
     let trusted = settings.text(TRUST_STORE)?;
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_is_that_of_a_collector() {
+    fn parses_collector_url() {
         assert!(read("").unwrap().is_none());
         assert!(read(&format!("{ENDPOINT}=")).unwrap().is_none());
         for (text, expected) in [
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn an_encrypted_collector_shows_a_certificate_for_its_host() {
+    fn https_collector_verifies_host_name() {
         let endpoint = format!("{ENDPOINT}=https://otel\n");
         let tls = |text: &str| read(text).unwrap().unwrap().tls.unwrap();
         let of_machine = tls(&endpoint);

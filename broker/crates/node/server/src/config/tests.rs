@@ -23,7 +23,7 @@ fn config(extra: &str) -> Result<BrokerConfig, SettingsError> {
     BrokerConfig::new(settings(extra)?)
 }
 
-fn refusal(extra: &str) -> String {
+fn config_error(extra: &str) -> String {
     config(extra).expect_err(extra).to_string()
 }
 
@@ -89,12 +89,12 @@ listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL
 ";
     let settings = settings(shipped).expect("valid");
     let inert: Vec<_> = settings.inert().map(|(name, _)| name).collect();
-    assert!(inert.is_empty(), "what has no effect has its default: {inert:?}");
+    assert!(inert.is_empty(), "inert settings must have their defaults: {inert:?}");
     BrokerConfig::new(settings).expect("valid");
 }
 
 #[test]
-fn errors_say_where_and_what_to_do() {
+fn errors_include_location_and_fix() {
     let cases = [
         (
             "log.dris=/x",
@@ -107,21 +107,24 @@ fn errors_say_where_and_what_to_do() {
         ("num.partitions=0", "must be at least 1"),
         ("a=\\u12", "server.properties: line 7"),
         ("retention.ms=1", "Did you mean log.retention.ms?"),
-        ("process.roles=broker", "is for controllers, which this node is not"),
+        ("process.roles=broker", "is a controller listener, but this node is not a controller"),
         ("process.roles=controller", "a controller serves no clients"),
         ("process.roles=brokers", "at least one of broker, controller"),
         ("controller.listener.names=", "must name the listener"),
         ("listeners=PLAINTEXT://:9092", "add CONTROLLER://:9093"),
-        ("listeners=CONTROLLER://:9093", "there is none for clients"),
+        ("listeners=CONTROLLER://:9093", "a broker needs a client listener"),
         ("listeners=PLAINTEXT://:9092,CONTROLLER://:9092", "is given twice"),
         ("listeners=PLAINTEXT:9092", "expected NAME://host:port"),
         ("listeners=PLAINTEXT://:99999,CONTROLLER://:1", "99999 is not a port"),
         ("listeners=CLIENTS://:1,CONTROLLER://:2", "has no protocol for CLIENTS"),
         ("listener.security.protocol.map=PLAINTEXT:PLAINTEXT", "has no protocol for CONTROLLER"),
         ("listener.security.protocol.map=PLAINTEXT:TLS", "TLS is not a security protocol"),
-        ("advertised.listeners=PLAINTEXT://0.0.0.0:9092", "leads nowhere"),
+        ("advertised.listeners=PLAINTEXT://0.0.0.0:9092", "is not routable"),
         ("advertised.listeners=OTHER://a:1", "OTHER is not among the listeners"),
-        ("controller.quorum.voters=2@a:1,3@b:1", "does not name 1, which is a controller"),
+        (
+            "controller.quorum.voters=2@a:1,3@b:1",
+            "must include node 1, because process.roles includes controller",
+        ),
         ("controller.quorum.voters=a:1", "expected id@host:port"),
         ("controller.quorum.voters=", "set it to 1@localhost:9093"),
         ("broker.id=2", "remove broker.id"),
@@ -132,7 +135,7 @@ fn errors_say_where_and_what_to_do() {
         ("barnabas.migration.protocol.map=CLIENTS:SSL", "CLIENTS is not among the listeners"),
         (
             "barnabas.migration.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
-            "told apart by TLS, which SASL_PLAINTEXT and PLAINTEXT do not differ in",
+            "exactly one of SASL_PLAINTEXT and PLAINTEXT must use TLS",
         ),
         ("security.inter.broker.protocol=SSL", "no advertised listener is named SSL"),
         ("listener.name.PLAINTEXT.max.connections=1", "in lower case, as plaintext"),
@@ -140,19 +143,19 @@ fn errors_say_where_and_what_to_do() {
         ("barnabas.http.listener=8080", "expected an IP address and a port"),
     ];
     for (extra, expected) in cases {
-        let message = refusal(extra);
+        let message = config_error(extra);
         assert!(message.contains(expected), "{extra}: {message}");
     }
 }
 
 #[test]
 fn blanks_after_a_continuation_backslash_are_named_as_the_cause() {
-    let error = refusal("log.dirs=/a,\\ \n  /b\n");
+    let error = config_error("log.dirs=/a,\\ \n  /b\n");
     assert!(error.contains("has blanks after its final backslash"), "{error}");
 }
 
 #[test]
-fn what_a_list_names_twice_counts_once() {
+fn ignores_duplicate_list_items() {
     let extra = "process.roles=broker,controller,broker\nlog.dirs=/a,/b,/a\n\
         listeners=PLAINTEXT://:9092,CONTROLLER://:9093,PLAINTEXT://:9092\n\
         log.cleanup.policy=delete,delete";
@@ -164,7 +167,7 @@ fn what_a_list_names_twice_counts_once() {
 }
 
 #[test]
-fn an_empty_setting_asks_for_nothing() {
+fn empty_setting_is_unset() {
     let extra = "sasl.enabled.mechanisms=\nearly.start.listeners=\nmetadata.log.dir=\n\
         replica.selector.class=\nbroker.rack=\ninter.broker.listener.name=\n\
         advertised.listeners=\nbarnabas.http.listener=\nauthorizer.class.name=";
@@ -192,7 +195,7 @@ fn the_id_is_described_by_both_of_its_names() {
 }
 
 #[test]
-fn settings_of_older_releases_and_other_products_are_left_out() {
+fn ignores_settings_of_older_releases_and_other_products() {
     let old = "zookeeper.connect=zk:2181\ninter.broker.protocol.version=3.9\n\
         log.message.format.version=3.0\ncontrolled.shutdown.max.retries=3\n\
         auto.include.jmx.reporter=true\ncluster.id=x\nconfluent.metrics.enable=false\n\
@@ -204,16 +207,16 @@ fn settings_of_older_releases_and_other_products_are_left_out() {
 }
 
 #[test]
-fn typing_errors_are_left_out_only_when_asked_for() {
+fn ignores_unknown_names_only_on_request() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("server.properties");
     std::fs::write(&file, format!("{MINIMAL}log.dris=/x\n")).expect("writable");
     assert!(Settings::read(&file, Unknown::Refuse).is_err());
     let mut settings = Settings::read(&file, Unknown::Ignore).expect("valid");
-    settings.apply_override("num.partitons=3").expect("left out, too");
+    settings.apply_override("num.partitons=3").expect("also ignored");
     let inert: Vec<_> = settings.inert().map(|(name, _)| name).collect();
     assert_eq!(inert, ["log.dris", "num.partitons"]);
-    assert!(settings.apply_override("num.partitions=x").is_err(), "a wrong value never is");
+    assert!(settings.apply_override("num.partitions=x").is_err(), "invalid values still fail");
 }
 
 #[test]
@@ -232,12 +235,12 @@ fn a_node_can_be_a_broker_or_a_controller_only() {
     assert!(controller.advertised.is_empty());
     let endpoint = &controller.controller_endpoints[0];
     assert_eq!((endpoint.host.as_str(), endpoint.port), ("c", 9093));
-    let named = refusal("process.roles=broker\nlisteners=PLAINTEXT://:9092\n");
-    assert!(named.contains("which is no controller"), "{named}");
+    let named = config_error("process.roles=broker\nlisteners=PLAINTEXT://:9092\n");
+    assert!(named.contains("process.roles does not include controller"), "{named}");
 }
 
 #[test]
-fn the_memory_for_requests_holds_the_largest() {
+fn request_memory_fits_the_largest_request() {
     let bytes = |extra| config(extra).expect("valid").limits.max_queued_bytes;
     assert_eq!(bytes(""), Some(100 << 20));
     assert_eq!(bytes("socket.request.max.bytes=200000000"), Some(200_000_000));
@@ -263,23 +266,23 @@ fn a_listener_may_have_a_limit_of_its_own() {
     let limits = live("listener.name.plaintext.max.connections=7").by_listener("max.connections");
     assert_eq!(limits.into_iter().collect::<Vec<_>>(), [("plaintext".to_owned(), 7)]);
     let inert = settings("listener.name.plaintext.num.network.threads=9").expect("valid");
-    assert_eq!(inert.inert().count(), 1, "it is said that it has no effect");
+    assert_eq!(inert.inert().count(), 1, "reported as inert");
 }
 
 #[test]
-fn configs_of_groups_have_to_fit_each_other() {
-    let refused = refusal("group.share.session.timeout.ms=30000\n");
-    assert!(refused.contains("group.share.min.session.timeout.ms (45000)"), "{refused}");
-    let refused = refusal("group.consumer.session.timeout.ms=30000\n");
-    assert!(refused.contains("group.consumer.min.session.timeout.ms (45000)"), "{refused}");
+fn rejects_inconsistent_group_configs() {
+    let error = config_error("group.share.session.timeout.ms=30000\n");
+    assert!(error.contains("group.share.min.session.timeout.ms (45000)"), "{error}");
+    let error = config_error("group.consumer.session.timeout.ms=30000\n");
+    assert!(error.contains("group.consumer.min.session.timeout.ms (45000)"), "{error}");
     let lower = "group.consumer.min.session.timeout.ms=4000\n";
     config(&format!("{lower}group.consumer.session.timeout.ms=30000\n")).expect("valid");
-    let refused = refusal(&format!("{lower}group.consumer.session.timeout.ms=5000\n"));
-    assert!(refused.contains("greater than group.consumer.heartbeat.interval.ms"), "{refused}");
+    let error = config_error(&format!("{lower}group.consumer.session.timeout.ms=5000\n"));
+    assert!(error.contains("greater than group.consumer.heartbeat.interval.ms"), "{error}");
 }
 
 #[test]
-fn what_must_be_set_is_asked_for() {
+fn reports_missing_required_configs() {
     let parse = |text| Settings::parse(text, Path::new("f")).expect("well formed");
     let message = |text| BrokerConfig::new(parse(text)).expect_err(text).to_string();
     assert!(message("").contains("Missing required configuration process.roles"));

@@ -26,7 +26,7 @@ pub fn parse_voters(settings: &Settings) -> Result<Vec<Voter>, SettingsError> {
             SettingsError::invalid(name, format!("{text}: expected id@host:port"))
         })?;
         if voters.iter().any(|known| known.id == voter.id) {
-            let reason = format!("{} is given twice: each voter has an id of its own", voter.id);
+            let reason = format!("{} is given twice: voter ids must be unique", voter.id);
             return Err(SettingsError::invalid(name, reason));
         }
         voters.push(voter);

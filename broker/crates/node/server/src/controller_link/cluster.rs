@@ -1,5 +1,5 @@
-//! The active controller of the cluster: in this process while it leads the quorum, else at the
-//! other end of a connection.
+//! Routes requests to the active controller: locally while this process leads the quorum, otherwise
+//! over the network.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,42 +18,41 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::remote::{Remote, Verdict};
-use super::voters::{add_voter_wait, change_here, change_there};
+use super::voters::{add_voter_wait, change_local, change_remote};
 use super::{
     ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach, VoterChange, VoterChanged,
 };
 
-/// How long a request is tried, over elections and broken connections, unless `request.timeout.ms`
-/// is set.
-const ASK: Duration = Duration::from_secs(30);
-/// Pause after an attempt that failed, if no other leader becomes known before.
-const RETRY: Duration = Duration::from_millis(20);
-/// The least time for a connection to the controller, or for a request that it serves at once.
-const SOON: Duration = Duration::from_secs(2);
-/// How long an answer waits until this node has applied what it says. Longer only when a disk is
-/// stuck; the client then sees the effect a little later.
-const APPLY: Duration = Duration::from_secs(10);
+/// How long to retry across elections and disconnects, unless `request.timeout.ms` is set.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Backoff after a failed attempt. A leader change ends it early.
+const RETRY_BACKOFF: Duration = Duration::from_millis(20);
+/// Minimum timeout for connecting to the controller, and for requests that it serves immediately.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a response waits for this node to apply the change. Exceeded only when a disk is stuck;
+/// the client then sees the effect later.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The way to the active controller, wherever it is.
+/// A link to the active controller, local or remote.
 #[derive(Debug)]
 pub struct ClusterController {
     id: NodeId,
-    /// The metadata of this node, which shows what a request has done.
+    /// This node's metadata image, used to detect the effect of an earlier attempt.
     image: Arc<ArcSwap<Image>>,
     link: MetadataLink,
     leadership: watch::Receiver<Leadership>,
     kraft_version: watch::Receiver<i16>,
-    /// The end of the image that is in effect on this node.
+    /// The end offset of the image applied on this node.
     applied: watch::Receiver<i64>,
     remote: Remote,
-    /// [`SOON`], or `controller.quorum.request.timeout.ms` if that is longer.
-    soon: Duration,
-    /// `request.timeout.ms`, or [`ASK`] if that is not set.
+    /// [`SHORT_TIMEOUT`], or `controller.quorum.request.timeout.ms` if that is longer.
+    short_timeout: Duration,
+    /// `request.timeout.ms`, or [`DEFAULT_TIMEOUT`] if that is not set.
     limit: Duration,
 }
 
 impl ClusterController {
-    /// The controller as seen from a node with a metadata thread.
+    /// Creates the link for a node with a metadata thread.
     #[must_use]
     pub fn new(
         id: i32,
@@ -62,7 +61,7 @@ impl ClusterController {
         applied: watch::Receiver<i64>,
         dialer: &Arc<dyn Dialer>,
     ) -> Self {
-        let soon = SOON.max(Duration::from_millis(thread.timeouts.request_ms));
+        let short_timeout = SHORT_TIMEOUT.max(Duration::from_millis(thread.timeouts.request_ms));
         Self {
             id: NodeId(id),
             image: Arc::clone(image),
@@ -70,31 +69,31 @@ impl ClusterController {
             leadership: thread.leadership.clone(),
             kraft_version: thread.kraft_version.clone(),
             applied,
-            remote: Remote::new(dialer, id, soon),
-            soon,
-            limit: dialer.timeouts().request.unwrap_or(ASK),
+            remote: Remote::new(dialer, id, short_timeout),
+            short_timeout,
+            limit: dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT),
         }
     }
 
-    async fn ask_here(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        let answer = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
-        self.visible(answer.end_offset).await;
-        Ok(answer.response)
+    async fn send_local(&self, request: Request) -> Result<Response, ControllerUnavailable> {
+        let reply = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
+        self.visible(reply.end_offset).await;
+        Ok(reply.response)
     }
 
     async fn visible(&self, end_offset: i64) {
         let mut applied = self.applied.clone();
         let visible = applied.wait_for(|applied| *applied >= end_offset);
-        if timeout(APPLY, visible).await.is_err() {
-            tracing::warn!(offset = end_offset, "metadata is applied slowly");
+        if timeout(APPLY_TIMEOUT, visible).await.is_err() {
+            tracing::warn!(offset = end_offset, "timed out waiting for metadata to be applied");
         }
     }
 
-    async fn ask_anywhere(&self, request: Request) -> Result<Response, ControllerUnavailable> {
+    async fn send_to_active(&self, request: Request) -> Result<Response, ControllerUnavailable> {
         let deadline = Instant::now() + self.limit;
         let mut leadership = self.leadership.clone();
         let before = self.image.load_full();
-        // Whether an earlier attempt may have done what is asked.
+        // Whether an earlier attempt may have been applied.
         let mut maybe_done = false;
         loop {
             let now = leadership.borrow_and_update().clone();
@@ -109,19 +108,19 @@ impl ClusterController {
             let attempt = self.attempt(&now, sent, left);
             tokio::select! {
                 biased;
-                verdict = attempt => match verdict {
+                outcome = attempt => match outcome {
                     Verdict::Answered(response) if maybe_done => {
                         let image = self.image.load_full();
                         return Ok(resend::settle(&request, response, &before, &image));
                     }
                     Verdict::Answered(response) => return Ok(response),
-                    verdict => {
-                        maybe_done |= matches!(verdict, Verdict::Unknown);
+                    outcome => {
+                        maybe_done |= matches!(outcome, Verdict::Unknown);
                         pause(&mut leadership, deadline).await;
                     }
                 },
-                // The controller that was asked leads no longer, and may never answer.
-                () = deposed(self.leadership.clone(), now.leader) => {
+                // The controller lost leadership and may never respond.
+                () = leader_changed(self.leadership.clone(), now.leader) => {
                     maybe_done |= now.leader.is_some();
                 }
             }
@@ -130,30 +129,30 @@ impl ClusterController {
 
     async fn attempt(&self, now: &Leadership, request: Request, left: Duration) -> Verdict {
         match (now.leader, &now.endpoint) {
-            (Some(leader), _) if leader == self.id => match self.ask_here(request).await {
+            (Some(leader), _) if leader == self.id => match self.send_local(request).await {
                 Ok(response) => Verdict::Answered(response),
                 Err(ControllerUnavailable) => Verdict::Unknown,
             },
             (Some(NodeId(id)), Some(endpoint)) => {
                 let to = PeerAddress { id, host: endpoint.host.clone(), port: endpoint.port };
-                self.ask_there(&to, request, left).await
+                self.send_remote(&to, request, left).await
             }
             _ => Verdict::Unanswered,
         }
     }
 
-    async fn ask_there(&self, to: &PeerAddress, request: Request, limit: Duration) -> Verdict {
-        let seen = Remote::effect_is_seen(&request);
-        let verdict = self.remote.ask(to, request, limit).await;
-        if seen && matches!(verdict, Verdict::Answered(_)) {
+    async fn send_remote(&self, to: &PeerAddress, request: Request, limit: Duration) -> Verdict {
+        let seen = Remote::is_visible_to_clients(&request);
+        let outcome = self.remote.ask(to, request, limit).await;
+        if seen && matches!(outcome, Verdict::Answered(_)) {
             self.catch_up(to, limit).await;
         }
-        verdict
+        outcome
     }
 
-    /// Waits until this node has applied what the controller has just answered.
+    /// Waits until this node has applied the metadata up to the controller's high watermark.
     async fn catch_up(&self, to: &PeerAddress, limit: Duration) {
-        if let Some(view) = self.remote.describe_quorum(to, limit.min(self.soon)).await {
+        if let Some(view) = self.remote.describe_quorum(to, limit.min(self.short_timeout)).await {
             self.visible(view.high_watermark.unwrap_or(-1)).await;
         }
     }
@@ -179,7 +178,7 @@ impl ClusterController {
         let delivery = tokio::select! {
             biased;
             delivery = self.remote.deliver(&to, envelope, limit) => delivery,
-            () = deposed(self.leadership.clone(), now.leader) => Delivery::Unknown,
+            () = leader_changed(self.leadership.clone(), now.leader) => Delivery::Unknown,
         };
         match &delivery {
             Delivery::Answered(_) if changes_metadata(api) => self.catch_up(&to, limit).await,
@@ -189,11 +188,11 @@ impl ClusterController {
         delivery
     }
 
-    async fn change_here(&self, change: VoterChange) -> VoterChanged {
-        change_here(&self.link, self.remote.dialer.as_ref(), change, self.soon).await
+    async fn change_local(&self, change: VoterChange) -> VoterChanged {
+        change_local(&self.link, self.remote.dialer.as_ref(), change, self.short_timeout).await
     }
 
-    async fn change_anywhere(
+    async fn change_on_active(
         &self,
         change: VoterChange,
     ) -> Result<VoterChanged, ControllerUnavailable> {
@@ -209,11 +208,11 @@ impl ClusterController {
             let left = deadline.saturating_duration_since(Instant::now());
             let changed = match (now.leader, now.endpoint) {
                 (Some(leader), _) if leader == self.id => {
-                    Some(self.change_here(change.clone()).await)
+                    Some(self.change_local(change.clone()).await)
                 }
                 (Some(NodeId(id)), Some(endpoint)) => {
                     let to = PeerAddress { id, host: endpoint.host, port: endpoint.port };
-                    change_there(peers, &to, change.clone(), left).await
+                    change_remote(peers, &to, change.clone(), left).await
                 }
                 _ => None,
             };
@@ -225,7 +224,7 @@ impl ClusterController {
         Err(ControllerUnavailable)
     }
 
-    async fn describe_anywhere(&self) -> Result<QuorumView, ControllerUnavailable> {
+    async fn describe_on_active(&self) -> Result<QuorumView, ControllerUnavailable> {
         let deadline = Instant::now() + self.limit;
         let mut leadership = self.leadership.clone();
         while Instant::now() < deadline {
@@ -252,7 +251,7 @@ impl ClusterController {
     }
 }
 
-/// Whether clients look for the effect of the API on the broker that they asked.
+/// Whether clients expect to see the API's effect on the broker that they called.
 fn changes_metadata(api: ApiKey) -> bool {
     !matches!(
         api,
@@ -263,26 +262,26 @@ fn changes_metadata(api: ApiKey) -> bool {
     )
 }
 
-/// Waits until another node leads. While nobody does, a request that is under way may have been
-/// heard: asking again could find its own work done.
-async fn deposed(mut leadership: watch::Receiver<Leadership>, asked: Option<NodeId>) {
-    let other = |now: &Leadership| now.leader.is_some() && now.leader != asked;
+/// Waits until another node is leader. A leaderless period is not enough: the request in flight may
+/// have been applied, and a retry could conflict with it.
+async fn leader_changed(mut leadership: watch::Receiver<Leadership>, target: Option<NodeId>) {
+    let other = |now: &Leadership| now.leader.is_some() && now.leader != target;
     if leadership.wait_for(other).await.is_err() {
-        // This node stops; the request ends by itself.
+        // This node is stopping. The request will complete on its own.
         std::future::pending::<()>().await;
     }
 }
 
-/// Waits until another leader is known, or for a moment.
+/// Backs off briefly, or until the leader changes.
 async fn pause(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) {
     let moment = async {
         tokio::select! {
             biased;
-            changed = leadership.changed() => if changed.is_err() { sleep(RETRY).await },
-            () = sleep(RETRY) => {}
+            changed = leadership.changed() => if changed.is_err() { sleep(RETRY_BACKOFF).await },
+            () = sleep(RETRY_BACKOFF) => {}
         }
     };
-    // The caller looks at the time.
+    // The caller checks the deadline.
     let _ = timeout_at(deadline, moment).await;
 }
 
@@ -294,15 +293,15 @@ impl ControllerLink for ClusterController {
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>> {
         Box::pin(async move {
             match request {
-                // The next request that is forwarded to this node may need them.
+                // Wait for the ACLs to be applied: the next forwarded request may depend on them.
                 Request::CreateAcls(_) | Request::DeleteAcls(_) if reach == Reach::Process => {
-                    self.ask_here(request).await
+                    self.send_local(request).await
                 }
                 _ if reach == Reach::Process => {
-                    let answer = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
-                    Ok(answer.response)
+                    let reply = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
+                    Ok(reply.response)
                 }
-                _ => self.ask_anywhere(request).await,
+                _ => self.send_to_active(request).await,
             }
         })
     }
@@ -324,7 +323,7 @@ impl ControllerLink for ClusterController {
             if reach == Reach::Process {
                 return self.link.describe_quorum().await.map_err(|_| ControllerUnavailable);
             }
-            self.describe_anywhere().await
+            self.describe_on_active().await
         })
     }
 
@@ -342,9 +341,9 @@ impl ControllerLink for ClusterController {
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         Box::pin(async move {
             if reach == Reach::Process {
-                return Ok(self.change_here(change).await);
+                return Ok(self.change_local(change).await);
             }
-            self.change_anywhere(change).await
+            self.change_on_active(change).await
         })
     }
 

@@ -1,5 +1,4 @@
-//! The requests that go to the active controller, each with its answer and whether that says
-//! "not me".
+//! Sends controller requests over the network and detects `NOT_CONTROLLER` responses.
 
 use std::time::Duration;
 
@@ -27,20 +26,20 @@ pub(super) async fn send(
                 // active controller meanwhile: the client's next request goes there in an envelope.
                 Request::CreateDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let answer = CreateDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::CreateDelegationToken(answer))
+                    let body = CreateDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::CreateDelegationToken(body))
                 }
                 Request::ExpireDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let answer = ExpireDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::ExpireDelegationToken(answer))
+                    let body = ExpireDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::ExpireDelegationToken(body))
                 }
                 Request::RenewDelegationToken(_) => {
                     let error_code = ErrorCode::NOT_CONTROLLER;
-                    let answer = RenewDelegationTokenResponse { error_code, ..Default::default() };
-                    Ok(Response::RenewDelegationToken(answer))
+                    let body = RenewDelegationTokenResponse { error_code, ..Default::default() };
+                    Ok(Response::RenewDelegationToken(body))
                 }
-                // The observation of a controller about its own cluster: for itself only.
+                // Only sent by a controller to itself.
                 Request::BrokerUnreachable { .. } => Ok(Response::BrokerUnreachable(false)),
             }
         };
@@ -54,59 +53,59 @@ pub(super) async fn send(
     }
 }
 
-/// Whether the answer is that of a node that is not the active controller.
+/// Whether the response is from a node that is not the active controller.
 pub(super) fn is_refusal(response: &Response) -> bool {
-    let refusal = |code: ErrorCode| code == ErrorCode::NOT_CONTROLLER;
+    let is_inactive = |code: ErrorCode| code == ErrorCode::NOT_CONTROLLER;
     match response {
-        Response::AllocateProducerIds(response) => refusal(response.error_code),
+        Response::AllocateProducerIds(response) => is_inactive(response.error_code),
         Response::AlterClientQuotas(response) => {
-            response.entries.iter().any(|entry| refusal(entry.error_code))
+            response.entries.iter().any(|entry| is_inactive(entry.error_code))
         }
         Response::AlterConfigs(response) => {
-            response.responses.iter().any(|resource| refusal(resource.error_code))
+            response.responses.iter().any(|resource| is_inactive(resource.error_code))
         }
-        // Of a partition it means that the controller knows less than the asking leader.
-        Response::AlterPartition(response) => refusal(response.error_code),
-        Response::AlterPartitionReassignments(response) => refusal(response.error_code),
+        // On a partition, the code means that the controller's state is behind the leader's.
+        Response::AlterPartition(response) => is_inactive(response.error_code),
+        Response::AlterPartitionReassignments(response) => is_inactive(response.error_code),
         Response::AlterUserScramCredentials(response) => {
-            response.results.iter().any(|user| refusal(user.error_code))
+            response.results.iter().any(|user| is_inactive(user.error_code))
         }
-        Response::AssignReplicasToDirs(response) => refusal(response.error_code),
-        Response::ElectLeaders(response) => refusal(response.error_code),
-        Response::ListPartitionReassignments(response) => refusal(response.error_code),
-        Response::UnregisterBroker(response) => refusal(response.error_code),
-        Response::UpdateFeatures(response) => refusal(response.error_code),
-        // For the client: see `send`.
+        Response::AssignReplicasToDirs(response) => is_inactive(response.error_code),
+        Response::ElectLeaders(response) => is_inactive(response.error_code),
+        Response::ListPartitionReassignments(response) => is_inactive(response.error_code),
+        Response::UnregisterBroker(response) => is_inactive(response.error_code),
+        Response::UpdateFeatures(response) => is_inactive(response.error_code),
+        // Passed on to the client: see `send`.
         Response::CreateDelegationToken(_)
         | Response::ExpireDelegationToken(_)
         | Response::RenewDelegationToken(_)
         | Response::BrokerUnreachable(_) => false,
-        Response::BrokerHeartbeat(response) => refusal(response.error_code),
-        Response::BrokerRegistration(response) => refusal(response.error_code),
-        Response::ControllerRegistration(response) => refusal(response.error_code),
+        Response::BrokerHeartbeat(response) => is_inactive(response.error_code),
+        Response::BrokerRegistration(response) => is_inactive(response.error_code),
+        Response::ControllerRegistration(response) => is_inactive(response.error_code),
         Response::CreateAcls(response) => {
-            response.results.iter().any(|entry| refusal(entry.error_code))
+            response.results.iter().any(|entry| is_inactive(entry.error_code))
         }
         Response::CreatePartitions(response) => {
-            response.results.iter().any(|topic| refusal(topic.error_code))
+            response.results.iter().any(|topic| is_inactive(topic.error_code))
         }
         Response::CreateTopics(response) => {
-            response.topics.iter().any(|topic| refusal(topic.error_code))
+            response.topics.iter().any(|topic| is_inactive(topic.error_code))
         }
         Response::DeleteAcls(response) => {
-            response.filter_results.iter().any(|filter| refusal(filter.error_code))
+            response.filter_results.iter().any(|filter| is_inactive(filter.error_code))
         }
         Response::DeleteTopics(response) => {
-            response.responses.iter().any(|topic| refusal(topic.error_code))
+            response.responses.iter().any(|topic| is_inactive(topic.error_code))
         }
         Response::IncrementalAlterConfigs(response) => {
-            response.responses.iter().any(|resource| refusal(resource.error_code))
+            response.responses.iter().any(|resource| is_inactive(resource.error_code))
         }
     }
 }
 
-/// Whether clients look for the effect of the request on the broker that they sent it to.
-pub(super) fn effect_is_seen(request: &Request) -> bool {
+/// Whether clients expect to see the request's effect on the broker that they called.
+pub(super) fn is_visible_to_clients(request: &Request) -> bool {
     !matches!(
         request,
         Request::AllocateProducerIds(_)

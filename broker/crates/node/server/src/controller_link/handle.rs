@@ -1,4 +1,4 @@
-//! The place of the way to the controller, which a node finds while it starts.
+//! A handle to the controller link, which is set during startup.
 
 use std::sync::{Arc, OnceLock};
 
@@ -8,7 +8,7 @@ use barnabas_quorum::QuorumView;
 
 use super::{ControllerLink, ControllerUnavailable, Reach, VoterChange, VoterChanged};
 
-/// The way to the active controller; set once, when there is one. Clones share it.
+/// A shared, set-once link to the active controller.
 #[derive(Clone, Debug, Default)]
 pub struct ControllerHandle {
     link: Arc<OnceLock<Arc<dyn ControllerLink>>>,
@@ -16,39 +16,40 @@ pub struct ControllerHandle {
 }
 
 impl ControllerHandle {
-    /// The same way, for requests to this controller.
+    /// Returns a handle to the same link with another scope.
     #[must_use]
     pub fn within(&self, reach: Reach) -> Self {
         Self { link: Arc::clone(&self.link), reach }
     }
 
-    /// The way, if it is known.
+    /// The link, if it has been set.
     #[must_use]
     pub fn get(&self) -> Option<&Arc<dyn ControllerLink>> {
         self.link.get()
     }
 
-    /// Sets the way.
+    /// Sets the link.
     ///
     /// # Errors
-    /// The new one, when there is one already.
+    ///
+    /// Returns `link` if a link is already set.
     pub fn set(&self, link: Arc<dyn ControllerLink>) -> Result<(), Arc<dyn ControllerLink>> {
         self.link.set(link)
     }
 
-    /// Asks the controller, on behalf of a principal that may ask this: see
-    /// [`ControllerLink::ask`].
+    /// Sends an already authorized request: see [`ControllerLink::ask`].
     ///
     /// # Errors
-    /// When there is no active controller.
-    pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, ControllerUnavailable> {
-        answer::<Q>(self.send(question.into()).await?)
+    ///
+    /// Fails if there is no active controller.
+    pub async fn ask<Q: Question>(&self, request: Q) -> Result<Q::Answer, ControllerUnavailable> {
+        typed_response::<Q>(self.send(request.into()).await?)
     }
 
     /// As [`ControllerHandle::ask`], for any request.
     ///
     /// # Errors
-    /// When there is no active controller.
+    /// Fails if there is no active controller.
     pub async fn send(&self, request: Request) -> Result<Response, ControllerUnavailable> {
         self.link()?.ask(self.reach, request).await
     }
@@ -56,15 +57,16 @@ impl ControllerHandle {
     /// As [`ControllerLink::describe_quorum`].
     ///
     /// # Errors
-    /// When the quorum has no leader.
+    /// Fails if the quorum has no leader.
     pub async fn describe_quorum(&self) -> Result<QuorumView, ControllerUnavailable> {
         self.link()?.describe_quorum(self.reach).await
     }
 
-    /// Adds or removes a voter of the metadata quorum, for a principal that may.
+    /// Adds or removes a quorum voter. The caller must authorize the change.
     ///
     /// # Errors
-    /// When the quorum has no leader.
+    ///
+    /// Fails if the quorum has no leader.
     pub async fn change_voters(
         &self,
         change: VoterChange,
@@ -77,11 +79,13 @@ impl ControllerHandle {
     }
 }
 
-/// The answer in a response. One to something else is a bug, and the client tries again.
-pub(crate) fn answer<Q: Question>(response: Response) -> Result<Q::Answer, ControllerUnavailable> {
-    let answer = Q::answer(response);
-    if !invariant!(answer.is_some(), "the controller answers what it was not asked") {
-        tracing::error!("a bug: the controller answers what it was not asked");
+/// Extracts the typed response. A type mismatch is a bug, reported to the client as retriable.
+pub(crate) fn typed_response<Q: Question>(
+    response: Response,
+) -> Result<Q::Answer, ControllerUnavailable> {
+    let typed = Q::answer(response);
+    if !invariant!(typed.is_some(), "the controller response does not match the request") {
+        tracing::error!("bug: the controller response does not match the request");
     }
-    answer.ok_or(ControllerUnavailable)
+    typed.ok_or(ControllerUnavailable)
 }

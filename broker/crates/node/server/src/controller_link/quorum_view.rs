@@ -1,10 +1,10 @@
-//! The quorum as its leader describes it on the wire.
+//! Converts DescribeQuorum responses.
 
 use barnabas_quorum::{Endpoint, Epoch, NodeId, QuorumView, ReplicaKey, ReplicaView, Voter};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_quorum::{DescribeQuorumResponse, Node, ReplicaState};
 
-/// The view in an answer; none when it is a refusal.
+/// Returns `None` for an error response.
 pub(super) fn from_wire(response: DescribeQuorumResponse) -> Option<QuorumView> {
     let DescribeQuorumResponse { error_code, topics, nodes, .. } = response;
     let partition = topics.into_iter().next()?.partitions.into_iter().next()?;

@@ -16,17 +16,16 @@ use barnabas_wire::{ApiKey, ErrorCode};
 
 use super::{Delivery, forward, quorum_view};
 
-/// What became of an attempt.
+/// The outcome of one attempt to reach the controller.
 pub(super) enum Verdict {
     Answered(Response),
-    /// It is not the active controller any more, or the connection broke: it may have acted on the
-    /// request.
+    /// The controller lost leadership or the connection broke. The request may have been applied.
     Unknown,
-    /// It cannot be reached.
+    /// The controller is unreachable.
     Unanswered,
 }
 
-/// Connections to controllers. A broker's heartbeats do not wait behind what takes longer.
+/// Connections to controllers, separated so that heartbeats do not queue behind slow requests.
 #[derive(Debug)]
 pub(super) struct Remote {
     heartbeats: Peers,
@@ -59,7 +58,7 @@ impl Remote {
             Ok(response) if forward::is_refusal(&response) => Verdict::Unknown,
             Ok(response) => Verdict::Answered(response),
             Err(error) => {
-                tracing::debug!(controller = %to, %error, "no answer from the controller");
+                tracing::debug!(controller = %to, %error, "no response from the controller");
                 match error {
                     PeerError::Unreachable(_) => Verdict::Unanswered,
                     _ => Verdict::Unknown,
@@ -68,7 +67,7 @@ impl Remote {
         }
     }
 
-    /// Hands on the request of a client.
+    /// Forwards a client's request.
     pub(super) async fn deliver(
         &self,
         to: &PeerAddress,
@@ -81,16 +80,16 @@ impl Remote {
             }
             Ok(EnvelopeResponse { error_code: ErrorCode::NOT_CONTROLLER, .. }) => Delivery::Unknown,
             Ok(EnvelopeResponse { error_code: ErrorCode::UNKNOWN_SERVER_ERROR, .. }) => {
-                tracing::warn!(controller = %to, "the controller failed to answer a request");
+                tracing::warn!(controller = %to, "the controller failed to handle a request");
                 Delivery::Failed
             }
             Ok(EnvelopeResponse { error_code, .. }) => {
-                tracing::debug!(controller = %to, error = %error_code, "an envelope is refused");
+                tracing::debug!(controller = %to, error = %error_code, "envelope rejected");
                 Delivery::Declined
             }
             Err(PeerError::Unsupported(ApiKey::Envelope)) => Delivery::Declined,
             Err(error) => {
-                tracing::debug!(controller = %to, %error, "no answer from the controller");
+                tracing::debug!(controller = %to, %error, "no response from the controller");
                 match error {
                     PeerError::Unreachable(_) => Delivery::Unanswered,
                     _ => Delivery::Unknown,
@@ -99,11 +98,11 @@ impl Remote {
         }
     }
 
-    pub(super) fn effect_is_seen(request: &Request) -> bool {
-        forward::effect_is_seen(request)
+    pub(super) fn is_visible_to_clients(request: &Request) -> bool {
+        forward::is_visible_to_clients(request)
     }
 
-    /// How far the replicas are, if the controller leads.
+    /// The replication progress, if the controller is the leader.
     pub(super) async fn describe_quorum(
         &self,
         to: &PeerAddress,

@@ -1,4 +1,4 @@
-//! Changes of the quorum's voters, on their way to its leader.
+//! Sends voter changes to the quorum leader.
 
 use std::time::Duration;
 
@@ -18,19 +18,19 @@ const KRAFT_VERSION: &str = "kraft.version";
 /// Time beyond a request's own timeout for the leader's response to arrive.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 
-/// What is wanted.
+/// A requested change to the voter set.
 #[derive(Clone, Debug)]
 pub enum VoterChange {
-    /// A voter more.
+    /// Adds a voter.
     Add(AddRaftVoterRequest),
-    /// A voter less.
+    /// Removes a voter.
     Remove(RemoveRaftVoterRequest),
 }
 
-/// What became of it.
+/// The result of a voter change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterChanged {
-    /// `NONE` when it is done.
+    /// `NONE` on success.
     pub code: ErrorCode,
     /// The error message for the client.
     pub message: Option<String>,
@@ -42,64 +42,64 @@ impl VoterChanged {
         Self { code, message }
     }
 
-    /// Whether somebody else leads.
+    /// Whether the request reached a node that is not the leader.
     #[must_use]
     pub fn is_refusal(&self) -> bool {
         matches!(self.code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::NOT_CONTROLLER)
     }
 }
 
-/// The least time for which a node that forwards the request waits for the leader's response.
+/// The minimum time that a forwarding node waits for the leader's response.
 pub(crate) fn add_voter_wait(request: &AddRaftVoterRequest) -> Duration {
     Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)) + RESPONSE_MARGIN
 }
 
 /// Hands a change to the quorum of this process. A new voter has `probe_limit` to respond to
 /// ApiVersions.
-pub(super) async fn change_here(
+pub(super) async fn change_local(
     link: &MetadataLink,
     dialer: &dyn Dialer,
     change: VoterChange,
     probe_limit: Duration,
 ) -> VoterChanged {
     let not_leader = "this node does not lead the metadata quorum";
-    let asked = match change {
+    let requested = match change {
         VoterChange::Add(request) => match addition(dialer, request, probe_limit).await {
-            Ok(asked) => asked,
-            Err(refused) => return refused,
+            Ok(requested) => requested,
+            Err(rejected) => return rejected,
         },
         VoterChange::Remove(request) => Request::RemoveVoter(RemoveVoterRequest {
             cluster_id: request.cluster_id,
             key: ReplicaKey::new(NodeId(request.voter_id), request.voter_directory_id),
         }),
     };
-    match link.peer(asked).await {
-        Ok(Response::AddVoter(answer) | Response::RemoveVoter(answer)) => {
-            VoterChanged::of(answer.error, explanation(answer.error))
+    match link.peer(requested).await {
+        Ok(Response::AddVoter(response) | Response::RemoveVoter(response)) => {
+            VoterChanged::of(response.error, explanation(response.error))
         }
-        Ok(_) => VoterChanged::of(ErrorCode::UNKNOWN_SERVER_ERROR, "another answer was expected"),
+        Ok(_) => VoterChanged::of(ErrorCode::UNKNOWN_SERVER_ERROR, "unexpected response type"),
         Err(_) => VoterChanged::of(ErrorCode::NOT_LEADER_OR_FOLLOWER, not_leader),
     }
 }
 
-/// Asks the new voter itself what it supports. The address is only what a user says it is, so this
-/// node does not log in there: its password is for nodes of the cluster.
+/// Probes the new voter for its supported versions. The address is user-supplied, so the probe must
+/// not send this node's credentials.
 async fn addition(
     dialer: &dyn Dialer,
     request: AddRaftVoterRequest,
     probe_limit: Duration,
 ) -> Result<Request, VoterChanged> {
-    let refuse = |code, message: &str| Err(VoterChanged::of(code, message));
+    let reject = |code, message: &str| Err(VoterChanged::of(code, message));
     if request.voter_id < 0 || request.voter_directory_id.is_zero() {
-        return refuse(ErrorCode::INVALID_REQUEST, "a voter has an id and a directory id");
+        return reject(ErrorCode::INVALID_REQUEST, "a voter must have an id and a directory id");
     }
     let Some(listener) = request.listeners.first() else {
-        return refuse(ErrorCode::INVALID_REQUEST, "a voter has an endpoint");
+        return reject(ErrorCode::INVALID_REQUEST, "a voter must have an endpoint");
     };
     let to = PeerAddress { id: request.voter_id, host: listener.host.clone(), port: listener.port };
     let began = Instant::now();
     let Ok(voter) = Probe::open_unnamed(dialer, &to, probe_limit).await else {
-        return refuse(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
+        return reject(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
     };
     let probed_ms = i32::try_from(began.elapsed().as_millis()).unwrap_or(i32::MAX);
     let (min, max) = voter.feature(KRAFT_VERSION).map_or((0, 0), |known| (known.min, known.max));
@@ -121,8 +121,8 @@ async fn addition(
     }))
 }
 
-/// Hands a change to the leader elsewhere.
-pub(super) async fn change_there(
+/// Sends a change to a remote leader.
+pub(super) async fn change_remote(
     peers: &Peers,
     to: &PeerAddress,
     change: VoterChange,
@@ -130,12 +130,12 @@ pub(super) async fn change_there(
 ) -> Option<VoterChanged> {
     match change {
         VoterChange::Add(request) => {
-            let answer = peers.call(to, request, limit).await.ok()?;
-            Some(VoterChanged { code: answer.error_code, message: answer.error_message })
+            let response = peers.call(to, request, limit).await.ok()?;
+            Some(VoterChanged { code: response.error_code, message: response.error_message })
         }
         VoterChange::Remove(request) => {
-            let answer = peers.call(to, request, limit).await.ok()?;
-            Some(VoterChanged { code: answer.error_code, message: answer.error_message })
+            let response = peers.call(to, request, limit).await.ok()?;
+            Some(VoterChanged { code: response.error_code, message: response.error_message })
         }
     }
 }
@@ -143,18 +143,18 @@ pub(super) async fn change_there(
 fn explanation(code: ErrorCode) -> &'static str {
     match code {
         ErrorCode::REQUEST_TIMED_OUT => {
-            "another change is under way, or the new voter has not caught up, or the change took \
-             too long: try again"
+            "another change is in progress, the new voter has not caught up, or the change timed \
+             out: try again"
         }
         ErrorCode::DUPLICATE_VOTER => "a voter with this id exists",
         ErrorCode::VOTER_NOT_FOUND => "there is no such voter, or it is the last one",
-        ErrorCode::UNSUPPORTED_VERSION => "voters can change from kraft.version 1 on",
+        ErrorCode::UNSUPPORTED_VERSION => "changing voters requires kraft.version 1 or later",
         ErrorCode::INVALID_REQUEST => {
-            "the voter does not support the kraft.version, or has no endpoint on the listener of \
-             controllers"
+            "the voter does not support the kraft.version, or has no endpoint on the controller \
+             listener"
         }
-        ErrorCode::INCONSISTENT_CLUSTER_ID => "this is another cluster",
-        _ => "the leader of the metadata quorum refused",
+        ErrorCode::INCONSISTENT_CLUSTER_ID => "the cluster id does not match",
+        _ => "the leader of the metadata quorum rejected the change",
     }
 }
 

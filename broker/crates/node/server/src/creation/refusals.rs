@@ -1,5 +1,5 @@
-//! Topics that the controller has refused. Members of streams groups ask for them with every
-//! heartbeat: the controller is spared most of that (`ExpiringErrorCache`).
+//! Caches rejected topic creations, which streams group members would otherwise retry with every
+//! heartbeat (`ExpiringErrorCache`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,31 +8,31 @@ use barnabas_wire::api::create_topics::CreatableTopic;
 
 use super::NotCreated;
 
-/// Refusals that are remembered; topics beyond them have no pause.
+/// Maximum cached rejections. Further topics get no backoff.
 const MAX: usize = 1_000;
 
-/// The refusals, by topic.
+/// The rejections, by topic.
 #[derive(Debug, Default)]
-pub(super) struct Refusals(BTreeMap<String, Refusal>);
+pub(super) struct RejectionCache(BTreeMap<String, Rejection>);
 
 #[derive(Debug)]
-struct Refusal {
+struct Rejection {
     reason: String,
     until_ms: i64,
 }
 
-impl Refusals {
-    /// Remembers refusals for the length of a pause.
-    pub(super) fn note(&mut self, refused: &[NotCreated], now_ms: i64, pause: Duration) {
-        self.0.retain(|_, refusal| refusal.until_ms > now_ms);
+impl RejectionCache {
+    /// Caches rejections for the duration `pause`.
+    pub(super) fn note(&mut self, rejected: &[NotCreated], now_ms: i64, pause: Duration) {
+        self.0.retain(|_, rejection| rejection.until_ms > now_ms);
         let pause_ms = i64::try_from(pause.as_millis()).unwrap_or(i64::MAX);
         let until_ms = now_ms.saturating_add(pause_ms);
-        for NotCreated { topic, reason } in refused.iter().take(MAX.saturating_sub(self.0.len())) {
-            self.0.insert(topic.clone(), Refusal { reason: reason.clone(), until_ms });
+        for NotCreated { topic, reason } in rejected.iter().take(MAX.saturating_sub(self.0.len())) {
+            self.0.insert(topic.clone(), Rejection { reason: reason.clone(), until_ms });
         }
     }
 
-    /// Takes out the topics whose pause is not over, and says why they were refused.
+    /// Removes topics that are still backing off, and returns their errors.
     pub(super) fn take_paused(
         &self,
         topics: &mut Vec<CreatableTopic>,
@@ -40,12 +40,12 @@ impl Refusals {
     ) -> Vec<NotCreated> {
         let mut paused = Vec::new();
         topics.retain(|topic| {
-            let refusal = self.0.get(&topic.name).filter(|refusal| refusal.until_ms > now_ms);
-            paused.extend(refusal.map(|refusal| NotCreated {
+            let rejection = self.0.get(&topic.name).filter(|rejection| rejection.until_ms > now_ms);
+            paused.extend(rejection.map(|rejection| NotCreated {
                 topic: topic.name.clone(),
-                reason: refusal.reason.clone(),
+                reason: rejection.reason.clone(),
             }));
-            refusal.is_none()
+            rejection.is_none()
         });
         paused
     }
@@ -57,7 +57,7 @@ mod tests {
 
     const PAUSE: Duration = Duration::from_millis(10);
 
-    fn refused(topic: &str) -> NotCreated {
+    fn rejected(topic: &str) -> NotCreated {
         NotCreated { topic: topic.to_owned(), reason: "no room".to_owned() }
     }
 
@@ -67,25 +67,25 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_topic_has_a_pause() {
-        let mut refusals = Refusals::default();
-        refusals.note(&[refused("a")], 100, PAUSE);
+    fn rejected_topic_backs_off() {
+        let mut rejections = RejectionCache::default();
+        rejections.note(&[rejected("a")], 100, PAUSE);
         let mut topics = wanted(&["a", "b"]);
-        assert_eq!(refusals.take_paused(&mut topics, 109), [refused("a")]);
+        assert_eq!(rejections.take_paused(&mut topics, 109), [rejected("a")]);
         assert_eq!(topics, wanted(&["b"]));
         let mut topics = wanted(&["a", "b"]);
-        assert!(refusals.take_paused(&mut topics, 110).is_empty());
+        assert!(rejections.take_paused(&mut topics, 110).is_empty());
         assert_eq!(topics, wanted(&["a", "b"]));
     }
 
     #[test]
-    fn only_so_many_refusals_are_remembered_at_a_time() {
-        let mut refusals = Refusals::default();
-        let many: Vec<NotCreated> = (0..=MAX).map(|number| refused(&number.to_string())).collect();
-        refusals.note(&many, 0, PAUSE);
-        refusals.note(&[refused("a")], 9, PAUSE);
-        assert_eq!(refusals.0.len(), MAX);
-        refusals.note(&[refused("a")], 10, PAUSE);
-        assert_eq!(refusals.take_paused(&mut wanted(&["a"]), 10), [refused("a")]);
+    fn cache_size_is_bounded() {
+        let mut rejections = RejectionCache::default();
+        let many: Vec<NotCreated> = (0..=MAX).map(|number| rejected(&number.to_string())).collect();
+        rejections.note(&many, 0, PAUSE);
+        rejections.note(&[rejected("a")], 9, PAUSE);
+        assert_eq!(rejections.0.len(), MAX);
+        rejections.note(&[rejected("a")], 10, PAUSE);
+        assert_eq!(rejections.take_paused(&mut wanted(&["a"]), 10), [rejected("a")]);
     }
 }

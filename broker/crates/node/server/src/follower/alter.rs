@@ -1,4 +1,4 @@
-//! Sends the controller what leaders of this broker want changed in their ISRs.
+//! Sends this broker's ISR changes to the controller.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,9 +16,9 @@ use barnabas_wire::api::alter_partition::{
 
 use crate::node::Node;
 
-/// The first pause after an attempt that has to be repeated; doubled each time.
+/// Initial retry backoff, doubled after each failure.
 const RETRY_MIN: Duration = Duration::from_millis(20);
-/// The longest pause.
+/// Maximum retry backoff.
 const RETRY_MAX: Duration = Duration::from_secs(1);
 
 type Batch = BTreeMap<PartitionKey, AlterPartition>;
@@ -30,25 +30,25 @@ pub(super) async fn send(node: &Node) {
         let batch = node.replicas.partitions.isr_changes.next().await;
         let broker_epoch = *node.cluster.broker_epoch.borrow();
         let request = request(node.cluster.identity.node_id, broker_epoch, &batch);
-        let answers = match node.cluster.controller.ask(request).await {
+        let results = match node.cluster.controller.ask(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 let topics = response.topics.into_iter();
-                let answers = topics.flat_map(|topic| {
+                let results = topics.flat_map(|topic| {
                     let id = topic.topic_id;
                     topic.partitions.into_iter().map(move |data| {
                         let key = PartitionKey { topic: id, partition: data.partition_index };
-                        (key, answer(&data))
+                        (key, partition_result(&data))
                     })
                 });
-                answers.collect()
+                results.collect()
             }
             Ok(response) => {
-                tracing::warn!(code = ?response.error_code, "a change of the ISR was refused");
+                tracing::warn!(code = ?response.error_code, "ISR change rejected");
                 BTreeMap::new()
             }
             Err(_) => BTreeMap::new(),
         };
-        let again = report(node, &batch, answers);
+        let again = report(node, &batch, results);
         if again {
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(RETRY_MAX);
@@ -58,25 +58,25 @@ pub(super) async fn send(node: &Node) {
     }
 }
 
-/// Passes the answers to the partitions; returns whether one of them has to retry.
+/// Passes the results to the partitions and returns whether any must retry.
 fn report(
     node: &Node,
     batch: &Batch,
-    mut answers: BTreeMap<PartitionKey, AlterPartitionAnswer>,
+    mut results: BTreeMap<PartitionKey, AlterPartitionAnswer>,
 ) -> bool {
     let image = node.cluster.image.load_full();
     let brokers = ImageBrokers(&image);
     let mut again = false;
     for (key, sent) in batch {
         let Some(replica) = node.replicas.partitions.get(key) else { continue };
-        let answer = answers.remove(key).unwrap_or(AlterPartitionAnswer::Retry);
-        again |= answer == AlterPartitionAnswer::Retry;
-        let failed = !matches!(answer, AlterPartitionAnswer::Committed(_));
+        let result = results.remove(key).unwrap_or(AlterPartitionAnswer::Retry);
+        again |= result == AlterPartitionAnswer::Retry;
+        let failed = !matches!(result, AlterPartitionAnswer::Committed(_));
         if failed {
-            tracing::debug!(partition = %key, ?answer, "a change of the ISR was not made");
+            tracing::debug!(partition = %key, ?result, "failed to change the ISR");
             node.monitoring.metrics.replicas.failed_isr_updates.inc();
         }
-        node.replicas.partitions.alter_answered(&replica, sent, answer, &brokers);
+        node.replicas.partitions.alter_answered(&replica, sent, result, &brokers);
     }
     again
 }
@@ -105,7 +105,7 @@ fn request(broker_id: i32, broker_epoch: i64, batch: &Batch) -> AlterPartitionRe
     AlterPartitionRequest { broker_id, broker_epoch, topics }
 }
 
-fn answer(data: &ResponsePartitionData) -> AlterPartitionAnswer {
+fn partition_result(data: &ResponsePartitionData) -> AlterPartitionAnswer {
     match data.error_code {
         ErrorCode::NONE => AlterPartitionAnswer::Committed(AlteredPartition {
             leader_epoch: LeaderEpoch(data.leader_epoch),

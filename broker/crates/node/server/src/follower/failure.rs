@@ -1,4 +1,4 @@
-//! Logs that do not do what they should.
+//! Log errors on followers.
 
 use barnabas_partitions::follower::Source;
 use barnabas_partitions::{Fault, Replica};
@@ -7,7 +7,7 @@ use barnabas_storage::AppendError;
 
 use crate::node::Node;
 
-/// What a follower does about a log that did not do what it should.
+/// Stops, suspends or delays fetching a partition after a log error.
 pub(super) fn failed(
     node: &Node,
     source: &Source,
@@ -17,22 +17,22 @@ pub(super) fn failed(
 ) {
     let (topic, partition) = (replica.topic(), replica.key.partition);
     match fault {
-        // Metadata moved on.
+        // The metadata has changed since the fetch.
         Fault::NotLeader => {}
         Fault::Offline
         | Fault::Append(AppendError::Offline | AppendError::OffsetOutOfOrder { .. }) => {
-            tracing::error!(topic, partition, error = %fault, "gave up following a leader");
+            tracing::error!(topic, partition, error = %fault, "stopped replicating a partition");
             source.core().fail(replica.key, leader_epoch);
         }
-        // The log directory logs this once. The pause is so long that the leader considers the
-        // follower stopped, and goes on without it.
+        // The log directory logs this once. Suspend long enough for the leader to consider the
+        // follower stopped and continue without it.
         fault if fault.is_for_space() => {
             let until_ms =
                 node.clock.monotonic_ms() + 2 * node.replicas.replication.silence_max_ms();
             source.core().suspend(replica.key, leader_epoch, until_ms);
         }
         _ => {
-            tracing::warn!(topic, partition, error = %fault, "cannot follow a leader");
+            tracing::warn!(topic, partition, error = %fault, "failed to replicate a partition");
             source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms());
         }
     }

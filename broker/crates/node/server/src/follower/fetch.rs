@@ -1,4 +1,4 @@
-//! One fetcher: asks a leader, and does what the core decides about the answers.
+//! A replica fetcher: fetches from one leader and executes the core's decisions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,30 +23,30 @@ use super::stall::Stall;
 use super::throttle::{Holds, is_throttled};
 use crate::node::Node;
 
-/// Versions with topic ids, broker epochs and diverging epochs: what a follower relies on.
+/// Versions with topic ids, broker epochs and diverging epochs, which followers require.
 const VERSIONS: VersionRange = VersionRange { min: 15, max: 18 };
-/// Largest response in bytes, beyond `replica.fetch.response.max.bytes`: one batch may exceed it.
+/// Bytes allowed beyond `replica.fetch.response.max.bytes`, which a single batch may exceed.
 const FRAME_MARGIN: usize = 100 << 20;
 
-/// The connection in use.
-struct Line {
+/// The connection to the leader.
+struct LeaderConnection {
     address: PeerAddress,
-    /// The registration that was met at that address.
+    /// The leader's broker epoch when the connection was created.
     epoch: i64,
     connection: PeerConnection,
 }
 
-/// How a request ended.
-enum Sent {
-    Answered(FetchResponse),
-    Failed(Failure),
-    /// Given up for partitions that came in the meantime.
+/// The outcome of a fetch request.
+enum SendOutcome {
+    Responded(FetchResponse),
+    Failed(FetchError),
+    /// Abandoned because partitions were added or the leader's registration changed.
     Superseded,
 }
 
-/// Why a fetch failed as a whole.
+/// A request-level fetch error.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum FetchError {
     #[error("the leader has no registered inter-broker listener; check inter.broker.listener.name")]
     NoEndpoint,
     #[error("the leader sent nothing for {0:?}; check its disk and replica.socket.timeout.ms")]
@@ -59,7 +59,7 @@ enum Failure {
 
 /// Fetches for as long as it is polled.
 pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
-    let mut line = None;
+    let mut leader = None;
     let mut timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
     let (mut holds, mut stall) = (Holds::default(), Stall::default());
     loop {
@@ -78,16 +78,16 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
         let request = request(&node, &planned);
         let wait_ms = i64::from(request.max_wait_ms.max(0));
         let limit = Duration::from_millis((wait_ms + timeout.ms()).unsigned_abs());
-        let sent = send(&node, &source, &mut line, request, limit).await;
+        let sent = send(&node, &source, &mut leader, request, limit).await;
         let now_ms = node.clock.monotonic_ms();
         match sent {
-            Sent::Answered(response) => {
+            SendOutcome::Responded(response) => {
                 timeout.succeeded(now_ms - sent_ms - wait_ms);
                 stall.end();
-                answered(&node, &source, response, &mut stall);
+                handle_response(&node, &source, response, &mut stall);
             }
-            Sent::Superseded => line = None,
-            Sent::Failed(error) => {
+            SendOutcome::Superseded => leader = None,
+            SendOutcome::Failed(error) => {
                 let broker = source.broker;
                 match stall.failed(sent_ms, now_ms) {
                     Some(stalled_ms) => {
@@ -98,16 +98,16 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
                 source.core().session_failed(error.of_session(), now_ms);
                 match error {
                     // A slow connection setup continues in the background.
-                    Failure::Peer(PeerError::Timeout(_)) | Failure::Rejected(_) => {}
-                    Failure::Silent(_) => timeout.expired(),
-                    Failure::NoEndpoint | Failure::Peer(_) => line = None,
+                    FetchError::Peer(PeerError::Timeout(_)) | FetchError::Rejected(_) => {}
+                    FetchError::Silent(_) => timeout.expired(),
+                    FetchError::NoEndpoint | FetchError::Peer(_) => leader = None,
                 }
             }
         }
     }
 }
 
-impl Failure {
+impl FetchError {
     fn of_session(&self) -> SessionFailure {
         match self {
             Self::Rejected(ErrorCode::FETCH_SESSION_ID_NOT_FOUND) => SessionFailure::NotFound,
@@ -141,24 +141,26 @@ async fn wait(node: &Node, source: &Source, deadline: Option<i64>) {
 async fn send(
     node: &Node,
     source: &Source,
-    line: &mut Option<Line>,
+    leader: &mut Option<LeaderConnection>,
     request: FetchRequest,
     limit: Duration,
-) -> Sent {
-    let Some(Line { connection, epoch, .. }) = connect(node, source, line) else {
-        return Sent::Failed(Failure::NoEndpoint);
+) -> SendOutcome {
+    let Some(LeaderConnection { connection, epoch, .. }) = connect(node, source, leader) else {
+        return SendOutcome::Failed(FetchError::NoEndpoint);
     };
     let mut call = std::pin::pin!(connection.call_in(VERSIONS, request, limit));
     loop {
         tokio::select! {
             biased;
-            answer = &mut call => return match answer {
-                Ok(response) if response.error_code == ErrorCode::NONE => Sent::Answered(response),
-                Ok(response) => Sent::Failed(Failure::Rejected(response.error_code)),
-                Err(PeerError::Timeout(after)) if after == limit => {
-                    Sent::Failed(Failure::Silent(limit))
+            result = &mut call => return match result {
+                Ok(response) if response.error_code == ErrorCode::NONE => {
+                    SendOutcome::Responded(response)
                 }
-                Err(error) => Sent::Failed(Failure::Peer(error)),
+                Ok(response) => SendOutcome::Failed(FetchError::Rejected(response.error_code)),
+                Err(PeerError::Timeout(after)) if after == limit => {
+                    SendOutcome::Failed(FetchError::Silent(limit))
+                }
+                Err(error) => SendOutcome::Failed(FetchError::Peer(error)),
             },
             () = source.changed.notified() => {
                 let image = node.cluster.image.load();
@@ -168,29 +170,36 @@ async fn send(
                 // On a slow link, frequent metadata changes would discard every response.
                 if !is_same || core.has_new() && !connection.is_receiving() {
                     core.supersede();
-                    return Sent::Superseded;
+                    return SendOutcome::Superseded;
                 }
             }
         }
     }
 }
 
-/// Makes sure that the line leads to the broker as it is registered now.
-fn connect<'a>(node: &Node, source: &Source, line: &'a mut Option<Line>) -> Option<&'a Line> {
+/// Returns the connection, replacing it if the leader's registration has changed.
+fn connect<'a>(
+    node: &Node,
+    source: &Source,
+    leader: &'a mut Option<LeaderConnection>,
+) -> Option<&'a LeaderConnection> {
     let image = node.cluster.image.load();
     let broker = image.cluster.broker(source.broker)?;
     let endpoint = node.replicas.replication.endpoint(broker)?;
     let (id, host, port) = (source.broker, endpoint.host.clone(), endpoint.port);
     let address = PeerAddress { id, host, port };
-    if line.as_ref().is_none_or(|line| line.epoch != broker.epoch || line.address != address) {
+    if leader
+        .as_ref()
+        .is_none_or(|leader| leader.epoch != broker.epoch || leader.address != address)
+    {
         let client_id = format!("broker-{}-fetcher", node.cluster.identity.node_id);
         let most = node.replicas.replication.response_max_bytes.unsigned_abs() as usize;
         let dialer = Arc::clone(&node.cluster.dialer);
         let to = address.clone();
         let connection = PeerConnection::new(dialer, to, client_id, most + FRAME_MARGIN);
-        *line = Some(Line { address, epoch: broker.epoch, connection });
+        *leader = Some(LeaderConnection { address, epoch: broker.epoch, connection });
     }
-    line.as_ref()
+    leader.as_ref()
 }
 
 fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest {
@@ -239,43 +248,48 @@ fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest 
     }
 }
 
-fn answered(node: &Arc<Node>, source: &Arc<Source>, response: FetchResponse, stall: &mut Stall) {
+fn handle_response(
+    node: &Arc<Node>,
+    source: &Arc<Source>,
+    response: FetchResponse,
+    stall: &mut Stall,
+) {
     let now_ms = node.clock.monotonic_ms();
     source.core().session_answered(response.session_id);
     for topic in response.responses {
         for data in topic.partitions {
             let key = PartitionKey { topic: topic.topic_id, partition: data.partition_index };
-            let answer = answer(&key, &data);
-            let decided = source.core().answered(key, answer, now_ms);
-            if matches!(answer, FetchAnswer::Failed(_))
+            let result = partition_result(&key, &data);
+            let decided = source.core().answered(key, result, now_ms);
+            if matches!(result, FetchAnswer::Failed(_))
                 && stall.partition_failed(source.core().failures(&key), now_ms)
             {
                 let (broker, error) = (source.broker, data.error_code);
                 tracing::warn!(broker, partition = %key, %error, "a leader rejects fetches");
             }
-            if let Some((asked, task)) = decided
+            if let Some((requested, task)) = decided
                 && let Some(replica) = node.replicas.partitions.get(&key)
             {
-                carry_out(node, source, &replica, asked, (task, data));
+                execute(node, source, &replica, requested, (task, data));
             }
         }
     }
 }
 
-fn carry_out(
+fn execute(
     node: &Arc<Node>,
     source: &Arc<Source>,
     replica: &Arc<Replica>,
-    asked: FetchPosition,
+    requested: FetchPosition,
     (task, data): (FetchTask, PartitionData),
 ) {
     match task {
-        FetchTask::Store => store(node, source, replica, asked, data),
+        FetchTask::Store => store(node, source, replica, requested, data),
         FetchTask::Truncate(epoch, end_offset) => {
             let end = EpochEnd { epoch: epoch.0, end_offset };
-            reset::truncate(node, source, Arc::clone(replica), asked, end);
+            reset::truncate(node, source, Arc::clone(replica), requested, end);
         }
-        FetchTask::Reset => reset::reset(node, source, Arc::clone(replica), asked),
+        FetchTask::Reset => reset::reset(node, source, Arc::clone(replica), requested),
         FetchTask::Nothing => {}
     }
 }
@@ -284,17 +298,17 @@ fn store(
     node: &Node,
     source: &Source,
     replica: &Arc<Replica>,
-    asked: FetchPosition,
+    requested: FetchPosition,
     data: PartitionData,
 ) {
-    let leader_epoch = asked.leader_epoch;
+    let leader_epoch = requested.leader_epoch;
     let records = match data.records {
         Some(Records::Inline(bytes)) => bytes,
         Some(Records::External { .. }) | None => bytes::Bytes::new(),
     };
     let sent = Replicated {
         leader_epoch,
-        offset: asked.offset,
+        offset: requested.offset,
         records,
         high_watermark: data.high_watermark,
         log_start_offset: data.log_start_offset,
@@ -309,7 +323,8 @@ fn store(
             }
             let mut core = source.core();
             core.moved(replica.key, position);
-            // At the high watermark it is about to join the ISR, and appends would wait for it.
+            // At the high watermark the replica is about to join the ISR, and appends would wait
+            // for it.
             if is_throttled(node, replica)
                 && node.replicas.throttles.taken(bytes)
                 && position.offset < sent.high_watermark
@@ -317,8 +332,10 @@ fn store(
                 core.hold(replica.key, leader_epoch);
             }
         }
-        Err(Fault::Append(AppendError::OffsetOutOfOrder { end, .. })) if end != asked.offset => {
-            // Another fetcher had the partition, and had not done with it.
+        Err(Fault::Append(AppendError::OffsetOutOfOrder { end, .. }))
+            if end != requested.offset =>
+        {
+            // The partition's previous fetcher was still appending.
             if let Some((_, position)) = replica.following() {
                 source.core().moved(replica.key, position);
             }
@@ -327,7 +344,7 @@ fn store(
     }
 }
 
-fn answer(key: &PartitionKey, data: &PartitionData) -> FetchAnswer {
+fn partition_result(key: &PartitionKey, data: &PartitionData) -> FetchAnswer {
     let failure = match data.error_code {
         ErrorCode::NONE if data.diverging_epoch.end_offset >= 0 => {
             let end = &data.diverging_epoch;
@@ -338,6 +355,6 @@ fn answer(key: &PartitionKey, data: &PartitionData) -> FetchAnswer {
         ErrorCode::FENCED_LEADER_EPOCH => FetchFailure::Fenced,
         _ => FetchFailure::Later,
     };
-    tracing::debug!(partition = %key, code = ?data.error_code, "a leader refused a fetch");
+    tracing::debug!(partition = %key, code = ?data.error_code, "the leader rejected a fetch");
     FetchAnswer::Failed(failure)
 }

@@ -1,4 +1,4 @@
-//! Logs that end elsewhere than their leaders': they are cut, or started anew.
+//! Truncates or resets follower logs that diverge from the leader's.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,34 +22,35 @@ const LATEST: i64 = -1;
 /// `ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP`.
 const EARLIEST_LOCAL: i64 = -4;
 
-/// Cuts the log as its leader's answer asks for.
+/// Truncates the log according to the leader's diverging epoch.
 pub(super) fn truncate(
     node: &Arc<Node>,
     source: &Arc<Source>,
     replica: Arc<Replica>,
-    asked: FetchPosition,
+    requested: FetchPosition,
     leader_end: EpochEnd,
 ) {
     let clock = Arc::clone(&node.clock);
-    let cut = move |replica: &Replica| replica.agree_with(asked, leader_end, clock.as_ref());
+    let truncation =
+        move |replica: &Replica| replica.agree_with(requested, leader_end, clock.as_ref());
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
-        change(&node, &source, replica, asked.leader_epoch, cut).await;
+        change(&node, &source, replica, requested.leader_epoch, truncation).await;
     });
 }
 
-/// Finds out where the leader's log begins and ends, and makes the follower's fit.
+/// Queries the leader's log start and end offsets and moves the follower into that range.
 pub(super) fn reset(
     node: &Arc<Node>,
     source: &Arc<Source>,
     replica: Arc<Replica>,
-    asked: FetchPosition,
+    requested: FetchPosition,
 ) {
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
-        let FetchPosition { leader_epoch, offset, .. } = asked;
-        let end = ask(&node, &source, &replica, leader_epoch, LATEST).await;
-        let start = ask(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
+        let FetchPosition { leader_epoch, offset, .. } = requested;
+        let end = list_offset(&node, &source, &replica, leader_epoch, LATEST).await;
+        let start = list_offset(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
         let fit = start.zip(end).map(|(start, end)| Fit::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
         let Some(fit) = fit.filter(|fit| *fit != Fit::Stay) else {
@@ -57,12 +58,12 @@ pub(super) fn reset(
             return source.changed.notify_one();
         };
         let clock = Arc::clone(&node.clock);
-        let fitting = move |replica: &Replica| replica.fit(asked, fit, clock.as_ref());
+        let fitting = move |replica: &Replica| replica.fit(requested, fit, clock.as_ref());
         change(&node, &source, replica, leader_epoch, fitting).await;
     });
 }
 
-/// Changes the log on a disk thread and lets the fetcher go on.
+/// Changes the log on a disk thread, then resumes the fetcher.
 async fn change<F>(
     node: &Node,
     source: &Source,
@@ -82,8 +83,8 @@ async fn change<F>(
     source.changed.notify_one();
 }
 
-/// An offset of the leader's log; `None` without an answer.
-async fn ask(
+/// Queries an offset of the leader's log. `None` on failure.
+async fn list_offset(
     node: &Node,
     source: &Source,
     replica: &Replica,
@@ -111,7 +112,7 @@ async fn ask(
     let limit = Duration::from_millis(timeout_ms.unsigned_abs());
     let response = node.cluster.peers.call(&to, request, limit).await;
     let response = response.inspect_err(|error| {
-        tracing::debug!(broker = source.broker, %error, "cannot ask a leader for its offsets");
+        tracing::debug!(broker = source.broker, %error, "failed to list the leader's offsets");
     });
     let topic = response.ok()?.topics.pop()?;
     let found = topic.partitions.first()?;

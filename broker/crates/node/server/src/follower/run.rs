@@ -1,4 +1,4 @@
-//! The tasks that fetch.
+//! Spawns the replica fetcher tasks.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::node::Node;
 
 /// Runs all fetchers for as long as it is polled.
 pub(super) async fn run(node: &Arc<Node>) {
-    // Before this process is registered, leaders would take its fetches for the earlier one's.
+    // Until this process is registered, leaders would attribute its fetches to its predecessor.
     let mut registered = node.cluster.broker_epoch.subscribe();
     if registered.wait_for(|epoch| *epoch >= 0).await.is_err() {
         return;

@@ -1,16 +1,16 @@
-//! When a fetcher that makes no progress logs a warning.
+//! Rate limiting of warnings about stalled fetchers.
 
 /// Shorter interruptions are part of any fail-over and are not logged, ms.
 const GRACE_MS: i64 = 5_000;
 /// The shortest time between two warnings of one kind, ms.
 const INTERVAL_MS: i64 = 30_000;
-/// Failures of one partition in a row that take about as long as the grace period.
+/// Consecutive failures of one partition that take about as long as the grace period.
 const PARTITION_FAILURES: u32 = 10;
 
 /// Limits the warnings of one fetcher.
 #[derive(Debug, Default)]
 pub(super) struct Stall {
-    /// When the first of the fetches that have failed in a row was sent.
+    /// Send time of the first of the consecutive failed fetches.
     since_ms: Option<i64>,
     warned_ms: Option<i64>,
     warned_of_partition_ms: Option<i64>,
@@ -22,13 +22,13 @@ impl Stall {
         self.since_ms = None;
     }
 
-    /// A fetch failed as a whole. Returns for how long fetches have failed, if a warning is due.
+    /// Records a failed fetch. Returns the stall duration if a warning is due.
     pub(super) fn failed(&mut self, sent_ms: i64, now_ms: i64) -> Option<i64> {
         let stalled_ms = now_ms - *self.since_ms.get_or_insert(sent_ms);
         (stalled_ms >= GRACE_MS && is_due(&mut self.warned_ms, now_ms)).then_some(stalled_ms)
     }
 
-    /// A partition has failed so often in a row. Returns whether a warning is due.
+    /// Returns whether a warning is due after `failures` consecutive failures of a partition.
     pub(super) fn partition_failed(&mut self, failures: u32, now_ms: i64) -> bool {
         failures >= PARTITION_FAILURES && is_due(&mut self.warned_of_partition_ms, now_ms)
     }

@@ -1,4 +1,4 @@
-//! `follower.replication.throttled.rate` (KIP-73): which partitions wait, and until when.
+//! Follower-side replication throttling: `follower.replication.throttled.rate` (KIP-73).
 
 use barnabas_partitions::follower::Source;
 use barnabas_partitions::{PartitionKey, Replica};
@@ -15,14 +15,15 @@ pub(super) struct Holds {
 }
 
 impl Holds {
-    /// Releases as many partitions as the throttle has room for, in turn, and all that it no longer
-    /// covers. Returns when to call again, if any are still held.
+    /// Releases as many partitions as the quota allows, in order, and all that are no longer
+    /// throttled. Returns when to call again, if any are still held.
     pub(super) fn release(&mut self, node: &Node, source: &Source, now_ms: i64) -> Option<i64> {
         source.core().held().next()?;
         let each = node.replicas.replication.fetch_max_bytes.max(1).unsigned_abs();
-        let room = node.replicas.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
-        let room = usize::try_from(room).unwrap_or(usize::MAX);
-        let mut released: Vec<PartitionKey> = source.core().held().take(room).collect();
+        let capacity =
+            node.replicas.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
+        let capacity = usize::try_from(capacity).unwrap_or(usize::MAX);
+        let mut released: Vec<PartitionKey> = source.core().held().take(capacity).collect();
         if now_ms >= self.recheck_at_ms {
             self.recheck_at_ms = now_ms + RECHECK_MS;
             let held: Vec<PartitionKey> = source.core().held().collect();
@@ -40,7 +41,7 @@ impl Holds {
     }
 }
 
-/// Whether the throttle covers the replica: not where it is in sync.
+/// Whether the replica is throttled. In-sync replicas are exempt.
 pub(super) fn is_throttled(node: &Node, replica: &Replica) -> bool {
     let me = node.cluster.identity.node_id;
     let key = replica.key;

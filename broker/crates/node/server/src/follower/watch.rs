@@ -1,4 +1,4 @@
-//! Looks for followers that fell behind, when [`FollowerChecks`] says so.
+//! Checks for lagging followers on the schedule of [`FollowerChecks`].
 
 use std::time::Duration;
 

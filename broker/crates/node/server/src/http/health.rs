@@ -6,20 +6,20 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use barnabas_quorum::Stall;
 use barnabas_runtime::Unpoisoned;
 
-/// Where a broker is in its life (Kafka: `BrokerState`).
+/// A broker's lifecycle state (Kafka: `BrokerState`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokerState {
     /// Nothing is started.
     NotRunning,
-    /// Logs are being loaded, the quorum is being found.
+    /// Loading logs and discovering the quorum.
     Starting,
     /// Registered, catching up with the metadata log.
     Recovery,
-    /// Unfenced: it serves.
+    /// Unfenced and serving.
     Running,
-    /// Leaders are moving away.
+    /// Transferring partition leadership.
     PendingControlledShutdown,
-    /// Connections drain, logs close.
+    /// Draining connections and closing logs.
     ShuttingDown,
 }
 
@@ -31,12 +31,12 @@ pub struct Health {
     is_fenced_in_image: AtomicBool,
     is_loading: AtomicBool,
     heartbeats: AtomicU64,
-    /// Why the metadata does not advance.
+    /// The reason why the metadata is stalled, if it is.
     stall: Mutex<Option<&'static str>>,
 }
 
 impl BrokerState {
-    /// Kafka's number of the state.
+    /// The state's numeric value in Kafka.
     #[must_use]
     pub fn value(self) -> u8 {
         match self {
@@ -60,7 +60,7 @@ impl BrokerState {
         }
     }
 
-    /// What the probe says about it.
+    /// The readiness probe's text for this state.
     #[must_use]
     pub fn description(self) -> &'static str {
         match self {
@@ -75,24 +75,24 @@ impl BrokerState {
 }
 
 impl Health {
-    /// Moves on to a state.
+    /// Sets the state.
     pub fn set(&self, state: BrokerState) {
         self.state.store(state.value(), Ordering::Release);
     }
 
-    /// The state now.
+    /// The current state.
     #[must_use]
     pub fn state(&self) -> BrokerState {
         BrokerState::from_value(self.state.load(Ordering::Acquire))
     }
 
-    /// Says whether the controller has fenced a broker that runs. Returns whether that is news.
+    /// Sets whether the controller has fenced the running broker. Returns whether that changed.
     pub fn set_fenced(&self, is_fenced: bool) -> bool {
         self.is_fenced.swap(is_fenced, Ordering::AcqRel) != is_fenced
     }
 
-    /// Sets whether the metadata shows this broker as fenced or unregistered. A broker whose
-    /// heartbeats do not arrive learns of that only there.
+    /// Sets whether the metadata shows this broker as fenced or unregistered. This is the only
+    /// signal when heartbeats do not reach the controller.
     pub fn set_fenced_in_image(&self, is_fenced: bool) {
         self.is_fenced_in_image.store(is_fenced, Ordering::Release);
     }
@@ -133,7 +133,7 @@ impl Health {
             && !self.is_loading()
     }
 
-    /// What the probe says.
+    /// The body of the readiness probe's response.
     #[must_use]
     pub fn description(&self) -> &'static str {
         if let Some(reason) = *self.stall.lock().unpoisoned() {

@@ -1,4 +1,4 @@
-//! What is served, and the server.
+//! HTTP routes and server.
 
 use std::io;
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use super::Health;
 /// Content type of the Prometheus text format.
 const TEXT_FORMAT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// What the HTTP listener shows.
+/// The data source of the HTTP listener.
 pub trait HttpServer: Send + Sync + 'static {
     /// The node's state.
     fn health(&self) -> &Health;
@@ -24,11 +24,11 @@ pub trait HttpServer: Send + Sync + 'static {
     fn metrics(&self) -> String;
 }
 
-/// Serves on an address until `stop` turns true; returns the bound address at once and a future
-/// that ends with the server.
+/// Binds `address` and returns the bound address and a future that serves until `stop` is true.
 ///
 /// # Errors
-/// Those of the operating system, mostly that the port is taken.
+///
+/// Fails if the address cannot be bound, usually because the port is in use.
 pub async fn serve(
     address: SocketAddr,
     server: Arc<dyn HttpServer>,
@@ -51,7 +51,7 @@ fn routes(
     let readyz = warp::path!("readyz")
         .and(server.clone())
         .map(|server: Arc<dyn HttpServer>| readyz(server.health()));
-    // Thousands of partitions and groups take a while, in which clients and probes are served.
+    // Rendering thousands of partitions and groups is slow and must not block clients or probes.
     let metrics = warp::path!("metrics")
         .and(server)
         .map(|server: Arc<dyn HttpServer>| metrics(machine::wait_for_disk(|| server.metrics())));

@@ -24,16 +24,16 @@ impl HttpServer for Node {
 }
 
 async fn get(address: SocketAddr, path: &str) -> String {
-    ask(address, "GET", path).await
+    send(address, "GET", path).await
 }
 
-async fn ask(address: SocketAddr, method: &str, path: &str) -> String {
+async fn send(address: SocketAddr, method: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(address).await.expect("connects");
     let request = format!("{method} {path} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.expect("sends");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.expect("answers");
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.expect("responds");
+    response
 }
 
 #[tokio::test]
@@ -75,9 +75,9 @@ async fn probes_and_metrics_are_served_until_the_node_stops() {
     assert!(TcpStream::connect(address).await.is_err());
 }
 
-/// Everybody in the network may reach this port.
+/// The port is unauthenticated.
 #[tokio::test]
-async fn nothing_can_be_changed_and_no_other_path_leads_anywhere() {
+async fn rejects_writes_and_unknown_paths() {
     let (_stop, stopped) = watch::channel(false);
     let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let server = serve(any, Arc::new(Node::default()), stopped).await;
@@ -85,36 +85,36 @@ async fn nothing_can_be_changed_and_no_other_path_leads_anywhere() {
     let served = tokio::spawn(served);
     for method in ["POST", "PUT", "PATCH", "DELETE"] {
         for path in ["/livez", "/metrics", "/"] {
-            let answer = ask(address, method, path).await;
-            let is_refused = ["404", "405"].map(|code| format!("HTTP/1.1 {code}"));
+            let response = send(address, method, path).await;
+            let rejections = ["404", "405"].map(|code| format!("HTTP/1.1 {code}"));
             assert!(
-                is_refused.iter().any(|it| answer.starts_with(it)),
-                "{method} {path}: {answer}"
+                rejections.iter().any(|it| response.starts_with(it)),
+                "{method} {path}: {response}"
             );
         }
     }
     for path in ["/", "//metrics", "/x/../metrics", "/metrics/x", "/metrics%2f", "/v1/brokers"] {
-        let answer = get(address, path).await;
-        assert!(answer.starts_with("HTTP/1.1 404"), "{path}: {answer}");
+        let response = get(address, path).await;
+        assert!(response.starts_with("HTTP/1.1 404"), "{path}: {response}");
     }
     served.abort();
 }
 
-/// A node with so many partitions that its metrics take until somebody lets them end.
-struct Large {
+/// A node whose metrics block until the test releases them.
+struct SlowNode {
     health: Health,
-    begun: Notify,
+    started: Notify,
     may_end: Mutex<mpsc::Receiver<()>>,
 }
 
-impl HttpServer for Large {
+impl HttpServer for SlowNode {
     fn health(&self) -> &Health {
         &self.health
     }
 
     fn metrics(&self) -> String {
-        self.begun.notify_one();
-        // Only if nobody else is served, nobody lets them end.
+        self.started.notify_one();
+        // Times out only if rendering blocks other requests.
         let ended = self.may_end.lock().unwrap().recv_timeout(Duration::from_secs(20));
         ended.map_or_else(|_| "late 1\n", |()| "up 1\n").to_owned()
     }
@@ -124,16 +124,16 @@ impl HttpServer for Large {
 async fn others_are_served_while_metrics_are_collected() {
     let (_stop, stopped) = watch::channel(false);
     let (end, may_end) = mpsc::channel();
-    let (health, begun) = (Health::default(), Notify::new());
-    let node = Arc::new(Large { health, begun, may_end: Mutex::new(may_end) });
+    let (health, started) = (Health::default(), Notify::new());
+    let node = Arc::new(SlowNode { health, started, may_end: Mutex::new(may_end) });
     let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let server = serve(any, Arc::clone(&node) as Arc<dyn HttpServer>, stopped).await;
     let (address, served) = server.expect("binds");
     let served = tokio::spawn(served);
     let metrics = tokio::spawn(async move { get(address, "/metrics").await });
-    node.begun.notified().await;
+    node.started.notified().await;
     assert!(get(address, "/livez").await.starts_with("HTTP/1.1 200"));
-    // Nobody listens if they have ended.
+    // The result is irrelevant if rendering has already timed out.
     let _ = end.send(());
     let metrics = metrics.await.expect("ends");
     assert!(metrics.ends_with("up 1\n"), "{metrics}");

@@ -1,5 +1,5 @@
-//! How far share groups are. Share coordinators keep that, each for some partitions of a group.
-//! Each is asked once for every group.
+//! Share group offsets for lag metrics. A group's state is spread over share coordinators, each of
+//! which is queried once per group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use futures::future::join_all;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-use super::ANSWER_MAX;
+use super::RESPONSE_TIMEOUT;
 use crate::node::Node;
 use crate::share_states::{self, Partition, StateSummary};
 
-/// Share groups that are asked about.
+/// Maximum share groups measured.
 const GROUPS_MAX: usize = 1_000;
 const PARTITIONS_MAX: usize = 20_000;
 
 type Summaries = BTreeMap<Partition, StateSummary>;
 
-/// The topics of up to so many share groups of this broker, with the offsets of the groups. A topic
-/// is missing as long as the offset of a partition is not known: its sums would be wrong.
+/// Offsets by topic for up to `groups_max` share groups. A topic with an unknown partition offset
+/// is omitted, since its totals would be wrong.
 pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<String, Vec<TopicLag>> {
     let image = node.cluster.image.load_full();
     let groups = groups(node, groups_max.min(GROUPS_MAX)).await;
@@ -42,38 +42,38 @@ pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<Stri
     with_topics.collect()
 }
 
-/// Share groups of this broker, as many as fit.
+/// This broker's share groups, up to the group and partition limits.
 async fn groups(node: &Node, groups_max: usize) -> Vec<(String, Partitions)> {
-    let (mut groups, mut room) = (Vec::new(), PARTITIONS_MAX);
+    let (mut groups, mut remaining) = (Vec::new(), PARTITIONS_MAX);
     for shard in node.coordinators.groups.all() {
-        let next = shard.share_groups(groups_max - groups.len(), room);
+        let next = shard.share_groups(groups_max - groups.len(), remaining);
         let partitions = next.iter().flat_map(|(_, partitions)| partitions.values());
-        room -= partitions.map(BTreeSet::len).sum::<usize>();
+        remaining -= partitions.map(BTreeSet::len).sum::<usize>();
         groups.extend(next);
         yield_now().await;
     }
     groups
 }
 
-/// What share coordinators know of groups. They are asked side by side.
+/// Queries the share coordinators concurrently for the groups' state summaries.
 async fn summaries(
     node: &Arc<Node>,
     image: &Arc<Image>,
     groups: &[(String, Partitions)],
 ) -> BTreeMap<String, Summaries> {
-    let mut questions: BTreeMap<i32, Vec<(String, Partitions)>> = BTreeMap::new();
+    let mut requests: BTreeMap<i32, Vec<(String, Partitions)>> = BTreeMap::new();
     for (group, partitions) in groups {
         for (coordinator, partitions) in by_coordinator(image, group, partitions) {
-            questions.entry(coordinator).or_default().push((group.clone(), partitions));
+            requests.entry(coordinator).or_default().push((group.clone(), partitions));
         }
         yield_now().await;
     }
-    let answers = questions.into_iter().map(|(coordinator, groups)| {
+    let responses = requests.into_iter().map(|(coordinator, groups)| {
         let (node, image) = (Arc::clone(node), Arc::clone(image));
-        async move { ask(&node, &image, coordinator, groups).await }
+        async move { read_summaries(&node, &image, coordinator, groups).await }
     });
     let mut known: BTreeMap<String, Summaries> = BTreeMap::new();
-    for (group, summaries) in join_all(answers).await.into_iter().flatten() {
+    for (group, summaries) in join_all(responses).await.into_iter().flatten() {
         known.entry(group).or_default().extend(summaries);
     }
     known
@@ -98,31 +98,31 @@ fn by_coordinator(
 }
 
 /// The summaries that a share coordinator returns in time.
-async fn ask(
+async fn read_summaries(
     node: &Node,
     image: &Image,
     coordinator: i32,
     groups: Vec<(String, Partitions)>,
 ) -> Vec<(String, Summaries)> {
     let mut known = Vec::with_capacity(groups.len());
-    let asked = async {
+    let query = async {
         for (group, partitions) in groups {
-            let answer =
+            let response =
                 share_states::summaries_of(node, image, coordinator, &group, &partitions).await;
-            let Some(summaries) = answer else { break };
+            let Some(summaries) = response else { break };
             known.push((group, summaries));
             yield_now().await;
         }
     };
-    // What came before the end counts.
-    let _ = timeout(ANSWER_MAX, asked).await;
+    // On timeout, keep the partial results.
+    let _ = timeout(RESPONSE_TIMEOUT, query).await;
     known
 }
 
-/// Where a group is in the partitions in which it has begun; `None` if it is not known of all.
+/// The group's offsets in the partitions that it has started; `None` if any is unknown.
 ///
-/// Its members finish records in any order. Counted is as if they had finished the first ones: then
-/// offset and lag lead to the end, and the offset moves with each record.
+/// Members complete records in any order. The offset treats them as contiguous, so offset plus lag
+/// equals the end offset, and every completed record advances it.
 fn offsets(
     numbers: &BTreeSet<i32>,
     summary: impl Fn(i32) -> Option<StateSummary>,
@@ -154,14 +154,14 @@ mod tests {
     }
 
     #[test]
-    fn finished_records_count_wherever_they_are() {
+    fn offset_includes_out_of_order_completions() {
         assert_eq!(found(&[(5, 0), (7, 3)]), Some(vec![(0, 5), (1, 10)]));
-        assert_eq!(found(&[(-1, -1), (0, 0)]), Some(vec![(1, 0)]), "one has not begun");
+        assert_eq!(found(&[(-1, -1), (0, 0)]), Some(vec![(1, 0)]), "partition 0 has not started");
     }
 
     #[test]
     fn a_topic_needs_the_offsets_of_all_partitions() {
-        assert_eq!(found(&[(5, 0)]), None, "a coordinator did not answer");
-        assert_eq!(found(&[(5, 0), (7, -1)]), None, "nobody has counted");
+        assert_eq!(found(&[(5, 0)]), None, "a coordinator did not respond");
+        assert_eq!(found(&[(5, 0), (7, -1)]), None, "the completed count is unknown");
     }
 }

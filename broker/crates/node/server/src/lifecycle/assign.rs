@@ -17,9 +17,9 @@ use crate::node::Node;
 
 /// Replicas that are assigned within this time are sent in one request.
 const LINGER: Duration = Duration::from_millis(5);
-/// The first pause after an attempt that has to be repeated; doubled each time.
+/// Initial retry backoff, doubled after each failure.
 const RETRY_MIN: Duration = Duration::from_millis(100);
-/// The longest pause (Kafka: 10 s).
+/// Maximum retry backoff (Kafka: 10 s).
 const RETRY_MAX: Duration = Duration::from_secs(10);
 
 type Batch = BTreeMap<PartitionKey, Assignment>;
@@ -33,8 +33,8 @@ pub(super) async fn send(node: Arc<Node>, epoch: Arc<AtomicI64>, applied: watch:
     }
 }
 
-/// Reports the replicas that were found lost at the start. Call it before the broker asks to be
-/// unfenced, or the controller could elect them.
+/// Reports replicas found lost at startup. Call this before requesting unfencing, or the controller
+/// could elect them.
 pub(super) async fn report_lost(node: &Node, epoch: &AtomicI64) {
     send_while(node, epoch, || node.replicas.partitions.assignments.has_lost()).await;
 }
@@ -53,11 +53,11 @@ async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool
         let batch = assignments.take().await;
         let broker_id = node.cluster.identity.node_id;
         let request = request(broker_id, epoch.load(Ordering::Acquire), &batch);
-        let answer = node.cluster.controller.ask(request).await;
-        let again = match answer {
+        let result = node.cluster.controller.ask(request).await;
+        let again = match result {
             Ok(response) if response.error_code == ErrorCode::NONE => settle(batch, response),
             Ok(response) => {
-                tracing::warn!(code = ?response.error_code, "log directories were not assigned");
+                tracing::warn!(code = ?response.error_code, "failed to assign log directories");
                 batch
             }
             Err(_) => batch,
@@ -72,7 +72,7 @@ async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool
     }
 }
 
-/// Ends the waits for what was assigned; returns what has to be sent again.
+/// Completes the successful assignments and returns those to retry.
 fn settle(mut batch: Batch, response: AssignReplicasToDirsResponse) -> Batch {
     for topic in response.directories.into_iter().flat_map(|directory| directory.topics) {
         for partition in topic.partitions {
@@ -83,14 +83,14 @@ fn settle(mut batch: Batch, response: AssignReplicasToDirsResponse) -> Batch {
                         assignment.known();
                     }
                 }
-                // Deleted, or moved to other brokers, since.
+                // The partition has since been deleted or reassigned.
                 ErrorCode::UNKNOWN_TOPIC_ID
                 | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
                 | ErrorCode::NOT_LEADER_OR_FOLLOWER => {
                     batch.remove(&key);
                 }
                 code => {
-                    tracing::warn!(partition = %key, ?code, "a log directory was not assigned");
+                    tracing::warn!(partition = %key, ?code, "failed to assign a log directory");
                 }
             }
         }
@@ -152,15 +152,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_what_may_succeed_later_is_sent_again() {
-        let answer =
+    async fn retries_only_retriable_errors() {
+        let result =
             |partition_index, error_code| ResponsePartitionData { partition_index, error_code };
         let topics = vec![ResponseTopicData {
             topic_id: Uuid([1; 16]),
             partitions: vec![
-                answer(0, ErrorCode::NONE),
-                answer(1, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
-                answer(2, ErrorCode::UNKNOWN_SERVER_ERROR),
+                result(0, ErrorCode::NONE),
+                result(1, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                result(2, ErrorCode::UNKNOWN_SERVER_ERROR),
             ],
         }];
         let response = AssignReplicasToDirsResponse {

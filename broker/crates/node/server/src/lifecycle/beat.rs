@@ -17,43 +17,43 @@ use super::{LifecycleError, Registration};
 use crate::http::{BrokerState, Health};
 use crate::node::Node;
 
-/// Pause after an attempt that failed because no controller is active yet.
-const RETRY: Duration = Duration::from_millis(5);
-/// Pause after a refusal that another attempt may not meet.
-const REFUSED_RETRY: Duration = Duration::from_millis(100);
-/// Pause between heartbeats of a broker that waits to be unfenced, or to be let go.
-const SOON: Duration = Duration::from_millis(10);
-/// How long a broker that wants to leave tries to reach a controller. A fail-over of the controller
-/// takes less. When a whole cluster is stopped at once, there may be no controller any more.
-const UNHEARD: Duration = Duration::from_secs(5);
+/// Retry backoff while no controller is active.
+const RETRY_BACKOFF: Duration = Duration::from_millis(5);
+/// Retry backoff after a rejected registration.
+const REJECTED_BACKOFF: Duration = Duration::from_millis(100);
+/// Heartbeat interval while waiting for unfencing or shutdown approval.
+const FAST_INTERVAL: Duration = Duration::from_millis(10);
+/// How long a stopping broker tries to reach a controller. Longer than a controller failover, but
+/// bounded because the whole cluster may be stopping.
+const SHUTDOWN_CONTACT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What came of a heartbeat.
-enum Beat {
-    Heard(BrokerHeartbeatResponse),
-    /// Another process is registered under this id, or none.
+/// The outcome of a heartbeat.
+enum HeartbeatOutcome {
+    Accepted(BrokerHeartbeatResponse),
+    /// The registration was replaced or removed.
     Replaced,
-    /// Nobody answered, or with something else.
-    Unanswered,
+    /// No response, or another error.
+    Failed,
 }
 
-impl Beat {
-    /// Whether the controller said so; no if it said nothing.
-    fn is(&self, what: impl FnOnce(&BrokerHeartbeatResponse) -> bool) -> bool {
-        matches!(self, Self::Heard(response) if what(response))
+impl HeartbeatOutcome {
+    /// Whether the heartbeat was accepted and its response satisfies the predicate.
+    fn is(&self, predicate: impl FnOnce(&BrokerHeartbeatResponse) -> bool) -> bool {
+        matches!(self, Self::Accepted(response) if predicate(response))
     }
 }
 
-/// What a heartbeat has tried to say.
+/// The state sent with the last heartbeat attempt.
 #[derive(Clone, Copy, Debug)]
 struct LastReported {
     /// Failed log directories.
     offline: usize,
-    /// The end of what was applied.
+    /// The end offset of the applied metadata.
     applied: i64,
 }
 
 #[derive(Debug)]
-pub(super) struct Beats {
+pub(super) struct HeartbeatSender {
     pub(super) node: Arc<Node>,
     pub(super) applied: watch::Receiver<i64>,
     pub(super) interval: Duration,
@@ -61,8 +61,8 @@ pub(super) struct Beats {
     pub(super) health: Arc<Health>,
 }
 
-impl Beats {
-    /// Registers, catches up, and registers which placement of groups its logs show, if they do.
+impl HeartbeatSender {
+    /// Registers and catches up, then registers the group placement found in the logs, if any.
     pub(super) async fn join(
         &mut self,
         registration: &Registration,
@@ -91,11 +91,16 @@ impl Beats {
         Ok(())
     }
 
-    /// Has the broker unfenced.
+    /// Sends heartbeats until the broker is unfenced.
     pub(super) async fn enter(&mut self) {
         super::assign::report_lost(&self.node, &self.epoch).await;
-        while !self.beat(false).await.is(|response| !response.is_fenced) {
-            tokio::time::sleep(if self.health.is_stalled() { self.interval } else { SOON }).await;
+        while !self.heartbeat(false).await.is(|response| !response.is_fenced) {
+            tokio::time::sleep(if self.health.is_stalled() {
+                self.interval
+            } else {
+                FAST_INTERVAL
+            })
+            .await;
         }
         self.wait_unfenced().await;
         self.health.set(BrokerState::Running);
@@ -109,20 +114,20 @@ impl Beats {
                 biased;
                 () = self.due(reported) => {
                     reported = self.to_report();
-                    let is_fenced = match self.beat(false).await {
-                        Beat::Heard(response) => response.is_fenced,
+                    let is_fenced = match self.heartbeat(false).await {
+                        HeartbeatOutcome::Accepted(response) => response.is_fenced,
                         // An unregistered broker leads nothing.
-                        Beat::Replaced => true,
-                        Beat::Unanswered => continue,
+                        HeartbeatOutcome::Replaced => true,
+                        HeartbeatOutcome::Failed => continue,
                     };
                     if self.health.set_fenced(is_fenced) {
-                        tracing::warn!(is_fenced, "the controller changed this broker's fencing");
+                        tracing::warn!(is_fenced, "this broker's fencing state changed");
                     }
                 }
                 reply = &mut leaving => {
                     let Ok(reply) = reply else { return };
                     self.leave().await;
-                    // The caller may have given up.
+                    // The caller may have timed out.
                     let _ = reply.send(());
                     return;
                 }
@@ -130,45 +135,51 @@ impl Beats {
         }
     }
 
-    /// Asks until the broker may stop, or there is nobody to ask.
+    /// Requests shutdown until it is approved or no controller is reachable.
     async fn leave(&self) {
         loop {
-            match timeout(UNHEARD, self.beat(true)).await {
-                Ok(Beat::Heard(response)) if response.should_shut_down => return,
+            match timeout(SHUTDOWN_CONTACT_TIMEOUT, self.heartbeat(true)).await {
+                Ok(HeartbeatOutcome::Accepted(response)) if response.should_shut_down => return,
                 // Another process registered under this id: no leadership is left to hand over.
-                Ok(Beat::Replaced) => return,
-                Ok(Beat::Heard(_) | Beat::Unanswered) => tokio::time::sleep(SOON).await,
-                Err(_) => return tracing::warn!("leaves without a controller that knows"),
+                Ok(HeartbeatOutcome::Replaced) => return,
+                Ok(HeartbeatOutcome::Accepted(_) | HeartbeatOutcome::Failed) => {
+                    tokio::time::sleep(FAST_INTERVAL).await
+                }
+                Err(_) => {
+                    return tracing::warn!(
+                        "no controller reachable; stopping without controller confirmation"
+                    );
+                }
             }
         }
     }
 
-    /// Returns the broker epoch. A node that has no token yet gets more time: controllers do not
-    /// let it in.
+    /// Returns the broker epoch. The timeout restarts while the node has no OAuth token, since it
+    /// cannot authenticate yet.
     async fn register(
         &self,
         request: BrokerRegistrationRequest,
         limit: Duration,
     ) -> Result<i64, LifecycleError> {
-        let mut refusal = String::from("no controller is active");
+        let mut last_error = String::from("no controller is active");
         loop {
             let login = self.node.security.sasl.to_controllers.as_ref();
-            let had_none = login.is_some_and(Credentials::are_awaited);
-            let asked = self.ask_to_register(request.clone(), &mut refusal);
-            let registered = timeout(limit, asked).await;
+            let awaits_token = login.is_some_and(Credentials::are_awaited);
+            let attempt = self.register_with_retries(request.clone(), &mut last_error);
+            let registered = timeout(limit, attempt).await;
             if let Ok(epoch) = registered {
                 return Ok(epoch);
             }
-            if !had_none {
-                return Err(LifecycleError::Registration(refusal));
+            if !awaits_token {
+                return Err(LifecycleError::Registration(last_error));
             }
         }
     }
 
-    async fn ask_to_register(
+    async fn register_with_retries(
         &self,
         request: BrokerRegistrationRequest,
-        refusal: &mut String,
+        last_error: &mut String,
     ) -> i64 {
         loop {
             match self.node.cluster.controller.ask(request.clone()).await {
@@ -176,21 +187,21 @@ impl Beats {
                     return response.broker_epoch;
                 }
                 Ok(response) => {
-                    let reason = format!("the controller answered {:?}", response.error_code);
-                    if *refusal != reason {
-                        // Once: a restarted broker is refused until its earlier session ends.
-                        tracing::warn!(code = ?response.error_code, "registration refused");
-                        *refusal = reason;
+                    let reason = format!("the controller responded with {:?}", response.error_code);
+                    if *last_error != reason {
+                        // Log once: a restarted broker is rejected until its old session expires.
+                        tracing::warn!(code = ?response.error_code, "registration rejected");
+                        *last_error = reason;
                     }
-                    tokio::time::sleep(REFUSED_RETRY).await;
+                    tokio::time::sleep(REJECTED_BACKOFF).await;
                 }
-                Err(_) => tokio::time::sleep(RETRY).await,
+                Err(_) => tokio::time::sleep(RETRY_BACKOFF).await,
             }
         }
     }
 
-    /// Waits until the next heartbeat is due. One is due at once when a log directory has failed,
-    /// or when another broker that wants to stop waits for the metadata that was applied here.
+    /// Waits until the next heartbeat is due. That is immediately if a log directory has failed, or
+    /// if a stopping broker is waiting for this broker's metadata offset.
     async fn due(&self, reported: LastReported) {
         tokio::select! {
             biased;
@@ -209,11 +220,10 @@ impl Beats {
         let mut applied = self.applied.clone();
         loop {
             let has_more = applied.wait_for(|applied| *applied > reported).await.is_ok();
-            if has_more
-                && self.node.cluster.image.load().cluster.brokers().any(|one| is_leaving(one))
+            if has_more && self.node.cluster.image.load().cluster.brokers().any(|it| is_leaving(it))
             {
                 // Leaders move in several steps: one heartbeat reports them all.
-                return tokio::time::sleep(SOON).await;
+                return tokio::time::sleep(FAST_INTERVAL).await;
             }
             if applied.changed().await.is_err() {
                 return std::future::pending().await;
@@ -221,7 +231,7 @@ impl Beats {
         }
     }
 
-    async fn beat(&self, want_shut_down: bool) -> Beat {
+    async fn heartbeat(&self, want_shut_down: bool) -> HeartbeatOutcome {
         let space = self.node.replicas.partitions.space_report().await;
         let offline: Vec<_> =
             self.node.replicas.partitions.offline_dirs().map(Arc::clone).collect();
@@ -240,16 +250,16 @@ impl Beats {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 self.health.count_heartbeat();
                 offline.iter().for_each(|dir| dir.set_reported());
-                Beat::Heard(response)
+                HeartbeatOutcome::Accepted(response)
             }
             Ok(response) => {
-                tracing::warn!(code = ?response.error_code, "heartbeat refused");
+                tracing::warn!(code = ?response.error_code, "heartbeat rejected");
                 match response.error_code {
-                    ErrorCode::STALE_BROKER_EPOCH => Beat::Replaced,
-                    _ => Beat::Unanswered,
+                    ErrorCode::STALE_BROKER_EPOCH => HeartbeatOutcome::Replaced,
+                    _ => HeartbeatOutcome::Failed,
                 }
             }
-            Err(_) => Beat::Unanswered,
+            Err(_) => HeartbeatOutcome::Failed,
         }
     }
 
@@ -262,12 +272,12 @@ impl Beats {
     }
 
     async fn wait_applied(&mut self, end_offset: i64) {
-        // The publisher ends with the process only.
+        // The publisher stops only with the process.
         let _ = self.applied.wait_for(|applied| *applied >= end_offset).await;
     }
 
-    /// The unfencing is committed; now this broker has to apply it, and so to lead. With many
-    /// partitions that may take longer than its session.
+    /// Waits until this broker has applied its unfencing. Keeps sending heartbeats, since with many
+    /// partitions that may outlast the session.
     async fn wait_unfenced(&mut self) {
         let id = self.node.cluster.identity.node_id;
         let mut due = Instant::now() + self.interval;
@@ -280,7 +290,7 @@ impl Beats {
                 biased;
                 applied = self.applied.changed() => if applied.is_err() { return },
                 () = sleep_until(due) => {
-                    self.beat(false).await;
+                    self.heartbeat(false).await;
                     due = Instant::now() + self.interval;
                 }
             }
@@ -288,7 +298,7 @@ impl Beats {
     }
 }
 
-/// Whether the broker is in a controlled shutdown: it stops when all others know the new leaders.
+/// Whether the broker is in controlled shutdown, waiting for all others to apply the new leaders.
 pub(super) fn is_leaving(broker: &BrokerImage) -> bool {
     broker.in_controlled_shutdown && !broker.fenced
 }

@@ -1,4 +1,4 @@
-//! A controller makes itself known to the active one (`ControllerRegistrationManager`, KIP-919).
+//! Registers this controller with the active controller (`ControllerRegistrationManager`, KIP-919).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use tokio::sync::watch;
 use super::registration::features;
 use crate::node::Node;
 
-/// Pause after a registration that failed.
+/// Backoff between registration attempts.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Registers whenever the image does not have this process, until the process ends.
+/// Registers whenever the image lacks this incarnation, until the process stops.
 pub(super) async fn keep_registered(
     node: Arc<Node>,
     listeners: Vec<Listener>,
@@ -46,17 +46,17 @@ pub(super) async fn keep_registered(
     };
     loop {
         // Before there is any metadata, the cluster has no features to check against.
-        let begun = *applied.borrow_and_update() > 0;
+        let has_metadata = *applied.borrow_and_update() > 0;
         if !accepts_registration(&node.cluster.image.load()) {
             tokio::time::sleep(RETRY).await;
-        } else if begun && !is_known(&node) {
+        } else if has_metadata && !is_known(&node) {
             match node.cluster.controller.ask(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {}
                 Ok(response) => {
                     let (code, reason) = (response.error_code, response.error_message);
                     tracing::warn!(%code, reason, "controller registration rejected");
                 }
-                Err(error) => tracing::warn!(%error, "this controller could not register"),
+                Err(error) => tracing::warn!(%error, "failed to register this controller"),
             }
             tokio::time::sleep(RETRY).await;
         } else if applied.changed().await.is_err() {

@@ -1,5 +1,5 @@
-//! The active controller keeps an eye on the brokers, so that a failed one is replaced long before
-//! its session ends. [`FailureDetector`] decides when one counts as gone.
+//! The active controller probes brokers, so that a failed broker is fenced long before its session
+//! expires. [`FailureDetector`] decides when a broker has failed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -18,16 +18,15 @@ use tokio::time::sleep;
 
 use crate::node::Node;
 
-/// Pause before a report is repeated to a controller that has been elected and is not active yet.
+/// Retry backoff while the controller is elected but not yet active.
 const NOT_ACTIVE_PAUSE: Duration = Duration::from_millis(20);
 
-/// What the failure detector needs besides the metadata.
+/// Failure detector settings.
 #[derive(Debug)]
 pub(super) struct DetectorOptions {
-    /// The listener to ask; of a broker without it, the first.
+    /// The listener to probe. Falls back to a broker's first listener.
     pub(super) listener: String,
-    /// `barnabas.broker.silence.timeout.ms`: after that a broker that accepted a connection counts
-    /// as gone.
+    /// `barnabas.broker.silence.timeout.ms`: how long a connected broker may be unresponsive.
     pub(super) silence: Duration,
 }
 
@@ -46,15 +45,15 @@ pub(super) async fn keep(
         let leader = leadership.borrow_and_update().leader.map(|NodeId(id)| id);
         lock(&detector).set_leader(leader);
         let wanted =
-            if leader == Some(me) { subjects(&node, &options.listener) } else { BTreeMap::new() };
-        watched.retain(|id, known| wanted.get(id) == Some(&known.subject));
-        for (id, subject) in wanted {
+            if leader == Some(me) { targets(&node, &options.listener) } else { BTreeMap::new() };
+        watched.retain(|id, known| wanted.get(id) == Some(&known.target));
+        for (id, target) in wanted {
             watched.entry(id).or_insert_with(|| {
-                let begin = lock(&detector).watch(id, subject.epoch);
+                let begin = lock(&detector).watch(id, target.epoch);
                 let (node, link, detector) =
                     (Arc::clone(&node), link.clone(), Arc::clone(&detector));
-                let watch = watch(node, link, subject.clone(), detector, begin);
-                Watched { subject, task: machine::spawn(watch).abort_handle() }
+                let watch = watch(node, link, target.clone(), detector, begin);
+                Watched { target, task: machine::spawn(watch).abort_handle() }
             });
         }
         tokio::select! {
@@ -65,15 +64,15 @@ pub(super) async fn keep(
     }
 }
 
-/// A broker process, and where to ask it.
+/// A broker incarnation and its address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Subject {
+struct ProbeTarget {
     epoch: i64,
     address: PeerAddress,
 }
 
 struct Watched {
-    subject: Subject,
+    target: ProbeTarget,
     task: AbortHandle,
 }
 
@@ -84,20 +83,20 @@ impl Drop for Watched {
 }
 
 /// The other brokers that are not fenced.
-fn subjects(node: &Node, listener: &str) -> BTreeMap<i32, Subject> {
+fn targets(node: &Node, listener: &str) -> BTreeMap<i32, ProbeTarget> {
     let image = node.cluster.image.load();
     let others = image.cluster.brokers().filter(|broker| {
         !broker.fenced
             && !broker.in_controlled_shutdown
             && broker.id != node.cluster.identity.node_id
     });
-    let subjects = others.filter_map(|broker| {
+    let targets = others.filter_map(|broker| {
         let endpoint = broker.endpoint(listener).or_else(|| broker.endpoints.first())?;
         let (host, port) = (endpoint.host.clone(), endpoint.port);
         let address = PeerAddress { id: broker.id, host, port };
-        Some((broker.id, Subject { epoch: broker.epoch, address }))
+        Some((broker.id, ProbeTarget { epoch: broker.epoch, address }))
     });
-    subjects.collect()
+    targets.collect()
 }
 
 fn lock(detector: &Mutex<FailureDetector>) -> MutexGuard<'_, FailureDetector> {
@@ -107,7 +106,7 @@ fn lock(detector: &Mutex<FailureDetector>) -> MutexGuard<'_, FailureDetector> {
 async fn watch(
     node: Arc<Node>,
     link: MetadataLink,
-    subject: Subject,
+    target: ProbeTarget,
     detector: Arc<Mutex<FailureDetector>>,
     (mut probe, mut action): (BrokerProbe, ProbeAction),
 ) {
@@ -118,7 +117,7 @@ async fn watch(
                 if !after.is_zero() {
                     sleep(after).await;
                 }
-                match Probe::open(node.cluster.dialer.as_ref(), &subject.address, limit).await {
+                match Probe::open(node.cluster.dialer.as_ref(), &target.address, limit).await {
                     Ok(opened) => {
                         connection = Some(opened);
                         ProbeEvent::Answered
@@ -131,7 +130,7 @@ async fn watch(
                 None => ProbeEvent::Lost,
             },
             ProbeAction::Report { refused } => {
-                report(&link, &subject, refused).await;
+                report(&link, &target, refused).await;
                 ProbeEvent::Reported
             }
         };
@@ -147,17 +146,18 @@ fn failure(error: PeerError) -> ProbeEvent {
     }
 }
 
-/// Returns when the active controller has heard of it. The watch ends when another node leads.
-async fn report(link: &MetadataLink, subject: &Subject, refused: bool) {
-    let (broker_id, broker_epoch) = (subject.address.id, subject.epoch);
-    let answer = loop {
+/// Retries until the active controller accepts the report. The task is aborted when another node
+/// becomes leader.
+async fn report(link: &MetadataLink, target: &ProbeTarget, refused: bool) {
+    let (broker_id, broker_epoch) = (target.address.id, target.epoch);
+    let result = loop {
         match link.ask(Request::BrokerUnreachable { broker_id, broker_epoch }).await {
-            Ok(answer) => break answer,
+            Ok(result) => break result,
             Err(NotController) => sleep(NOT_ACTIVE_PAUSE).await,
         }
     };
-    if matches!(answer.response, Response::BrokerUnreachable(true)) {
-        tracing::warn!(broker = %subject.address, refused, "fenced: it cannot be reached");
+    if matches!(result.response, Response::BrokerUnreachable(true)) {
+        tracing::warn!(broker = %target.address, refused, "fenced an unreachable broker");
     }
 }
 
@@ -170,18 +170,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_report_is_repeated_until_the_controller_is_active() {
-        let (link, mut asked) = MetadataLink::mock();
+        let (link, mut commands) = MetadataLink::mock();
         let thread = async {
             for _ in 0..3 {
-                drop(asked.recv().await);
+                drop(commands.recv().await);
             }
-            let Some(Command::Ask { request, reply }) = asked.recv().await else { panic!() };
+            let Some(Command::Ask { request, reply }) = commands.recv().await else { panic!() };
             assert!(matches!(*request, Request::BrokerUnreachable { broker_id: 1, .. }));
             let response = Response::BrokerUnreachable(true);
             reply.send(ControllerAnswer { response, end_offset: 0 }).unwrap();
         };
         let address = PeerAddress { id: 1, host: "broker".to_owned(), port: 9092 };
-        let gone = Subject { epoch: 7, address };
+        let gone = ProbeTarget { epoch: 7, address };
         let reported = async { tokio::join!(report(&link, &gone, true), thread) };
         timeout(Duration::from_secs(1), reported).await.expect("before a session could end");
     }

@@ -1,4 +1,4 @@
-//! Committed metadata becomes what this broker does.
+//! Applies committed metadata to this broker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use crate::node::Node;
 /// Pause before partitions that could not be opened are tried again.
 const REOPEN: Duration = Duration::from_secs(5);
 
-/// Applies images in turn and reports in `applied` where the last one ends. It stops when another
-/// process has registered under this broker's id.
+/// Applies images in order and publishes the end offset in `applied`. Stops when another process
+/// registers with this broker's id.
 pub(super) fn start(
     node: Arc<Node>,
     events: Arc<ClusterEventLog>,
@@ -42,21 +42,21 @@ pub(super) fn start(
     });
 }
 
-/// Whether a later process has registered as this broker: one with another disk, which no lock
-/// keeps from running beside this one.
+/// Whether a later process has registered as this broker. The directory lock does not prevent that
+/// if it uses another volume.
 fn is_replaced(node: &Node, image: &Image) -> bool {
     let own = *node.cluster.broker_epoch.borrow();
     let registered = image.cluster.broker(node.cluster.identity.node_id);
     own >= 0 && registered.is_some_and(|broker| broker.epoch > own)
 }
 
-/// Whether this process has registered as a broker, and the image has it fenced or not at all.
+/// Whether this process has registered, but is fenced or missing in the image.
 fn is_fenced(node: &Node, image: &Image) -> bool {
     let registered = image.cluster.broker(node.cluster.identity.node_id);
     *node.cluster.broker_epoch.borrow() >= 0 && registered.is_none_or(|broker| broker.fenced)
 }
 
-/// The next image; or once more the last one, for partitions that could not be opened.
+/// The next image, or the current one again to retry partitions that failed to open.
 async fn next(
     node: &Node,
     published: &mut mpsc::Receiver<Published>,

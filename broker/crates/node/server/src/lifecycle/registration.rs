@@ -1,4 +1,4 @@
-//! What a broker says about itself.
+//! Broker registration data.
 
 use barnabas_groups::Placement;
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
@@ -6,7 +6,7 @@ use barnabas_quorum::KRAFT_VERSION_MAX;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
 
-/// A broker's registration, but for its incarnation.
+/// A broker's registration, without its incarnation id.
 #[derive(Clone, Debug)]
 pub struct Registration {
     /// `node.id`.
@@ -24,8 +24,7 @@ pub struct Registration {
 }
 
 impl Registration {
-    /// The request of a process that starts now. `placement` is the level of
-    /// [`Placement::FEATURE`].
+    /// Builds the registration request. `placement` is the level of [`Placement::FEATURE`].
     pub fn request(&self, incarnation_id: Uuid, placement: i16) -> BrokerRegistrationRequest {
         let feature = |name: &str, min_supported_version, max_supported_version| Feature {
             name: name.to_owned(),
@@ -49,7 +48,7 @@ impl Registration {
     }
 }
 
-/// The features that this release knows: name, lowest and highest level.
+/// The supported features: name, minimum and maximum level.
 pub(super) fn features() -> impl Iterator<Item = (&'static str, i16, i16)> {
     let (oldest, latest) = (MetadataVersion::OLDEST, MetadataVersion::LATEST_PRODUCTION);
     let own =

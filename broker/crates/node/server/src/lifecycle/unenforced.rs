@@ -1,5 +1,5 @@
-//! What the metadata asks for and this broker does not do: said at the start, before anybody is
-//! served. Apache Kafka may have written it.
+//! Startup warnings about metadata that this broker does not enforce, which Apache Kafka may have
+//! written.
 
 use std::net::IpAddr;
 
@@ -8,10 +8,10 @@ use barnabas_metadata::{Image, quota};
 
 use crate::access::Authorizer;
 
-/// Names in a warning.
+/// Maximum names listed in a warning.
 const SHOWN: usize = 10;
 
-/// A sentence about each kind of thing that is kept and has no effect.
+/// One warning per kind of metadata that is stored but has no effect.
 pub(super) fn restrictions(image: &Image, authorizer: &dyn Authorizer) -> Vec<String> {
     let mut found = Vec::new();
     let acls = image.acls.iter().count();
@@ -26,14 +26,14 @@ pub(super) fn restrictions(image: &Image, authorizer: &dyn Authorizer) -> Vec<St
     found
 }
 
-/// Apache Kafka lets a quota of an address name a host.
+/// Apache Kafka allows host names in IP quotas.
 fn host_names(image: &Image) -> Option<String> {
     let addresses = image.quotas.iter().filter_map(|(entity, _)| entity.get(quota::IP)?.as_ref());
     let names: Vec<&str> =
         addresses.filter(|it| it.parse::<IpAddr>().is_err()).map(String::as_str).collect();
     let shown = names.get(..SHOWN).unwrap_or(&names).join(", ");
     (!names.is_empty()).then(|| {
-        format!("quotas of hosts have no effect; set them for IP addresses instead ({shown})")
+        format!("host name quotas have no effect; set them for IP addresses instead ({shown})")
     })
 }
 

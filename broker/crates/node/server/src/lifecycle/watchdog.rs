@@ -1,5 +1,5 @@
-//! Watches whether this node's metadata advances. [`StallDetector`] decides; a stalled node logs
-//! the cause, fails its readiness probe, and asks in its heartbeats to be fenced.
+//! Detects stalled metadata with a [`StallDetector`]. A stalled node logs the cause, fails its
+//! readiness probe, and requests fencing in its heartbeats.
 
 use std::pin::pin;
 use std::sync::{Arc, Weak};
@@ -16,7 +16,7 @@ use super::LifecycleOptions;
 use crate::http::Health;
 use crate::node::Node;
 
-/// A condition that lasts is logged again after so many ticks: a minute by default.
+/// Ticks between repeated logs of a persistent condition: a minute by default.
 const REMINDER_TICKS: u64 = 53;
 
 struct Watchdog {

@@ -20,7 +20,7 @@ use crate::controller_link::ControllerHandle;
 use crate::creation::Creations;
 use crate::producer_ids::ProducerIds;
 
-/// Who this node is.
+/// The node id and cluster id.
 #[derive(Clone, Debug)]
 pub struct Identity {
     /// `node.id`.
@@ -32,29 +32,29 @@ pub struct Identity {
 /// This node's identity and configuration, the cluster metadata, and links to other nodes.
 #[derive(Debug)]
 pub struct ClusterState {
-    /// Who this node is.
+    /// The node id and cluster id.
     pub identity: Identity,
-    /// The properties file and its overrides: what configs are when nothing dynamic is set.
+    /// Static configs: the properties file and its overrides.
     pub properties: Arc<BTreeMap<String, String>>,
-    /// Bounds of single requests.
+    /// Per-request limits.
     pub(crate) bounds: RequestBounds,
     /// The metadata of the cluster, as of the last record that this broker has seen committed.
     pub image: Arc<ArcSwap<Image>>,
-    /// The way to the active controller.
+    /// The link to the active controller.
     pub controller: ControllerHandle,
     /// Opens connections to other brokers.
     pub(crate) dialer: Arc<dyn Dialer>,
     /// Opens connections to controllers.
     pub controller_dialer: Arc<dyn Dialer>,
-    /// Connections to brokers, for what is asked of them now and then.
+    /// Connections to brokers for occasional requests.
     pub(crate) peers: Peers,
     /// The epoch of this process's registration; -1 before that is in the image.
     pub broker_epoch: watch::Sender<i64>,
     /// The same epoch, but set as soon as the controller has responded to the registration.
     pub registered_epoch: Arc<AtomicI64>,
-    /// Topics that clients need and that are being made.
+    /// Automatic topic creation.
     pub(crate) creations: Creations,
-    /// Producer ids to give out.
+    /// The producer id allocator.
     pub(crate) producer_ids: ProducerIds,
 }
 
@@ -81,7 +81,7 @@ impl ClusterState {
         }
     }
 
-    /// Whether a reassignment adds a replica of the partition to a broker, and has not ended.
+    /// Whether an ongoing reassignment is adding a replica of the partition to `broker`.
     pub(crate) fn is_being_added(&self, key: &PartitionKey, broker: i32) -> bool {
         let image = self.image.load();
         let topic = image.topics.by_id(key.topic);
@@ -89,12 +89,12 @@ impl ClusterState {
         partition.is_some_and(|partition| partition.adding_replicas.contains(&broker))
     }
 
-    /// Has internal topics made, which count for no quota. See [`Creations::create`].
+    /// Creates internal topics, exempt from quotas. See [`Creations::create`].
     pub(crate) async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) {
         self.creations.create(&self.controller, topics, Duration::ZERO, received_ms, |_| ()).await;
     }
 
-    /// A producer id that nobody had before.
+    /// Allocates a new producer id.
     ///
     /// # Errors
     /// See [`ProducerIds::next`].

@@ -11,7 +11,7 @@ use barnabas_coordinators::{
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 
-use crate::turns::Turns;
+use crate::turns::VerificationQueues;
 
 /// The group, transaction and share coordinators, and the share partitions led here.
 #[derive(Debug)]
@@ -20,18 +20,18 @@ pub struct Coordinators {
     pub groups: Arc<GroupCoordinator>,
     /// The transactions that this broker coordinates.
     pub transactions: Arc<TransactionCoordinator>,
-    /// Asks the coordinators of share partitions, here and on other brokers.
+    /// The client for local and remote share coordinators.
     pub(crate) persister: Arc<Persister>,
     /// The state of share partitions that this broker coordinates.
     pub share_states: Arc<ShareCoordinator>,
     /// The share partitions that this broker leads.
     pub share_partitions: Arc<SharePartitions>,
-    /// Batches that wait for a coordinator of transactions.
-    pub(crate) turns: Turns,
+    /// Orders requests that wait for transaction verification.
+    pub(crate) turns: VerificationQueues,
 }
 
 impl Coordinators {
-    /// `peers` makes connections to other brokers, by what they are for.
+    /// `peers` creates a connection pool for the given purpose.
     pub(super) fn new(
         node_id: i32,
         properties: &BTreeMap<String, String>,
@@ -46,8 +46,8 @@ impl Coordinators {
         let share_settings = ShareSettings::new(properties);
         let share_states = ShareCoordinator::new(node_id, share_settings, Arc::clone(partitions));
         let share_states = Arc::new(share_states);
-        let asked = Arc::clone(&share_states);
-        let persister = Persister::new(node_id, asked, peers("share-state"), replication.clone());
+        let local = Arc::clone(&share_states);
+        let persister = Persister::new(node_id, local, peers("share-state"), replication.clone());
         let persister = Arc::new(persister);
         let share_partitions =
             SharePartitions::new(properties, Arc::clone(partitions), Arc::clone(&persister));
@@ -65,7 +65,7 @@ impl Coordinators {
             persister,
             share_states,
             share_partitions: Arc::new(share_partitions),
-            turns: Turns::default(),
+            turns: VerificationQueues::default(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a node shows over HTTP.
+//! A node's health and metrics for the HTTP listener.
 
 use std::sync::Arc;
 

@@ -12,13 +12,13 @@ use crate::telemetry::ClientTelemetry;
 /// Health, metrics, log levels and client telemetry.
 #[derive(Debug)]
 pub struct Monitoring {
-    /// Where the node is in its life.
+    /// The lifecycle state reported to probes.
     pub health: Arc<Health>,
-    /// What is counted.
+    /// The metrics registry.
     pub metrics: Arc<Metrics>,
-    /// What this process logs.
+    /// Log levels.
     pub loggers: Arc<Loggers>,
-    /// The metrics of clients.
+    /// Client metrics (KIP-714).
     pub telemetry: ClientTelemetry,
 }
 

@@ -15,11 +15,11 @@ pub struct ReplicaManager {
     pub partitions: Arc<Partitions>,
     /// Incremental fetch sessions.
     pub sessions: Mutex<FetchSessions>,
-    /// Who follows whom.
+    /// Replica fetchers and their partitions.
     pub fetchers: Fetchers,
-    /// The limits on replication that catches up.
+    /// Replication throttles.
     pub throttles: Throttles,
-    /// How replication behaves.
+    /// Replication settings.
     pub replication: ReplicaSettings,
 }
 

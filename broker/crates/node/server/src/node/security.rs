@@ -13,15 +13,15 @@ use crate::tls::NodeTls;
 pub struct Security {
     /// Access control.
     pub authorizer: Arc<dyn Authorizer>,
-    /// Logs who was not let in, who was refused what, and who changed what.
+    /// The audit log.
     pub(crate) audit: Audit,
     /// Quotas.
     pub quotas: Arc<dyn Quotas>,
-    /// How clients authenticate.
+    /// The SASL configuration.
     pub sasl: Arc<SaslConfig>,
-    /// The delegation tokens that they may log in with.
+    /// Delegation token credentials.
     pub tokens: DelegationTokens,
-    /// What connections are encrypted with.
+    /// TLS for inbound and outbound connections.
     pub tls: Arc<NodeTls>,
 }
 

@@ -1,4 +1,4 @@
-//! What this broker coordinates, in numbers.
+//! Coordinator metrics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,9 +12,8 @@ use barnabas_wire::ErrorCode;
 use super::Node;
 
 impl Node {
-    /// Asks the coordinator of a transaction, see
-    /// [`TransactionCoordinator::join`](barnabas_coordinators::TransactionCoordinator::join), and
-    /// counts its answers.
+    /// Calls [`TransactionCoordinator::join`](barnabas_coordinators::TransactionCoordinator::join)
+    /// and records verification metrics.
     pub async fn join_transaction(
         &self,
         image: &Image,
@@ -22,25 +21,24 @@ impl Node {
         partitions: &[TopicPartition],
         joining: Joining,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
-        let began_ms = self.clock.monotonic_ms();
+        let started_ms = self.clock.monotonic_ms();
         let images = || self.cluster.image.load_full();
-        let refused = self
+        let rejected = self
             .coordinators
             .transactions
             .join(image, &images, transaction, partitions, joining)
             .await;
-        let ms = self.clock.monotonic_ms() - began_ms;
-        self.monitoring.metrics.coordinators.verified(ms, refused.len());
-        refused
+        let ms = self.clock.monotonic_ms() - started_ms;
+        self.monitoring.metrics.coordinators.verified(ms, rejected.len());
+        rejected
     }
 
-    /// Counts groups, transactions and the partitions that have them; returns how many groups there
-    /// are.
+    /// Updates the group, transaction and shard gauges, and returns the number of groups.
     pub(super) fn count_coordinated(&self) -> usize {
         let coordinators = &self.monitoring.metrics.coordinators;
-        show(&coordinators.group_shards, &self.coordinators.groups.all());
-        show(&coordinators.transaction_shards, &self.coordinators.transactions.all());
-        show(&coordinators.share_shards, &self.coordinators.share_states.all());
+        set_gauges(&coordinators.group_shards, &self.coordinators.groups.all());
+        set_gauges(&coordinators.transaction_shards, &self.coordinators.transactions.all());
+        set_gauges(&coordinators.share_shards, &self.coordinators.share_states.all());
         coordinators.update(|| (self.group_totals(), self.transaction_totals()))
     }
 
@@ -74,7 +72,7 @@ impl Node {
     }
 }
 
-fn show<C: Core>(gauges: &ShardGauges, shards: &[Arc<Shard<C>>]) {
+fn set_gauges<C: Core>(gauges: &ShardGauges, shards: &[Arc<Shard<C>>]) {
     let active = shards.iter().filter(|shard| shard.is_active()).count();
     let load_ms_max = shards.iter().map(|shard| shard.load_ms()).max().unwrap_or(0);
     gauges.set(active, shards.len() - active, load_ms_max);

@@ -1,5 +1,4 @@
-//! The ends of partitions, as their leaders know them (`NetworkPartitionMetadataClient`): how much
-//! is left to consume follows from them.
+//! Queries leaders for end offsets, to compute share group lag (`NetworkPartitionMetadataClient`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,15 +15,15 @@ use futures::future::join_all;
 use super::Results;
 use crate::node::Node;
 
-/// How long a leader may be silent, unless `request.timeout.ms` is set.
-const ANSWER_MAX: Duration = Duration::from_secs(10);
+/// The request timeout, unless `request.timeout.ms` is set.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The timestamp that asks for the end of a log.
+/// The timestamp that selects the latest offset.
 const LATEST: i64 = -1;
-/// The id of a client that is no replica.
+/// The replica id of consumers.
 const CONSUMER: i32 = -1;
 
-/// The ends of partitions; errors for those whose leader does not return one.
+/// Returns the end offset or an error for each partition.
 pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
     let image = node.cluster.image.load_full();
     let mut results = Results::new();
@@ -47,12 +46,12 @@ pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
             by_leader.entry(leader).or_default().push(ListOffsetsTopic { name, partitions });
         }
     }
-    let asked = by_leader.into_iter().map(|(leader, topics)| {
+    let requests = by_leader.into_iter().map(|(leader, topics)| {
         let request =
             ListOffsetsRequest { replica_id: CONSUMER, topics, ..ListOffsetsRequest::default() };
-        ask(node, &image, leader, request)
+        list_offsets(node, &image, leader, request)
     });
-    for topic in join_all(asked).await.into_iter().flatten().flat_map(|it| it.topics) {
+    for topic in join_all(requests).await.into_iter().flatten().flat_map(|it| it.topics) {
         let Some(known) = image.topics.by_name(&topic.name) else { continue };
         for found in topic.partitions {
             let end = match found.error_code {
@@ -65,8 +64,8 @@ pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
     results
 }
 
-/// Asks the leader of partitions; `None` if it does not answer.
-async fn ask(
+/// Returns `None` if the leader does not respond.
+async fn list_offsets(
     node: &Node,
     image: &Image,
     leader: i32,
@@ -74,14 +73,14 @@ async fn ask(
 ) -> Option<ListOffsetsResponse> {
     let endpoint = node.replicas.replication.endpoint(image.cluster.broker(leader)?)?;
     let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
-    let answer = node
+    let response = node
         .cluster
         .peers
-        .call(&to, request, node.cluster.peers.request_timeout_or(ANSWER_MAX))
+        .call(&to, request, node.cluster.peers.request_timeout_or(RESPONSE_TIMEOUT))
         .await;
-    answer
+    response
         .inspect_err(|error| {
-            tracing::debug!(broker = leader, %error, "a leader does not report the ends of logs");
+            tracing::debug!(broker = leader, %error, "failed to list a leader's end offsets");
         })
         .ok()
 }

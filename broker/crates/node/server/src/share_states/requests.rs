@@ -1,4 +1,4 @@
-//! The questions that share coordinators answer.
+//! Share coordinator requests.
 
 use std::collections::BTreeMap;
 
@@ -12,21 +12,21 @@ use barnabas_wire::api::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{Answers, Partition, Question, Results};
+use super::{FanOut, Partition, ResponseEntries, Results};
 use crate::node::Node;
 
-/// How far a share group is in a partition.
+/// A share group's progress in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StateSummary {
-    /// The first offset that is not done; -1 if the partition was never consumed.
+    /// The first offset whose delivery is not complete; -1 if the partition was never consumed.
     pub start_offset: i64,
-    /// The epoch of the leader that wrote it.
+    /// The epoch of the leader that wrote the state.
     pub leader_epoch: i32,
-    /// How many records from there on are done; -1 when not known.
+    /// Completed records from the start offset on; -1 if unknown.
     pub delivery_complete_count: i32,
 }
 
-/// Starts the state of partitions anew (InitializeShareGroupState).
+/// Initializes or resets the state of partitions (InitializeShareGroupState).
 pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates) -> Results<()> {
     let topics = initial.start_offsets.iter();
     let pending = topics.flat_map(|(topic, offsets)| {
@@ -45,7 +45,7 @@ pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates
         });
         InitializeShareGroupStateRequest { group_id: group.to_owned(), topics: topics.collect() }
     };
-    let read = |response: InitializeShareGroupStateResponse| -> Answers<()> {
+    let read = |response: InitializeShareGroupStateResponse| -> ResponseEntries<()> {
         let results = response.results.into_iter().flat_map(|topic| {
             let of = move |it: initialize_share_group_state::PartitionResult| {
                 ((topic.topic_id, it.partition), outcome(it.error_code, ()))
@@ -54,8 +54,8 @@ pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates
         });
         results.collect()
     };
-    let question = Question { node, group, pending: pending.collect(), build, read };
-    question.ask::<InitializeShareGroupStateRequest, ()>().await
+    let fan_out = FanOut { node, group, pending: pending.collect(), build, read };
+    fan_out.send::<InitializeShareGroupStateRequest, ()>().await
 }
 
 /// Deletes the state of partitions (DeleteShareGroupState).
@@ -69,7 +69,7 @@ pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) ->
         });
         DeleteShareGroupStateRequest { group_id: group.to_owned(), topics: topics.collect() }
     };
-    let read = |response: DeleteShareGroupStateResponse| -> Answers<()> {
+    let read = |response: DeleteShareGroupStateResponse| -> ResponseEntries<()> {
         let results = response.results.into_iter().flat_map(|topic| {
             let of = move |it: delete_share_group_state::PartitionResult| {
                 ((topic.topic_id, it.partition), outcome(it.error_code, ()))
@@ -78,11 +78,11 @@ pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) ->
         });
         results.collect()
     };
-    let question = Question { node, group, pending: each(partitions), build, read };
-    question.ask::<DeleteShareGroupStateRequest, ()>().await
+    let fan_out = FanOut { node, group, pending: each(partitions), build, read };
+    fan_out.send::<DeleteShareGroupStateRequest, ()>().await
 }
 
-/// How far a group is in its partitions (ReadShareGroupStateSummary).
+/// Reads a group's progress in its partitions (ReadShareGroupStateSummary).
 pub(crate) async fn summaries(
     node: &Node,
     group: &str,
@@ -94,12 +94,11 @@ pub(crate) async fn summaries(
         });
         summary_request(group, topics)
     };
-    let question = Question { node, group, pending: each(partitions), build, read: summaries_in };
-    question.ask::<ReadShareGroupStateSummaryRequest, StateSummary>().await
+    let fan_out = FanOut { node, group, pending: each(partitions), build, read: summaries_in };
+    fan_out.send::<ReadShareGroupStateSummaryRequest, StateSummary>().await
 }
 
-/// The same for partitions with this coordinator, which is asked once; `None` if it does not
-/// answer.
+/// Like [`summaries`], for one coordinator and without retries. `None` if it does not respond.
 pub(crate) async fn summaries_of(
     node: &Node,
     image: &Image,
@@ -127,7 +126,7 @@ fn summary_request(
     ReadShareGroupStateSummaryRequest { group_id: group.to_owned(), topics: topics.collect() }
 }
 
-fn summaries_in(response: ReadShareGroupStateSummaryResponse) -> Answers<StateSummary> {
+fn summaries_in(response: ReadShareGroupStateSummaryResponse) -> ResponseEntries<StateSummary> {
     let results = response.results.into_iter().flat_map(|topic| {
         let of = move |it: read_share_group_state_summary::PartitionResult| {
             let summary = StateSummary {

@@ -1,6 +1,7 @@
-//! The collector that gets the metrics of clients, as OTLP over HTTP.
+//! Exports client metrics to a collector as OTLP over HTTP.
 //!
-//! Clients never wait for it: what it does not take in time is dropped, and counted.
+//! Clients never wait for the export. Metrics that cannot be delivered in time are dropped and
+//! counted.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -19,50 +20,49 @@ use tokio::time::{sleep, timeout};
 
 use super::queue::Queue;
 
-/// How long a request may take, from the name of the host to the answer.
-const LIMIT: Duration = Duration::from_secs(10);
-/// How often a request is sent that is not answered.
+/// Request timeout, from DNS lookup to response.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum attempts per request.
 const TRIES: u32 = 6;
-/// Pause between two tries.
+/// Backoff between attempts.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// A collector, as it is configured.
+/// Collector configuration.
 #[derive(Clone, Debug)]
 pub struct CollectorSettings {
     /// `barnabas.telemetry.otlp.endpoint`, with a path.
     pub url: Url,
-    /// Whom to trust; none if it is not encrypted.
+    /// TLS settings; `None` for plain HTTP.
     pub tls: Option<TlsSettings>,
 }
 
-/// It is not known whom to trust; who wrote `barnabas.telemetry.otlp.truststore.location`, or the
-/// file, is at fault.
+/// The trust store in `barnabas.telemetry.otlp.truststore.location` is unusable.
 #[derive(Debug, thiserror::Error)]
-#[error("TLS with {url}, which gets client metrics: {source}")]
+#[error("failed to configure TLS for the client metrics collector {url}: {source}")]
 pub struct CollectorError {
     url: String,
     source: TlsError,
 }
 
-/// The way to the collector.
+/// The client for the collector.
 #[derive(Debug)]
 pub struct Collector {
     url: Url,
     tls: Option<TlsConnector>,
     dialer: Arc<dyn Dialer>,
-    /// What all metrics are labelled with that come from this broker.
+    /// Labels added to all metrics from this broker.
     labels: Vec<(&'static str, String)>,
     queue: Queue,
     metrics: TelemetryMetrics,
-    /// Why the last request failed: it is tried again and again, and logged once.
+    /// The last error, kept so that repeated failures are logged once.
     failure: Mutex<Option<String>>,
 }
 
-/// Why metrics are not taken; the collector is at fault, or what is configured for it.
+/// A failed export.
 #[derive(Debug, thiserror::Error)]
 enum SendError {
-    #[error("no answer within {} s", LIMIT.as_secs())]
-    Late,
+    #[error("no response within {} s", REQUEST_TIMEOUT.as_secs())]
+    Timeout,
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error(transparent)]
@@ -70,16 +70,17 @@ enum SendError {
 }
 
 impl SendError {
-    /// Whether the client's metrics are at fault.
+    /// Whether the collector rejected the payload itself.
     fn is_about_content(&self) -> bool {
         matches!(self, Self::Post(error) if error.is_about_content())
     }
 }
 
 impl Collector {
-    /// Reads whom to trust.
+    /// Creates the client and loads its trust store.
     ///
     /// # Errors
+    ///
     /// [`CollectorError`].
     pub fn new(
         settings: CollectorSettings,
@@ -94,10 +95,11 @@ impl Collector {
         Ok(Self { url, tls, dialer, labels, queue, metrics, failure })
     }
 
-    /// Has metrics passed on, labelled with what is known of their client.
+    /// Labels metrics with the client's attributes and queues them for export.
     ///
     /// # Errors
-    /// [`LabelError`]. That there is no room is counted, and no error.
+    ///
+    /// [`LabelError`]. A full queue is not an error: the push is dropped and counted.
     pub(super) fn add(
         &self,
         client: &Client<'_>,
@@ -115,13 +117,13 @@ impl Collector {
         Ok(())
     }
 
-    /// Passes metrics on until the node ends.
+    /// Exports metrics until the node stops.
     pub async fn run(self: Arc<Self>) {
         loop {
             let pushes = self.queue.next().await;
             let sent = self.send(&pushes).await;
             if pushes.len() > 1 && sent.as_ref().is_err_and(SendError::is_about_content) {
-                // One client must not spoil the metrics of the others.
+                // Retry individually, so that one bad push does not drop the others.
                 for push in &pushes {
                     let sent = self.send(std::slice::from_ref(push)).await;
                     self.count(1, sent.is_ok());
@@ -132,21 +134,21 @@ impl Collector {
         }
     }
 
-    fn count(&self, pushes: usize, are_taken: bool) {
-        if are_taken {
+    fn count(&self, pushes: usize, are_exported: bool) {
+        if are_exported {
             self.metrics.passed_on(pushes);
         } else {
             self.metrics.dropped(pushes);
         }
     }
 
-    /// Sends pushes as one request: in a row, they are one message.
+    /// Sends pushes in one request. Concatenated protobuf messages form a single message.
     async fn send(&self, pushes: &[Vec<u8>]) -> Result<(), SendError> {
         let body = Bytes::from(pushes.concat());
         let mut tries = 1;
         loop {
-            let sent = timeout(LIMIT, self.post(body.clone())).await;
-            let sent = sent.unwrap_or(Err(SendError::Late));
+            let sent = timeout(REQUEST_TIMEOUT, self.post(body.clone())).await;
+            let sent = sent.unwrap_or(Err(SendError::Timeout));
             self.log(&sent);
             match sent {
                 Err(error) if tries < TRIES && !error.is_about_content() => {
@@ -162,9 +164,9 @@ impl Collector {
         let url = &self.url;
         let mut stream = self.dialer.dial(&url.host, url.port).await?;
         if let Some(tls) = &self.tls {
-            // The authorities may have been replaced since.
+            // The CA certificates may have been rotated.
             if let Err(error) = machine::wait_for_disk(|| tls.update(None)) {
-                tracing::error!(%url, %error, "new TLS settings cannot be used, the old stay");
+                tracing::error!(%url, %error, "TLS reload failed; keeping the old settings");
             }
             stream = tls.connect(&url.host, stream).await?;
         }
@@ -177,17 +179,17 @@ impl Collector {
         match sent {
             Ok(()) => {
                 if failure.take().is_some() {
-                    tracing::info!(%url, "client metrics are passed on again");
+                    tracing::info!(%url, "resumed exporting client metrics");
                 }
             }
-            // Any client can cause it, as often as it likes.
+            // Debug level, because any client can trigger this at will.
             Err(error) if error.is_about_content() => {
-                tracing::debug!(%url, %error, "the metrics of a client are refused");
+                tracing::debug!(%url, %error, "the collector rejected a client's metrics");
             }
             Err(error) => {
                 let error = error.to_string();
                 if failure.as_ref() != Some(&error) {
-                    tracing::warn!(%url, %error, "client metrics cannot be passed on");
+                    tracing::warn!(%url, %error, "failed to export client metrics");
                     *failure = Some(error);
                 }
             }

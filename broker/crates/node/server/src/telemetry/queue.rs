@@ -1,4 +1,4 @@
-//! Metrics that wait for the collector.
+//! The export queue for client metrics.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -6,12 +6,12 @@ use std::sync::Mutex;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Notify;
 
-/// What may wait, bytes. A single push always may.
+/// Queue capacity. An empty queue accepts a push of any size.
 pub(super) const WAITING_BYTES_MAX: usize = 16 << 20;
-/// What is enough for one request, bytes.
+/// Target size of one export request.
 const BATCH_BYTES: usize = 1 << 20;
 
-/// Pushes of clients, the oldest first.
+/// A FIFO queue of client pushes.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     waiting: Mutex<Waiting>,
@@ -25,7 +25,7 @@ struct Waiting {
 }
 
 impl Queue {
-    /// Adds a push, which is not empty. Returns whether there was room.
+    /// Adds a non-empty push. Returns `false` if the queue is full.
     pub(super) fn add(&self, push: Vec<u8>) -> bool {
         let mut waiting = self.waiting.lock().unpoisoned();
         let bytes = waiting.bytes + push.len();
@@ -39,7 +39,7 @@ impl Queue {
         true
     }
 
-    /// The next pushes for one request, as soon as there are any.
+    /// Waits for pushes and returns the next batch.
     pub(super) async fn next(&self) -> Vec<Vec<u8>> {
         loop {
             let batch = self.take();

@@ -6,18 +6,17 @@ use barnabas_wire::api::alter_partition::{AlterPartitionRequest, AlterPartitionR
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: AlterPartitionRequest,
 ) -> AlterPartitionResponse {
-    let refused =
+    let rejected =
         |error_code| AlterPartitionResponse { error_code, ..AlterPartitionResponse::default() };
     if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
-        return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+        return rejected(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     match ctx.controller().ask(request).await {
         Ok(response) => response,
-        Err(_) => refused(ErrorCode::NOT_CONTROLLER),
+        Err(_) => rejected(ErrorCode::NOT_CONTROLLER),
     }
 }

@@ -14,7 +14,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// Serves the API. The answer comes when the moves begin; DescribeLogDirs shows their progress.
+/// Responds once the moves have started. DescribeLogDirs shows their progress.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -25,9 +25,9 @@ pub(crate) async fn handle(
     let mut results: BTreeMap<String, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();
     for dir in request.dirs {
         let path = Path::new(&dir.path);
-        let mut begun = Vec::new();
+        let mut started = Vec::new();
         for topic in dir.topics {
-            let answers = topic.partitions.iter().map(|partition| {
+            let responses = topic.partitions.iter().map(|partition| {
                 let error_code = if allowed {
                     start(cluster, replicas, &topic.name, *partition, path)
                 } else {
@@ -35,12 +35,12 @@ pub(crate) async fn handle(
                 };
                 AlterReplicaLogDirPartitionResult { partition_index: *partition, error_code }
             });
-            let answers: Vec<_> = answers.collect();
-            let moves = answers.iter().filter(|it| it.error_code == ErrorCode::NONE);
-            begun.extend(moves.map(|it| format!("{}-{}", topic.name, it.partition_index)));
-            results.entry(topic.name).or_default().extend(answers);
+            let responses: Vec<_> = responses.collect();
+            let moves = responses.iter().filter(|it| it.error_code == ErrorCode::NONE);
+            started.extend(moves.map(|it| format!("{}-{}", topic.name, it.partition_index)));
+            results.entry(topic.name).or_default().extend(responses);
         }
-        ctx.security().audit.changed_parts(ctx.occasion(), &dir.path, begun.into_iter());
+        ctx.security().audit.changed_parts(ctx.occasion(), &dir.path, started.into_iter());
     }
     let results = results
         .into_iter()
@@ -64,7 +64,7 @@ fn start(
     match replicas.partitions.move_replica(&partition, replica, path) {
         Ok(()) => ErrorCode::NONE,
         Err(error) => {
-            tracing::debug!(%partition, dir = %path.display(), %error, "a replica is not moved");
+            tracing::debug!(%partition, dir = %path.display(), %error, "failed to move a replica");
             error.code()
         }
     }

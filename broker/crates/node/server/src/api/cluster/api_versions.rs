@@ -1,4 +1,4 @@
-//! ApiVersions: what this listener serves, and the cluster's features (KIP-35, KIP-511, KIP-584).
+//! ApiVersions: the listener's APIs and the cluster's features (KIP-35, KIP-511, KIP-584).
 
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use barnabas_net::Software;
@@ -11,8 +11,8 @@ use barnabas_wire::{ApiKey, ErrorCode};
 use crate::api::{RequestContext, served};
 use crate::node::{ClusterState, Monitoring};
 
-/// The lowest Produce version to advertise, although 0 to 2 are refused: librdkafka takes a
-/// higher one for a sign that the broker knows no compression (KAFKA-18659).
+/// The lowest advertised Produce version. Versions 0 to 2 are rejected, but librdkafka disables
+/// compression unless they are listed (KAFKA-18659).
 const PRODUCE_MIN_ADVERTISED: i16 = 0;
 /// From this version on, clients can read features that may be at level 0 (KAFKA-17011).
 const ZERO_LEVELS_SINCE: i16 = 4;
@@ -20,10 +20,9 @@ const ZERO_LEVELS_SINCE: i16 = 4;
 /// Longest client software name or version, in bytes; both end up in logs and metrics.
 const MAX_SOFTWARE_LEN: usize = 255;
 
-/// What clients are called that do not say what they are.
+/// Placeholder for clients that do not report their software.
 const UNKNOWN: &str = "unknown";
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     monitoring: &Monitoring,
@@ -80,8 +79,8 @@ pub(crate) async fn handle(
     }
 }
 
-/// The answer to a version that is not known: in version 0, which every client reads, so that it
-/// can try again with one of the listed ones (KIP-511).
+/// The response to an unsupported version. Sent as version 0, which every client can read, so that
+/// it can retry with a listed version (KIP-511).
 pub(in crate::api) fn unsupported(
     monitoring: &Monitoring,
     ctx: &RequestContext,
@@ -95,7 +94,7 @@ pub(in crate::api) fn unsupported(
     }
 }
 
-/// As in Apache Kafka, clients hear of the APIs for their metrics only if these go somewhere.
+/// As in Apache Kafka, the telemetry APIs are advertised only if a collector is configured.
 fn api_keys(monitoring: &Monitoring, ctx: &RequestContext) -> Vec<ApiVersion> {
     let is_offered = |key: ApiKey| match key {
         ApiKey::GetTelemetrySubscriptions | ApiKey::PushTelemetry => {

@@ -1,4 +1,4 @@
-//! BrokerHeartbeat: a broker is alive, or wants to stop.
+//! BrokerHeartbeat: renews a broker's session or requests a controlled shutdown.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
@@ -6,18 +6,17 @@ use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbe
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: BrokerHeartbeatRequest,
 ) -> BrokerHeartbeatResponse {
-    let refused =
+    let rejected =
         |error_code| BrokerHeartbeatResponse { error_code, ..BrokerHeartbeatResponse::default() };
     if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
-        return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+        return rejected(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     match ctx.controller().ask(request).await {
         Ok(response) => response,
-        Err(_) => refused(ErrorCode::NOT_CONTROLLER),
+        Err(_) => rejected(ErrorCode::NOT_CONTROLLER),
     }
 }

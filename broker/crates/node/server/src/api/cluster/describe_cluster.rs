@@ -1,5 +1,4 @@
-//! DescribeCluster: the nodes of the cluster as the connection's listener sees them (KIP-700,
-//! KIP-919).
+//! DescribeCluster: the cluster's nodes and their endpoints on this listener (KIP-700, KIP-919).
 
 use barnabas_metadata::Image;
 use barnabas_net::ListenerRole;
@@ -17,7 +16,7 @@ use crate::node::ClusterState;
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-/// Serves the API. Each kind of listener knows its own kind of nodes.
+/// Lists brokers on a broker listener and controllers on a controller listener.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -27,7 +26,7 @@ pub(crate) async fn handle(
         ListenerRole::Broker => (BROKERS, "brokers"),
         ListenerRole::Controller => (CONTROLLERS, "controllers"),
     };
-    // As in Kafka, where controllers are is for administrators only.
+    // As in Kafka, only administrators may see controller endpoints.
     if own == CONTROLLERS && !ctx.allows(Operation::Alter, Resource::Cluster) {
         return DescribeClusterResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
@@ -43,7 +42,7 @@ pub(crate) async fn handle(
         };
         return DescribeClusterResponse {
             error_code,
-            error_message: Some(format!("This listener knows {what} only.")),
+            error_message: Some(format!("This listener describes {what} only.")),
             endpoint_type: request.endpoint_type,
             cluster_id,
             ..DescribeClusterResponse::default()
@@ -86,7 +85,7 @@ fn brokers(image: &Image, listener: &str, fenced: bool) -> Vec<DescribeClusterBr
     described.collect()
 }
 
-/// Those that have registered with an address on the listener.
+/// Controllers that have registered an endpoint for the listener.
 fn controllers(image: &Image, listener: &str) -> Vec<DescribeClusterBroker> {
     let described = image.cluster.controllers().filter_map(|controller| {
         let registration = &controller.registration;

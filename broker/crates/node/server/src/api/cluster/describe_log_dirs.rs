@@ -1,4 +1,4 @@
-//! DescribeLogDirs: log directories, and the size of what lies in them (KIP-113, KIP-827).
+//! DescribeLogDirs: log directories and the sizes of their replicas (KIP-113, KIP-827).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,7 +15,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ReplicaManager;
 
-/// Serves the API.
 pub(crate) async fn handle(
     replicas: &ReplicaManager,
     ctx: &RequestContext,
@@ -31,23 +30,24 @@ pub(crate) async fn handle(
     let (local, moves) = (replicas.partitions.all(), replicas.partitions.moving());
     let mut results = Vec::with_capacity(replicas.partitions.dirs().len());
     for dir in replicas.partitions.dirs() {
-        let asked =
-            |replica: &Replica| wanted.as_ref().is_none_or(|wanted| wanted.contains(&of(replica)));
-        let here = local.iter().filter(|replica| replica.is_in(dir) && asked(replica));
-        let coming = moves
+        let is_requested = |replica: &Replica| {
+            wanted.as_ref().is_none_or(|wanted| wanted.contains(&topic_partition(replica)))
+        };
+        let here = local.iter().filter(|replica| replica.is_in(dir) && is_requested(replica));
+        let incoming = moves
             .iter()
-            .filter(|moving| Arc::ptr_eq(&moving.target, dir) && asked(&moving.replica));
+            .filter(|moving| Arc::ptr_eq(&moving.target, dir) && is_requested(&moving.replica));
         let here = here.map(|replica| (&**replica, current(replica)));
-        let coming = coming.map(|moving| (&*moving.replica, future(moving)));
-        results.push(describe(dir, here.chain(coming).collect()).await);
+        let incoming = incoming.map(|moving| (&*moving.replica, future(moving)));
+        results.push(describe(dir, here.chain(incoming).collect()).await);
     }
     results.extend(replicas.partitions.absent_dirs().iter().map(|path| failed(path)));
     DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() }
 }
 
-type Wanted = BTreeSet<(String, i32)>;
+type PartitionFilter = BTreeSet<(String, i32)>;
 
-fn wanted(topics: Vec<DescribableLogDirTopic>) -> Wanted {
+fn wanted(topics: Vec<DescribableLogDirTopic>) -> PartitionFilter {
     let of_topic = |topic: DescribableLogDirTopic| {
         let DescribableLogDirTopic { topic, partitions } = topic;
         partitions.into_iter().map(move |partition| (topic.clone(), partition))
@@ -55,7 +55,7 @@ fn wanted(topics: Vec<DescribableLogDirTopic>) -> Wanted {
     topics.into_iter().flat_map(of_topic).collect()
 }
 
-fn of(replica: &Replica) -> (String, i32) {
+fn topic_partition(replica: &Replica) -> (String, i32) {
     (replica.topic().to_owned(), replica.key.partition)
 }
 
@@ -109,7 +109,7 @@ async fn describe(
     }
 }
 
-/// A directory of which nothing is known but that it fails.
+/// The result for an offline directory.
 fn failed(path: &Path) -> DescribeLogDirsResult {
     DescribeLogDirsResult {
         error_code: ErrorCode::KAFKA_STORAGE_ERROR,

@@ -1,4 +1,4 @@
-//! Metadata: brokers, topics, partitions and their leaders, as the connection's listener sees them.
+//! Metadata: brokers, topics, partitions and leaders, with endpoints for this listener.
 
 mod creation;
 
@@ -17,13 +17,12 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// From this version on, the name of a topic that is not known by its id is null.
+/// From this version on, the name is null for an unknown topic id.
 const NULL_NAMES_SINCE: i16 = 12;
 
-/// From this version on, clients know that a leader may lack their listener.
+/// From this version on, clients support LISTENER_NOT_FOUND.
 const LISTENERS_SINCE: i16 = 6;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -39,7 +38,7 @@ pub(crate) async fn handle(
     let image = cluster.image.load_full();
     let with_operations = request.include_topic_authorized_operations;
     let creates = request.allow_auto_topic_creation;
-    let view = View { cluster, ctx, image: &image, with_operations, creates };
+    let view = MetadataView { cluster, ctx, image: &image, with_operations, creates };
     let topics = match wanted {
         None => view.all_topics(),
         Some(wanted) => view.topics(wanted),
@@ -66,14 +65,14 @@ pub(in crate::api) fn endpoint<'a>(
     Some((&endpoint.host, i32::from(endpoint.port)))
 }
 
-/// Any broker forwards to the controller, so that this one will do (KIP-590); -1 while it is not
-/// part of the cluster.
+/// Reports this broker as the controller, since every broker forwards (KIP-590). Returns -1 while
+/// it is fenced or unregistered.
 pub(super) fn any_controller(cluster: &ClusterState, image: &Image) -> i32 {
     let mine = image.cluster.broker(cluster.identity.node_id);
     mine.filter(|broker| !broker.fenced).map_or(-1, |broker| broker.id)
 }
 
-/// A partition's leader, and what keeps a client of this listener from using it.
+/// Returns a partition's error code and leader id for clients of this listener.
 pub(in crate::api) fn partition_error(
     ctx: &RequestContext,
     image: &Image,
@@ -94,16 +93,16 @@ pub(in crate::api) fn partition_error(
     }
 }
 
-struct View<'a> {
+struct MetadataView<'a> {
     cluster: &'a ClusterState,
     ctx: &'a RequestContext,
     image: &'a Image,
     with_operations: bool,
-    /// Whether the client wants missing topics to be made.
+    /// Whether the client allows automatic topic creation.
     creates: bool,
 }
 
-impl View<'_> {
+impl MetadataView<'_> {
     fn brokers(&self) -> Vec<MetadataResponseBroker> {
         let alive = self.image.cluster.brokers().filter(|broker| !broker.fenced);
         alive
@@ -144,12 +143,12 @@ impl View<'_> {
         } else {
             name.and_then(|name| self.image.topics.by_name(name))
         };
-        let asked = found.map(|topic| &*topic.name).or(name.filter(|_| !by_id));
-        let is_visible =
-            asked.is_some_and(|name| self.ctx.allows(Operation::Describe, Resource::Topic(name)));
+        let topic_name = found.map(|topic| &*topic.name).or(name.filter(|_| !by_id));
+        let is_visible = topic_name
+            .is_some_and(|name| self.ctx.allows(Operation::Describe, Resource::Topic(name)));
         let error_code = match (found, name) {
             (Some(topic), _) if is_visible => return self.topic(topic),
-            // The id is no secret, the name is.
+            // Reveal the id but not the name.
             (Some(_), _) if by_id => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             (None, _) if by_id => ErrorCode::UNKNOWN_TOPIC_ID,
             (_, Some(_)) if !is_visible => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -169,7 +168,7 @@ impl View<'_> {
             topic_id: wanted.topic_id,
             ..MetadataResponseTopic::default()
         };
-        // What is allowed does not depend on whether the topic exists.
+        // Authorized operations do not depend on whether the topic exists.
         if let Some(name) = name.filter(|_| error_code != ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
             self.set_operations(&mut response, name);
         }

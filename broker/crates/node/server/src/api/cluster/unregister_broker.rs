@@ -1,4 +1,4 @@
-//! UnregisterBroker: forgets a broker that will not come back.
+//! UnregisterBroker: removes the registration of a decommissioned broker.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
@@ -7,25 +7,24 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::no_controller;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: UnregisterBrokerRequest,
 ) -> UnregisterBrokerResponse {
-    let refused = |error_code, message: String| UnregisterBrokerResponse {
+    let error_response = |error_code, message: String| UnregisterBrokerResponse {
         error_code,
         error_message: Some(message),
         ..UnregisterBrokerResponse::default()
     };
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
-        return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        return error_response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
     match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => {
             let no_controller = no_controller();
-            refused(no_controller.code, no_controller.message)
+            error_response(no_controller.code, no_controller.message)
         }
     }
 }

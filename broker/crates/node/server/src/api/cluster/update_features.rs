@@ -12,26 +12,25 @@ use crate::api::refused::no_controller;
 /// `FeatureUpdate.UpgradeType.SAFE_DOWNGRADE`.
 const SAFE_DOWNGRADE: i8 = 2;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: UpdateFeaturesRequest,
 ) -> UpdateFeaturesResponse {
-    let refused = |error_code, message: String| UpdateFeaturesResponse {
+    let error_response = |error_code, message: String| UpdateFeaturesResponse {
         error_code,
         error_message: Some(message),
         ..UpdateFeaturesResponse::default()
     };
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
-        return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        return error_response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
     let names = request.feature_updates.iter().map(|update| update.feature.clone());
     let names: Vec<String> = names.collect();
-    match ctx.controller().ask(modern(request)).await {
+    match ctx.controller().ask(upgrade_request(request)).await {
         Ok(mut response) => {
-            // The controller answers in the newest version, which has no results: all or nothing.
-            // Clients of the others look for one of each feature.
+            // The controller responds in the latest version, which is all-or-nothing and has no
+            // results. Older clients expect a result per feature.
             if response.error_code == ErrorCode::NONE && response.results.is_empty() {
                 let done = |feature| UpdatableFeatureResult { feature, ..Default::default() };
                 response.results = names.into_iter().map(done).collect();
@@ -40,13 +39,13 @@ pub(crate) async fn handle(
         }
         Err(_) => {
             let no_controller = no_controller();
-            refused(no_controller.code, no_controller.message)
+            error_response(no_controller.code, no_controller.message)
         }
     }
 }
 
-/// The request of version 0 as the newer ones have it, in which it reaches the controller.
-fn modern(mut request: UpdateFeaturesRequest) -> UpdateFeaturesRequest {
+/// Converts `allow_downgrade` (version 0) to the `upgrade_type` that the controller expects.
+fn upgrade_request(mut request: UpdateFeaturesRequest) -> UpdateFeaturesRequest {
     for update in &mut request.feature_updates {
         if std::mem::take(&mut update.allow_downgrade) {
             update.upgrade_type = SAFE_DOWNGRADE;

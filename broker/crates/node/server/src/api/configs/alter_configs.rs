@@ -12,7 +12,7 @@ use crate::api::forward::forward;
 use crate::api::refused::Refused;
 use crate::node::{ClusterState, Security};
 
-/// Serves the API. This node validates its own TLS configs; the controller decides and writes.
+/// Validates this node's TLS configs, then forwards to the controller.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     security: &Security,
@@ -24,21 +24,21 @@ pub(crate) async fn handle(
     if !request.resources.is_empty() {
         response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
-    response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
+    response.responses.extend(rejected.map(|(resource, error)| error_response(&resource, error)));
     response
 }
 
 /// Alters configs that are in the metadata.
 async fn alter_shared(ctx: &RequestContext, request: AlterConfigsRequest) -> AlterConfigsResponse {
     let AlterConfigsRequest { resources, validate_only } = request;
-    let ask = async |resources| {
+    let send = async |resources| {
         let request = AlterConfigsRequest { resources, validate_only };
         match ctx.controller().ask(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
     };
-    let responses = alter(ctx, resources, id, answer, ask).await;
+    let responses = alter(ctx, resources, id, error_response, send).await;
     AlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
@@ -52,10 +52,10 @@ fn change(resource: &AlterConfigsResource) -> Change<'_> {
     Change { edits: edits.collect(), replaces_all: true }
 }
 
-fn answer(resource: &AlterConfigsResource, refused: Refused) -> AlterConfigsResourceResponse {
+fn error_response(resource: &AlterConfigsResource, error: Refused) -> AlterConfigsResourceResponse {
     AlterConfigsResourceResponse {
-        error_code: refused.code,
-        error_message: Some(refused.message),
+        error_code: error.code,
+        error_message: Some(error.message),
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.clone(),
     }

@@ -1,5 +1,4 @@
-//! Log levels as configs of the resource type `BROKER_LOGGER` (KIP-412): each broker has its own,
-//! and answers for nobody else.
+//! Log levels as `BROKER_LOGGER` configs (KIP-412). Each broker serves only its own.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +17,8 @@ pub(super) const BROKER_LOGGER: i8 = 8;
 /// `DYNAMIC_BROKER_LOGGER_CONFIG` (Kafka: `DescribeConfigsResponse.ConfigSource`).
 const SOURCE: i8 = 6;
 
-/// A change of one level; none goes back to what the broker was started with.
-type Change<'a> = (&'a str, Option<LogLevel>);
+/// A logger and its new level. `None` restores the startup level.
+type LevelChange<'a> = (&'a str, Option<LogLevel>);
 
 pub(super) fn describe(
     cluster: &ClusterState,
@@ -34,7 +33,7 @@ pub(super) fn describe(
     Ok(levels.collect())
 }
 
-/// Changes levels, or none if anything is wrong.
+/// Applies all level changes, or none if any is invalid.
 pub(super) fn alter(
     cluster: &ClusterState,
     monitoring: &Monitoring,
@@ -47,14 +46,14 @@ pub(super) fn alter(
     let mut changes = Vec::with_capacity(resource.configs.len());
     for config in &resource.configs {
         if !names.insert(&config.name) {
-            return Err(invalid(format!("{} is named twice", config.name)));
+            return Err(invalid(format!("{} is specified twice", config.name)));
         }
         changes.push(check(monitoring, config)?);
     }
     if validate_only {
         return Ok(());
     }
-    // Before the change, which may turn the audit off.
+    // Audit first, because the change may disable the audit log.
     for (logger, level) in &changes {
         let level = level.map_or("as at the start", LogLevel::name);
         let what = format!("Logger {}: {logger} {level}", cluster.identity.node_id);
@@ -64,7 +63,10 @@ pub(super) fn alter(
     Ok(())
 }
 
-fn check<'a>(monitoring: &Monitoring, config: &'a AlterableConfig) -> Result<Change<'a>, Refused> {
+fn check<'a>(
+    monitoring: &Monitoring,
+    config: &'a AlterableConfig,
+) -> Result<LevelChange<'a>, Refused> {
     let name = config.name.as_str();
     let deletes = match AlterOp::from_value(config.config_operation) {
         Some(AlterOp::Set) => false,
@@ -72,7 +74,7 @@ fn check<'a>(monitoring: &Monitoring, config: &'a AlterableConfig) -> Result<Cha
         _ => return Err(invalid(format!("{name}: a log level can only be set or deleted"))),
     };
     if !monitoring.loggers.exists(name) {
-        let message = format!("Logger {name} does not exist: DescribeConfigs names those that do");
+        let message = format!("Logger {name} does not exist: use DescribeConfigs to list loggers");
         return Err(Refused::new(ErrorCode::INVALID_CONFIG, message));
     }
     if deletes {
@@ -88,7 +90,7 @@ fn check<'a>(monitoring: &Monitoring, config: &'a AlterableConfig) -> Result<Cha
         Some(level) => Ok((name, Some(level))),
         None => {
             let known = LogLevel::NAMES.map(|(name, _)| name).join(", ");
-            let message = format!("{value} is no log level for {name}: expected one of {known}");
+            let message = format!("invalid log level {value} for {name}: expected one of {known}");
             Err(Refused::new(ErrorCode::INVALID_CONFIG, message))
         }
     }

@@ -1,4 +1,4 @@
-//! Who may see and change the configs of what.
+//! Authorization of config resources.
 
 use barnabas_metadata::image::ConfigResourceType;
 use barnabas_wire::ErrorCode;
@@ -7,8 +7,8 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
 
-/// Checks that the connection may do `operation` to the configs of a resource. A type that is
-/// unknown counts as part of the cluster: whoever may not see that learns nothing.
+/// Authorizes `operation` on a config resource. Unknown types are authorized against the cluster,
+/// so unauthorized clients learn nothing.
 pub(super) fn authorize(
     ctx: &RequestContext,
     operation: Operation,
@@ -31,38 +31,37 @@ pub(super) fn authorize(
     Err(Refused::new(code, format!("{operation:?} of this resource is not allowed")))
 }
 
-/// Whether each resource of a request may be altered, in the request's order.
+/// Splits resources into authorized and denied, preserving their order.
 fn split_allowed<R>(
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
 ) -> (Vec<R>, Vec<(R, Refused)>) {
-    let (mut allowed, mut refused) = (Vec::new(), Vec::new());
+    let (mut allowed, mut rejected) = (Vec::new(), Vec::new());
     for resource in resources {
         match authorize(ctx, Operation::AlterConfigs, id(&resource)) {
             Ok(()) => allowed.push(resource),
-            Err(reason) => refused.push((resource, reason)),
+            Err(reason) => rejected.push((resource, reason)),
         }
     }
-    (allowed, refused)
+    (allowed, rejected)
 }
 
-/// Alters the configs of those resources that may be: `ask` has the controller decide about them,
-/// `refuse` says why one is refused.
+/// Passes authorized resources to the controller with `send`. `reject` builds error results.
 pub(super) async fn alter<R: Clone, A>(
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
-    refuse: impl Fn(&R, Refused) -> A,
-    ask: impl AsyncFnOnce(Vec<R>) -> Option<Vec<A>>,
+    reject: impl Fn(&R, Refused) -> A,
+    send: impl AsyncFnOnce(Vec<R>) -> Option<Vec<A>>,
 ) -> Vec<A> {
-    let (allowed, refused) = split_allowed(ctx, resources, id);
+    let (allowed, rejected) = split_allowed(ctx, resources, id);
     let mut responses: Vec<A> =
-        refused.into_iter().map(|(resource, reason)| refuse(&resource, reason)).collect();
+        rejected.into_iter().map(|(resource, reason)| reject(&resource, reason)).collect();
     if !allowed.is_empty() {
-        match ask(allowed.clone()).await {
+        match send(allowed.clone()).await {
             Some(decided) => responses.extend(decided),
-            None => responses.extend(allowed.iter().map(|one| refuse(one, no_controller()))),
+            None => responses.extend(allowed.iter().map(|one| reject(one, no_controller()))),
         }
     }
     responses

@@ -15,7 +15,7 @@ use crate::api::RequestContext;
 use crate::api::refused::Refused;
 use crate::node::ClusterState;
 
-/// Serves the API from this broker's image.
+/// Reads this broker's metadata image.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -43,20 +43,19 @@ pub(crate) async fn handle(
     }
 }
 
-/// Which part of an entity is looked for.
+/// A filter on one entity component.
 #[derive(Debug, PartialEq)]
 enum Match {
-    /// That of this name; none is the default.
+    /// Matches this name. `None` matches the default entity.
     Name(Option<String>),
-    /// Any.
     Any,
 }
 
-/// Which entities are looked for.
+/// A filter on quota entities.
 #[derive(Debug)]
 struct Filter {
     parts: BTreeMap<String, Match>,
-    /// Whether they must have no other parts.
+    /// Whether to exclude entities with additional components.
     strict: bool,
 }
 
@@ -66,7 +65,7 @@ impl Filter {
         let mut parts = BTreeMap::new();
         for ComponentData { entity_type, match_type, r#match: name } in request.components {
             if ![quota::USER, quota::CLIENT_ID, quota::IP].contains(&entity_type.as_str()) {
-                let message = format!("no entity has the type {entity_type:?}");
+                let message = format!("unsupported entity type {entity_type:?}");
                 return Err(Refused::new(ErrorCode::UNSUPPORTED_VERSION, message));
             }
             let wanted = match (match_type, name) {
@@ -75,7 +74,7 @@ impl Filter {
                 (2, None) => Match::Any,
                 (0, None) => return Err(invalid("an exact match needs a name".to_owned())),
                 (1 | 2, Some(_)) => {
-                    return Err(invalid(format!("a match of type {match_type} has no name")));
+                    return Err(invalid(format!("match type {match_type} must not have a name")));
                 }
                 _ => {
                     let known = "0 is a name, 1 the default, 2 any";
@@ -83,12 +82,12 @@ impl Filter {
                 }
             };
             if parts.contains_key(&entity_type) {
-                return Err(invalid(format!("the filter names {entity_type} twice")));
+                return Err(invalid(format!("duplicate filter component {entity_type}")));
             }
             parts.insert(entity_type, wanted);
         }
         if parts.contains_key(quota::IP) && parts.len() > 1 {
-            return Err(invalid("no entity has an ip and another part".to_owned()));
+            return Err(invalid("ip cannot be combined with other entity types".to_owned()));
         }
         Ok(Self { parts, strict: request.strict })
     }
@@ -125,7 +124,7 @@ mod tests {
         };
         let components = components.iter().map(component).collect();
         let filter = Filter::new(DescribeClientQuotasRequest { components, strict });
-        filter.map_err(|refused| refused.code)
+        filter.map_err(|rejected| rejected.code)
     }
 
     #[test]
@@ -148,9 +147,9 @@ mod tests {
     }
 
     #[test]
-    fn filters_that_make_no_sense_are_refused() {
-        let refused = |components: &[_]| filter(components, false).unwrap_err();
-        assert_eq!(refused(&[("group", 2, None)]), ErrorCode::UNSUPPORTED_VERSION);
+    fn rejects_invalid_filters() {
+        let rejected = |components: &[_]| filter(components, false).unwrap_err();
+        assert_eq!(rejected(&[("group", 2, None)]), ErrorCode::UNSUPPORTED_VERSION);
         let invalid: [&[(&str, i8, Option<&str>)]; 6] = [
             &[("user", 0, None)],
             &[("user", 1, Some("ann"))],
@@ -160,7 +159,7 @@ mod tests {
             &[("ip", 2, None), ("user", 2, None)],
         ];
         for components in invalid {
-            assert_eq!(refused(components), ErrorCode::INVALID_REQUEST, "{components:?}");
+            assert_eq!(rejected(components), ErrorCode::INVALID_REQUEST, "{components:?}");
         }
     }
 }

@@ -1,5 +1,4 @@
-//! DescribeConfigs: effective configs, where they come from, and what they mean (KIP-133,
-//! KIP-226, KIP-569).
+//! DescribeConfigs: effective configs, their sources and documentation (KIP-133, KIP-226, KIP-569).
 
 mod allowance;
 
@@ -27,7 +26,7 @@ use crate::api::RequestContext;
 use crate::api::refused::Refused;
 use crate::node::{ClusterState, Monitoring};
 
-/// Serves the API from this broker's image.
+/// Reads this broker's metadata image.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     monitoring: &Monitoring,
@@ -37,7 +36,7 @@ pub(crate) async fn handle(
     let image = cluster.image.load_full();
     let live = LiveConfig::new(Arc::clone(&cluster.properties));
     let live = live.with_image(cluster.identity.node_id, &image);
-    let shown =
+    let options =
         Shown { synonyms: request.include_synonyms, documentation: request.include_documentation };
     let mut allowance = Allowance::default();
     let results = request.resources.into_iter().map(|resource| {
@@ -47,14 +46,14 @@ pub(crate) async fn handle(
         let described = allowed.and_then(|()| match id {
             (BROKER_LOGGER, name) => broker_loggers::describe(cluster, monitoring, name),
             _ => describe(cluster.identity.node_id, &image, live.layers(), id)
-                .map(|configs| configs.into_iter().map(|config| entry(config, &shown)).collect()),
+                .map(|configs| configs.into_iter().map(|config| entry(config, &options)).collect()),
         });
         result(resource, described)
     });
     DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
 }
 
-/// What the request asks to see beside values.
+/// Optional details to include in the response.
 struct Shown {
     synonyms: bool,
     documentation: bool,
@@ -115,7 +114,7 @@ fn result(
     described: Result<Vec<DescribeConfigsResourceResult>, Refused>,
 ) -> DescribeConfigsResult {
     let DescribeConfigsResource { resource_type, resource_name, configuration_keys } = resource;
-    // As in Kafka, naming none asks for all.
+    // As in Kafka, an empty list selects all keys.
     let keys: Option<BTreeSet<String>> =
         configuration_keys.filter(|keys| !keys.is_empty()).map(|keys| keys.into_iter().collect());
     let (error_code, error_message, configs) = match described {
@@ -123,15 +122,15 @@ fn result(
             configs.retain(|config| keys.as_ref().is_none_or(|keys| keys.contains(&config.name)));
             (ErrorCode::NONE, None, configs)
         }
-        Err(refused) => (refused.code, Some(refused.message), Vec::new()),
+        Err(rejected) => (rejected.code, Some(rejected.message), Vec::new()),
     };
     DescribeConfigsResult { error_code, error_message, resource_type, resource_name, configs }
 }
 
-fn entry(config: Described, shown: &Shown) -> DescribeConfigsResourceResult {
+fn entry(config: Described, options: &Shown) -> DescribeConfigsResourceResult {
     let Described { name, value, definition, source, read_only, synonyms } = config;
     let synonyms =
-        synonyms.into_iter().filter(|_| shown.synonyms).map(|synonym| DescribeConfigsSynonym {
+        synonyms.into_iter().filter(|_| options.synonyms).map(|synonym| DescribeConfigsSynonym {
             name: synonym.name,
             value: synonym.value,
             source: synonym.source.wire_value(),
@@ -145,7 +144,7 @@ fn entry(config: Described, shown: &Shown) -> DescribeConfigsResourceResult {
         synonyms: synonyms.collect(),
         config_type: definition.map_or(0, |definition| definition.config_type.wire_value()),
         documentation: definition
-            .filter(|_| shown.documentation)
+            .filter(|_| options.documentation)
             .map(|definition| definition.doc.to_owned()),
     }
 }

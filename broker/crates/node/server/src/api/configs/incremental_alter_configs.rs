@@ -18,7 +18,7 @@ use crate::api::forward::forward;
 use crate::api::refused::Refused;
 use crate::node::{ClusterState, Monitoring, Security};
 
-/// Serves the API; the controller decides and writes, except for log levels: each node has its own.
+/// Forwards to the controller, except for log levels, which are local to each node.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     security: &Security,
@@ -35,7 +35,7 @@ pub(crate) async fn handle(
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
         response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
-    response.responses.extend(rejected.map(|(resource, refused)| answer(&resource, refused)));
+    response.responses.extend(rejected.map(|(resource, error)| error_response(&resource, error)));
     let mut seen = BTreeSet::new();
     response.responses.extend(loggers.iter().map(|resource| {
         let allowed = authorize(ctx, Operation::AlterConfigs, id(resource));
@@ -51,9 +51,9 @@ pub(crate) async fn handle(
         {
             Ok(()) => AlterConfigsResourceResponse {
                 error_message: None,
-                ..answer(resource, Refused::new(ErrorCode::NONE, ""))
+                ..error_response(resource, Refused::new(ErrorCode::NONE, ""))
             },
-            Err(refused) => answer(resource, refused),
+            Err(error) => error_response(resource, error),
         }
     }));
     response
@@ -65,14 +65,14 @@ async fn alter_shared(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
-    let ask = async |resources| {
+    let send = async |resources| {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
         match ctx.controller().ask(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
     };
-    let responses = alter(ctx, resources, id, answer, ask).await;
+    let responses = alter(ctx, resources, id, error_response, send).await;
     IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
@@ -91,10 +91,10 @@ fn change(resource: &AlterConfigsResource) -> Change<'_> {
     Change { edits: edits.collect(), replaces_all: false }
 }
 
-fn answer(resource: &AlterConfigsResource, refused: Refused) -> AlterConfigsResourceResponse {
+fn error_response(resource: &AlterConfigsResource, error: Refused) -> AlterConfigsResourceResponse {
     AlterConfigsResourceResponse {
-        error_code: refused.code,
-        error_message: Some(refused.message),
+        error_code: error.code,
+        error_message: Some(error.message),
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.clone(),
     }

@@ -14,7 +14,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API from this broker's image. Version 0 knows client metrics only.
+/// Reads this broker's image. Version 0 lists only client metrics.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -41,7 +41,7 @@ pub(crate) async fn handle(
         all.into_iter().for_each(|wanted| push(&image, wanted, &mut config_resources));
         config_resources.extend(loggers(&image));
     }
-    // A request may name one of them millions of times.
+    // Deduplicate: a request may repeat a type millions of times.
     for wanted in request.resource_types.into_iter().collect::<BTreeSet<i8>>() {
         match ConfigResourceType::from_value(wanted) {
             Some(wanted) => push(&image, wanted, &mut config_resources),
@@ -52,7 +52,7 @@ pub(crate) async fn handle(
     ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() }
 }
 
-/// Each broker has log levels.
+/// One logger resource per broker.
 fn loggers(image: &Image) -> impl Iterator<Item = ConfigResource> {
     image.cluster.brokers().map(|broker| ConfigResource {
         resource_name: broker.id.to_string(),

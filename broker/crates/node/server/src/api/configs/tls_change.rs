@@ -19,7 +19,7 @@ const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
 /// The name of a config, the operation (`None` if it is unknown) and the value.
 pub(super) type Edit<'a> = (&'a str, Option<AlterOp>, Option<&'a str>);
 
-/// What a request does to the configs of one resource.
+/// The requested edits to one resource's configs.
 pub(super) struct Change<'a> {
     pub(super) edits: Vec<Edit<'a>>,
     /// Whether configs without an edit are deleted, as by AlterConfigs.
@@ -64,7 +64,7 @@ fn validate(
             check_spelling(name, value.unwrap_or_default())?;
         }
     }
-    // A config that is set to its old value counts: that is how a store is reloaded.
+    // Setting a config to its old value is a change too: it reloads the store.
     let set = change.edits.iter().map(|edit| edit.0).filter(|name| after.contains_key(*name));
     let deleted = before.keys().map(String::as_str).filter(|name| !after.contains_key(*name));
     let changed: Vec<&str> = set.chain(deleted).collect();

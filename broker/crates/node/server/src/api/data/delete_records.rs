@@ -1,4 +1,4 @@
-//! DeleteRecords: moves the starts of logs up (KIP-107).
+//! DeleteRecords: advances log start offsets (KIP-107).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +20,10 @@ use crate::api::RequestContext;
 use crate::api::portions::portions;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// Offset that the response has with an error (`DeleteRecordsResponse.INVALID_LOW_WATERMARK`).
+/// The offset returned with an error (`DeleteRecordsResponse.INVALID_LOW_WATERMARK`).
 const NO_LOW_WATERMARK: i64 = -1;
 
-/// Serves the API: deletes, and waits until the live followers have deleted, too.
+/// Deletes records and waits for live followers to do the same.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -34,37 +34,40 @@ pub(crate) async fn handle(
     let limit = Duration::from_millis(request.timeout_ms.max(0).unsigned_abs().into());
     let until = Instant::now() + limit;
     let mut topics = Vec::with_capacity(request.topics.len());
-    // What is to be done, each with the place of its answer.
+    // Authorized deletions, each with its index in the response.
     let mut allowed = Vec::new();
     for DeleteRecordsTopic { name, partitions } in request.topics {
-        let refuse = |asked: &DeleteRecordsPartition| {
-            answer(asked.partition_index, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
+        let reject = |requested: &DeleteRecordsPartition| {
+            partition_result(requested.partition_index, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
         };
-        let refused = partitions.iter().map(refuse).collect();
+        let rejected = partitions.iter().map(reject).collect();
         if ctx.allows(Operation::Delete, Resource::Topic(&name)) {
             let topic = topics.len();
-            let places = partitions.into_iter().enumerate();
-            allowed.extend(places.map(|(place, asked)| ((topic, place), asked)));
+            let indexed = partitions.into_iter().enumerate();
+            allowed.extend(indexed.map(|(index, requested)| ((topic, index), requested)));
         }
-        topics.push(DeleteRecordsTopicResult { name, partitions: refused });
+        topics.push(DeleteRecordsTopicResult { name, partitions: rejected });
     }
-    for some in portions(allowed) {
-        let deleted = some.into_iter().map(|((topic, place), asked)| {
+    for chunk in portions(allowed) {
+        let deleted = chunk.into_iter().map(|((topic, index), requested)| {
             let (image, name) = (&image, topics[topic].name.as_str());
             async move {
-                let deleted = delete(cluster, replicas, ctx, image, name, &asked, until).await;
-                ((topic, place), answer(asked.partition_index, deleted))
+                let deleted = delete(cluster, replicas, ctx, image, name, &requested, until).await;
+                ((topic, index), partition_result(requested.partition_index, deleted))
             }
         });
-        let answers = join_all(deleted).await;
-        for ((topic, place), answer) in answers {
-            topics[topic].partitions[place] = answer;
+        let responses = join_all(deleted).await;
+        for ((topic, index), response) in responses {
+            topics[topic].partitions[index] = response;
         }
     }
     DeleteRecordsResponse { throttle_time_ms: 0, topics }
 }
 
-fn answer(partition_index: i32, deleted: Result<i64, ErrorCode>) -> DeleteRecordsPartitionResult {
+fn partition_result(
+    partition_index: i32,
+    deleted: Result<i64, ErrorCode>,
+) -> DeleteRecordsPartitionResult {
     let (error_code, low_watermark) = match deleted {
         Ok(low) => (ErrorCode::NONE, low),
         Err(code) => (code, NO_LOW_WATERMARK),
@@ -78,10 +81,10 @@ async fn delete(
     ctx: &RequestContext,
     image: &Image,
     topic: &str,
-    asked: &DeleteRecordsPartition,
+    requested: &DeleteRecordsPartition,
     until: Instant,
 ) -> Result<i64, ErrorCode> {
-    let replica = lookup::known(replicas, image, (topic, asked.partition_index))?;
+    let replica = lookup::known(replicas, image, (topic, requested.partition_index))?;
     if is_internal(topic) {
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
     }
@@ -89,12 +92,12 @@ async fn delete(
     if policy.compact && !policy.delete {
         return Err(ErrorCode::POLICY_VIOLATION);
     }
-    let before = asked.offset;
+    let before = requested.offset;
     let threads = replica.dir().threads.clone();
     let deleting = Arc::clone(&replica);
     let deleted = threads.run(move || deleting.delete_records(before)).await;
     let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|fault| fault.code())?;
-    let what = format!("{topic}-{} before {start}", asked.partition_index);
+    let what = format!("{topic}-{} before {start}", requested.partition_index);
     ctx.security().audit.deleted(ctx.occasion(), &what);
     let is_live = |id: NodeId| {
         let image = cluster.image.load();

@@ -1,4 +1,4 @@
-//! DescribeProducers: the producers that a partition remembers (KIP-664).
+//! DescribeProducers: a partition's active producers (KIP-664).
 
 use barnabas_storage::ProducerEntry;
 use barnabas_wire::api::describe_producers::{
@@ -12,7 +12,6 @@ use crate::api::RequestContext;
 use crate::api::questions::Named;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -21,13 +20,13 @@ pub(crate) async fn handle(
 ) -> DescribeProducersResponse {
     let image = cluster.image.load();
     let mut seen = Named::default();
-    let topics = request.topics.into_iter().map(|mut asked| {
-        seen.keep_new(&asked.name, &mut asked.partition_indexes);
-        let partitions = asked.partition_indexes.iter().map(|index| {
-            let named = (asked.name.as_str(), *index);
+    let topics = request.topics.into_iter().map(|mut requested| {
+        seen.keep_new(&requested.name, &mut requested.partition_indexes);
+        let partitions = requested.partition_indexes.iter().map(|index| {
+            let named = (requested.name.as_str(), *index);
             let replica = lookup::replica(replicas, ctx, &image, Operation::Read, named);
             let producers = replica.and_then(|replica| {
-                // Followers remember them, too, and may have others.
+                // Followers also keep producer state, which may differ from the leader's.
                 replica.check_online().map_err(|fault| fault.code())?;
                 Ok(replica.log.producers())
             });
@@ -41,7 +40,7 @@ pub(crate) async fn handle(
             }
             response
         });
-        TopicResponse { partitions: partitions.collect(), name: asked.name.clone() }
+        TopicResponse { partitions: partitions.collect(), name: requested.name.clone() }
     });
     DescribeProducersResponse { throttle_time_ms: 0, topics: topics.collect() }
 }

@@ -1,4 +1,4 @@
-//! Fetch: finds records, waits for some if there are too few, and answers with file ranges.
+//! Fetch: reads records, waits for `min_bytes`, and responds with file ranges.
 
 mod answer;
 mod metadata;
@@ -22,7 +22,6 @@ use crate::node::{Monitoring, Node, ReplicaManager};
 use outcome::FetchedPartition;
 use round::Fetch;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -36,7 +35,7 @@ pub(crate) async fn handle(
     }
     let mut fetch = Fetch::new(node, ctx, &request);
     let served = serve(node, ctx, &mut fetch, request).await;
-    served.unwrap_or_else(|error| Reply { throttle: Some(fetch.charge(&[])), ..refused(error) })
+    served.unwrap_or_else(|error| Reply { throttle: Some(fetch.charge(&[])), ..error_reply(error) })
 }
 
 async fn serve(
@@ -45,35 +44,35 @@ async fn serve(
     fetch: &mut Fetch<'_>,
     request: FetchRequest,
 ) -> Result<Reply<FetchResponse>, SessionError> {
-    let (asked, now_ms) = (plan::session_request(ctx, request), node.clock.monotonic_ms());
-    let mut plan = sessions(&node.replicas).plan(asked, now_ms)?;
+    let (requested, now_ms) = (plan::session_request(ctx, request), node.clock.monotonic_ms());
+    let mut plan = sessions(&node.replicas).plan(requested, now_ms)?;
     if let Some(watch) = &plan.watch {
         watch.fetched(now_ms);
     }
     let round = fetch.read(&plan, Vec::new());
-    // Only the first read reports the follower's position: the wait does not change it. Idle
-    // partitions learn of the fetch from the watch.
+    // Only the first read reports the follower's position, which waiting does not change. Idle
+    // partitions get the fetch time from the watch.
     fetch.mark_position_reported();
     let round = wait(&node.replicas, &node.monitoring, ctx, fetch, &mut plan, round).await?;
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
-        // The client gets an empty response and asks again, as with Apache Kafka.
+        // As in Apache Kafka, a throttled client gets an empty response and retries.
         let message = FetchResponse { session_id: plan.session_id().0, ..Default::default() };
         return Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) });
     }
-    let answered: Vec<_> = round.iter().map(FetchedPartition::answered).collect();
-    let answer = sessions(&node.replicas).answer(&plan, &answered, node.clock.monotonic_ms());
-    let reply = answer.map_or_else(refused, |answer| {
-        let watched = fetch.watch(&plan, &round, &answer.quiet);
+    let results: Vec<_> = round.iter().map(FetchedPartition::answered).collect();
+    let planned = sessions(&node.replicas).answer(&plan, &results, node.clock.monotonic_ms());
+    let reply = planned.map_or_else(error_reply, |planned| {
+        let watched = fetch.watch(&plan, &round, &planned.quiet);
         if !watched.is_empty() {
             sessions(&node.replicas).set_idle(&plan, &watched);
         }
-        answer::build(&node.cluster, &node.replicas, ctx, &plan, round, &answer)
+        answer::build(&node.cluster, &node.replicas, ctx, &plan, round, &planned)
     });
     Ok(Reply { throttle: Some(throttle), ..reply })
 }
 
-/// Waits until the fetch can be answered, and returns what there is then.
+/// Waits until the fetch can complete and returns the latest read results.
 async fn wait(
     replicas: &ReplicaManager,
     monitoring: &Monitoring,
@@ -123,7 +122,7 @@ fn sessions(replicas: &ReplicaManager) -> std::sync::MutexGuard<'_, FetchSession
     replicas.sessions.lock().unpoisoned()
 }
 
-fn refused(error: SessionError) -> Reply<FetchResponse> {
+fn error_reply(error: SessionError) -> Reply<FetchResponse> {
     let error_code = match error {
         SessionError::NotFound => ErrorCode::FETCH_SESSION_ID_NOT_FOUND,
         SessionError::InvalidEpoch => ErrorCode::INVALID_FETCH_SESSION_EPOCH,

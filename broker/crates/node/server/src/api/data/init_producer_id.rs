@@ -10,10 +10,9 @@ use crate::api::RequestContext;
 use crate::api::transactions::known_error;
 use crate::node::{ClusterState, Coordinators};
 
-/// Clients know PRODUCER_FENCED from this version on.
+/// Clients support PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 4;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -54,8 +53,8 @@ async fn transactional(
     if transactional_id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    // Transactions with two phases are not finished in Apache Kafka 4.3 (KIP-939). The version that
-    // asks for them is not served to clients.
+    // Two-phase commit (KIP-939) is incomplete in Apache Kafka 4.3. The request version that
+    // enables it is not served to clients.
     if request.enable_2pc {
         return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
@@ -78,7 +77,7 @@ async fn transactional(
     }
 }
 
-/// Who may write to any topic may do so idempotently (KIP-679); topics are checked by Produce.
+/// `Write` on any topic permits idempotence (KIP-679). Produce authorizes each topic.
 fn may_be_idempotent(ctx: &RequestContext) -> bool {
     ctx.security().authorizer.allows_any(ctx.requester(), Operation::Write, ResourceType::Topic)
         || ctx.allows(Operation::IdempotentWrite, Resource::Cluster)

@@ -1,4 +1,4 @@
-//! ListOffsets: offsets by timestamp, and the ends of logs.
+//! ListOffsets: earliest, latest and timestamp-based offsets.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// `ListOffsetsRequest`'s special timestamps, each with the version that brought it.
+/// `ListOffsetsRequest`'s special timestamps, each with the version that introduced it.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: (i64, i16) = (-3, 7);
@@ -24,12 +24,11 @@ const EARLIEST_LOCAL: (i64, i16) = (-4, 8);
 const LATEST_TIERED: (i64, i16) = (-5, 9);
 const EARLIEST_PENDING_UPLOAD: (i64, i16) = (-6, 11);
 
-/// From this version on, answers carry the leader epoch (KIP-320).
+/// From this version on, responses carry the leader epoch (KIP-320).
 const LEADER_EPOCH_SINCE: i16 = 4;
 /// From this version on, OFFSET_NOT_AVAILABLE is known (KIP-207).
 const NOT_AVAILABLE_SINCE: i16 = 5;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -52,13 +51,13 @@ pub(crate) async fn handle(
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {
             let index = partition.partition_index;
-            let asked = Asked { replicas, ctx, image: &image, topic: &topic.name, kind };
+            let requested = OffsetLookup { replicas, ctx, image: &image, topic: &topic.name, kind };
             let found = if !visible {
                 Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
             } else if twice.contains(&(topic.name.as_str(), index)) {
                 Err(ErrorCode::INVALID_REQUEST)
             } else {
-                asked.find(partition).await
+                requested.find(partition).await
             };
             partitions.push(respond(ctx.version, index, found));
         }
@@ -67,7 +66,7 @@ pub(crate) async fn handle(
     ListOffsetsResponse { throttle_time_ms: 0, topics }
 }
 
-/// Partitions that a request names more than once: nobody knows which timestamp is meant.
+/// Duplicate partitions in a request, whose timestamp is ambiguous.
 fn repeated<'a>(topics: impl Iterator<Item = &'a ListOffsetsTopic>) -> BTreeSet<(&'a str, i32)> {
     let mut seen = BTreeSet::new();
     let named = topics.flat_map(|topic| {
@@ -76,7 +75,7 @@ fn repeated<'a>(topics: impl Iterator<Item = &'a ListOffsetsTopic>) -> BTreeSet<
     named.filter(|named| !seen.insert(*named)).collect()
 }
 
-struct Asked<'a> {
+struct OffsetLookup<'a> {
     replicas: &'a ReplicaManager,
     ctx: &'a RequestContext,
     image: &'a Image,
@@ -84,21 +83,21 @@ struct Asked<'a> {
     kind: ReadKind,
 }
 
-impl Asked<'_> {
-    async fn find(&self, asked: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
-        let named = (self.topic, asked.partition_index);
+impl OffsetLookup<'_> {
+    async fn find(&self, requested: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
+        let named = (self.topic, requested.partition_index);
         let replica = lookup::known(self.replicas, self.image, named)?;
-        replica.check_leader(asked.current_leader_epoch).map_err(|fault| fault.code())?;
+        replica.check_leader(requested.current_leader_epoch).map_err(|fault| fault.code())?;
         let is = |(timestamp, since): (i64, i16)| {
-            asked.timestamp == timestamp && self.ctx.version >= since
+            requested.timestamp == timestamp && self.ctx.version >= since
         };
         let kind = self.kind;
         let known = self.ctx.version >= NOT_AVAILABLE_SINCE;
         let unavailable =
             if known { ErrorCode::OFFSET_NOT_AVAILABLE } else { ErrorCode::LEADER_NOT_AVAILABLE };
-        if asked.timestamp == LATEST {
+        if requested.timestamp == LATEST {
             replica.latest(kind).ok_or(unavailable)
-        } else if asked.timestamp == EARLIEST || is(EARLIEST_LOCAL) {
+        } else if requested.timestamp == EARLIEST || is(EARLIEST_LOCAL) {
             Ok(replica.earliest())
         } else if is(LATEST_TIERED) || is(EARLIEST_PENDING_UPLOAD) {
             Ok(FoundOffset::NONE)
@@ -106,8 +105,8 @@ impl Asked<'_> {
             let found =
                 self.on_disk_thread(replica, move |replica| replica.at_max_timestamp(kind)).await?;
             found.ok_or(unavailable)
-        } else if asked.timestamp >= 0 {
-            let timestamp = asked.timestamp;
+        } else if requested.timestamp >= 0 {
+            let timestamp = requested.timestamp;
             let search = move |replica: &Replica| replica.at_timestamp(timestamp, kind);
             self.on_disk_thread(replica, search).await?.ok_or(unavailable)
         } else {
@@ -115,7 +114,7 @@ impl Asked<'_> {
         }
     }
 
-    /// Searches by time read the log, perhaps from the medium.
+    /// Timestamp searches read the log and may block on I/O.
     async fn on_disk_thread<F>(
         &self,
         replica: Arc<Replica>,
@@ -127,7 +126,7 @@ impl Asked<'_> {
         let threads = replica.dir().threads.clone();
         match threads.run(move || search(&replica)).await {
             Ok(found) => found.map_err(|fault| fault.code()),
-            // Retriable: the threads have too much to do.
+            // Retriable: the disk threads are overloaded.
             Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
         }
     }

@@ -1,4 +1,4 @@
-//! From a topic's name and a partition's number to the replica that this broker holds.
+//! Looks up local replicas by topic name and partition.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ReplicaManager;
 
-/// The replica, if the connection may do `operation` to the topic.
+/// Returns the replica if `operation` on the topic is authorized.
 pub(super) fn replica(
     replicas: &ReplicaManager,
     ctx: &RequestContext,
@@ -24,7 +24,7 @@ pub(super) fn replica(
     self::known(replicas, image, (topic, partition))
 }
 
-/// The replica, for whoever may see every topic.
+/// Returns the replica without an authorization check.
 pub(super) fn known(
     replicas: &ReplicaManager,
     image: &Image,

@@ -1,5 +1,4 @@
-//! A refusal names the current leader, so the client goes there without asking for metadata
-//! (KIP-951).
+//! Leader hints in error responses, which save the client a Metadata request (KIP-951).
 
 use std::collections::BTreeSet;
 
@@ -11,19 +10,19 @@ use crate::api::RequestContext;
 use crate::api::cluster::metadata::endpoint;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// Leader and leader epoch of a partition that was refused because of them.
+/// Returns the current leader and leader epoch if the error is a leadership error.
 pub(in crate::api) fn of(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
     key: &PartitionKey,
-    refusal: ErrorCode,
+    error: ErrorCode,
 ) -> Option<(i32, i32)> {
     let moved = [ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::FENCED_LEADER_EPOCH];
-    if !moved.contains(&refusal) {
+    if !moved.contains(&error) {
         return None;
     }
     let (leader, epoch) = match replicas.partitions.get(key) {
-        // The replica knows the leader first: the image is replaced only when all logs are open.
+        // The replica is more current: the image is replaced only when all logs are open.
         Some(replica) => replica.inspect(|core| {
             let leader = core.leader().map_or(-1, |leader| leader.0);
             (leader, core.leader_epoch().0)
@@ -34,12 +33,12 @@ pub(in crate::api) fn of(
             (partition.leader, partition.leader_epoch)
         }
     };
-    // Whoever has just lost its replica may still be the last leader that it knows.
+    // A broker that has just lost its replica may still see itself as the leader.
     let is_here = leader == cluster.identity.node_id;
-    (!is_here || refusal == ErrorCode::FENCED_LEADER_EPOCH).then_some((leader, epoch))
+    (!is_here || error == ErrorCode::FENCED_LEADER_EPOCH).then_some((leader, epoch))
 }
 
-/// The endpoints of those leaders, each listed once in an API's own form. -1 is none.
+/// Returns the distinct leaders' endpoints, converted by `form`. Skips id -1.
 pub(in crate::api) fn endpoints<E>(
     cluster: &ClusterState,
     ctx: &RequestContext,

@@ -10,7 +10,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, ReplicaManager};
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -18,11 +17,11 @@ pub(crate) async fn handle(
     request: OffsetForLeaderEpochRequest,
 ) -> OffsetForLeaderEpochResponse {
     let image = cluster.image.load();
-    // Followers ask as brokers, consumers as readers of a topic.
+    // Followers need `ClusterAction`; consumers need `Describe` on the topic.
     let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
-    let topics = request.topics.into_iter().map(|asked| {
-        let partitions = asked.partitions.iter().map(|partition| {
-            let named = (asked.topic.as_str(), partition.partition);
+    let topics = request.topics.into_iter().map(|requested| {
+        let partitions = requested.partitions.iter().map(|partition| {
+            let named = (requested.topic.as_str(), partition.partition);
             let replica = if is_broker {
                 lookup::known(replicas, &image, named)
             } else {
@@ -45,7 +44,10 @@ pub(crate) async fn handle(
             }
             result
         });
-        OffsetForLeaderTopicResult { partitions: partitions.collect(), topic: asked.topic.clone() }
+        OffsetForLeaderTopicResult {
+            partitions: partitions.collect(),
+            topic: requested.topic.clone(),
+        }
     });
     let topics = topics.collect();
     OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics }

@@ -32,63 +32,61 @@ const ADMIN_CLIENT: &str = "__admin_client";
 const TOPIC_IDS_SINCE: i16 = 13;
 /// From this version on, batches may be compressed with zstd (KIP-110).
 const ZSTD_SINCE: i16 = 7;
-/// From this version on, refusals name the current leader (KIP-951).
+/// From this version on, rejections name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 10;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ProduceRequest,
 ) -> Reply<ProduceResponse> {
     let (acks, timeout_ms) = (request.acks, request.timeout_ms);
-    let (transaction, mut refused) = match Transaction::of(ctx, &request) {
+    let (transaction, mut rejected) = match Transaction::of(ctx, &request) {
         Ok(transaction) => (transaction, None),
         Err(error) => (None, Some(error)),
     };
     if !(-1..=1).contains(&acks) {
-        refused = refused.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
+        rejected = rejected.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
     }
     let (pending, deferred) = (Vec::new(), Vec::new());
     let mut round = Appends { node, ctx, acks_all: acks == -1, transaction, pending, deferred };
-    let mut answer = PendingResponse::default();
-    // Everything up to here and the appends themselves happen before the first wait: a client's
-    // pipelined batches are appended in the order it sent them. Only the first batch of a
-    // transaction waits for the coordinator, and later ones line up behind it.
+    let mut response = PendingResponse::default();
+    // Append before the first await, so that pipelined batches keep their order. Only the first
+    // batch of a transaction waits for the coordinator; later batches queue behind it.
     for (number, topic) in request.topic_data.into_iter().enumerate() {
-        answer.topics.push(round.topic(number, topic, refused));
+        response.topics.push(round.topic(number, topic, rejected));
     }
     round.announce(0);
     if !round.deferred.is_empty() {
         let announced = round.pending.len();
         ctx.begin_to_wait();
-        Box::pin(verified::append(&mut round, &mut answer)).await;
+        Box::pin(verified::append(&mut round, &mut response)).await;
         round.announce(announced);
     }
     let pending = std::mem::take(&mut round.pending);
-    let unsynced = flush_where_asked(&pending).await;
+    let unsynced = flush_if_required(&pending).await;
     if pending.iter().any(|pending| !pending.produced.acknowledged) && acks == -1 {
         ctx.begin_to_wait();
-        wait_for_replicas(node, pending, timeout_ms, &mut answer).await;
+        wait_for_replicas(node, pending, timeout_ms, &mut response).await;
     }
     if !unsynced.is_empty() {
         let lost = ErrorCode::KAFKA_STORAGE_ERROR;
-        answer.amend(|key| unsynced.contains(key).then_some(lost));
+        response.amend(|key| unsynced.contains(key).then_some(lost));
     }
-    let has_failed = answer.has_failed();
+    let has_failed = response.has_failed();
     if acks == 0 {
-        // Closed, the connection makes the client look for who leads now, as with Apache Kafka.
+        // As in Apache Kafka, closing the connection makes the client refresh its metadata.
         return Reply::silent(has_failed);
     }
     let mut node_endpoints = Vec::new();
     if has_failed && ctx.version >= LEADERS_SINCE {
-        node_endpoints = answer.name_leaders(node, ctx);
+        node_endpoints = response.fill_current_leaders(node, ctx);
     }
-    let responses = answer.topics.into_iter().map(|(_, topic)| topic).collect();
+    let responses = response.topics.into_iter().map(|(_, topic)| topic).collect();
     Reply::new(ProduceResponse { responses, node_endpoints, ..Default::default() }, Vec::new())
 }
 
-/// What is known of each topic so far, with its id: it may be deleted while the request waits.
+/// Per-topic results so far. Keeps topic ids, since a topic may be deleted during the wait.
 #[derive(Default)]
 struct PendingResponse {
     topics: Vec<(Uuid, TopicProduceResponse)>,
@@ -109,7 +107,7 @@ impl PendingResponse {
         })
     }
 
-    /// Answers for a partition that had to wait, by the places of its topic and its own.
+    /// Sets the response of a deferred partition, by topic and partition index.
     fn replace(&mut self, (topic, partition): (usize, usize), response: PartitionProduceResponse) {
         let topic = self.topics.get_mut(topic);
         let found = topic.and_then(|(_, topic)| topic.partition_responses.get_mut(partition));
@@ -118,7 +116,7 @@ impl PendingResponse {
         }
     }
 
-    /// Sets the error of the partitions for which `code` has one.
+    /// Overrides the error code of each partition for which `code` returns `Some`.
     fn amend(&mut self, code: impl Fn(&PartitionKey) -> Option<ErrorCode>) {
         for (key, partition) in self.partitions() {
             if let Some(code) = code(&key) {
@@ -127,8 +125,9 @@ impl PendingResponse {
         }
     }
 
-    /// Says of partitions that this broker does not lead who does, and answers with where they are.
-    fn name_leaders(&mut self, node: &Node, ctx: &RequestContext) -> Vec<NodeEndpoint> {
+    /// Fills in `current_leader` for partitions led elsewhere and returns those leaders' endpoints
+    /// (KIP-951).
+    fn fill_current_leaders(&mut self, node: &Node, ctx: &RequestContext) -> Vec<NodeEndpoint> {
         let mut leaders = Vec::new();
         for (key, partition) in self.partitions() {
             let leader = new_leader::of(&node.cluster, &node.replicas, &key, partition.error_code);
@@ -144,8 +143,8 @@ impl PendingResponse {
     }
 }
 
-/// An append that may have to be waited for.
-struct Pending {
+/// An append that may still need replication or a flush.
+struct PendingAppend {
     replica: Arc<Replica>,
     produced: Produced,
 }
@@ -154,16 +153,16 @@ struct Appends<'a> {
     node: &'a Arc<Node>,
     ctx: &'a RequestContext,
     acks_all: bool,
-    /// Whose records these are, if they are part of a transaction.
+    /// The transaction that the records belong to, if any.
     transaction: Option<Transaction>,
-    pending: Vec<Pending>,
+    pending: Vec<PendingAppend>,
     deferred: Vec<Deferred>,
 }
 
 impl Appends<'_> {
-    /// Wakes those who wait for what was appended, from the given append on.
+    /// Wakes the requests waiting on the appends from index `first` on.
     fn announce(&self, first: usize) {
-        for Pending { replica, produced } in self.pending.iter().skip(first) {
+        for PendingAppend { replica, produced } in self.pending.iter().skip(first) {
             replica.announce(produced, &self.node.replicas.partitions.waiters);
         }
     }
@@ -172,11 +171,11 @@ impl Appends<'_> {
         &mut self,
         number: usize,
         topic: TopicProduceData,
-        refused: Option<ErrorCode>,
+        rejected: Option<ErrorCode>,
     ) -> (Uuid, TopicProduceResponse) {
         let TopicProduceData { name, topic_id, partition_data } = topic;
         let image = self.node.cluster.image.load();
-        let found = refused.map_or_else(|| self.find(&image, &name, topic_id), Err);
+        let found = rejected.map_or_else(|| self.find(&image, &name, topic_id), Err);
         let partition_responses = partition_data
             .into_iter()
             .enumerate()
@@ -185,7 +184,7 @@ impl Appends<'_> {
                 Err(code) => failed(data.index, code),
             })
             .collect();
-        // A refused topic needs no id: its response does not change later.
+        // A rejected topic needs no id: its response does not change later.
         let id = found.unwrap_or(Uuid::ZERO);
         (id, TopicProduceResponse { name, topic_id, partition_responses })
     }
@@ -198,7 +197,7 @@ impl Appends<'_> {
             image.topics.by_name(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         };
         if let (true, Err(unknown)) = (by_id, &found) {
-            // It has no name that access could depend on.
+            // An unknown id has no topic name to authorize.
             return Err(*unknown);
         }
         let name = found.as_ref().map_or(name, |topic| &topic.name);
@@ -233,7 +232,7 @@ impl Appends<'_> {
         match verified::awaited(self, &replica, &records) {
             Some(batch) => {
                 self.deferred.push(Deferred { place, replica, batch, records });
-                // The answer comes later, see [`PendingResponse::replace`].
+                // A placeholder until [`PendingResponse::replace`].
                 failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
             }
             None => self.append(replica, &records, None),
@@ -261,27 +260,28 @@ impl Appends<'_> {
                     log_start_offset: produced.info.log_start_offset,
                     ..PartitionProduceResponse::default()
                 };
-                self.pending.push(Pending { replica, produced });
+                self.pending.push(PendingAppend { replica, produced });
                 response
             }
             Err(fault) => {
                 if fault.is_internal() {
-                    tracing::error!(partition = %key, error = %fault, "cannot append");
+                    tracing::error!(partition = %key, error = %fault, "failed to append records");
                 }
-                refused(key.partition, &fault)
+                rejected(key.partition, &fault)
             }
         }
     }
 }
 
-/// Waits for syncs where `flush.messages` asks for one before the acknowledgement; returns the
-/// partitions that were not synced.
-async fn flush_where_asked(pending: &[Pending]) -> Vec<PartitionKey> {
+/// Flushes where `flush.messages` requires it before the acknowledgement. Returns the partitions
+/// whose flush failed.
+async fn flush_if_required(pending: &[PendingAppend]) -> Vec<PartitionKey> {
     let mut unsynced = Vec::new();
-    for Pending { replica, produced } in pending {
+    for PendingAppend { replica, produced } in pending {
         let upto = produced.info.log_end_offset;
-        let asked = replica.settings().syncs_every_append() && !is_seeded(Bug::SkipSyncBeforeAck);
-        if asked && !replica.dir().flush(replica.key, upto).await {
+        let must_flush =
+            replica.settings().syncs_every_append() && !is_seeded(Bug::SkipSyncBeforeAck);
+        if must_flush && !replica.dir().flush(replica.key, upto).await {
             unsynced.push(replica.key);
         }
     }
@@ -290,9 +290,9 @@ async fn flush_where_asked(pending: &[Pending]) -> Vec<PartitionKey> {
 
 async fn wait_for_replicas(
     node: &Arc<Node>,
-    pending: Vec<Pending>,
+    pending: Vec<PendingAppend>,
     timeout_ms: i32,
-    answer: &mut PendingResponse,
+    response: &mut PendingResponse,
 ) {
     let waiting: Vec<_> = pending.into_iter().filter(|p| !p.produced.acknowledged).collect();
     let wait = waiting
@@ -309,7 +309,7 @@ async fn wait_for_replicas(
     let outcomes = node.replicas.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
     node.monitoring.metrics.requests.produce_waits.ended(since);
     let outcomes: HashMap<PartitionKey, AckOutcome> = outcomes.into_iter().collect();
-    answer.amend(|key| outcomes.get(key).copied().map(outcome_code));
+    response.amend(|key| outcomes.get(key).copied().map(outcome_code));
 }
 
 fn outcome_code(outcome: AckOutcome) -> ErrorCode {
@@ -322,7 +322,7 @@ fn outcome_code(outcome: AckOutcome) -> ErrorCode {
     }
 }
 
-fn refused(index: i32, fault: &Fault) -> PartitionProduceResponse {
+fn rejected(index: i32, fault: &Fault) -> PartitionProduceResponse {
     let record_errors = match fault {
         Fault::Validation(ValidationError::Records(faults)) => faults
             .iter()

@@ -1,4 +1,4 @@
-//! Requests that are sent once more because nobody knows whether the controller heard them.
+//! Retries of forwarded requests that the controller may already have applied.
 
 use std::time::Duration;
 
@@ -16,26 +16,25 @@ use barnabas_wire::api::{
 
 use crate::controller_link::add_voter_wait;
 
-/// A request that brokers forward. What follows is [`resend`]'s, if the controller core knows the
-/// request.
+/// A forwardable request. Requests for the controller core delegate to [`resend`].
 pub(in crate::api) trait Repeat: Request + Clone {
-    /// The least time to wait for the response, if the controller may hold the request.
+    /// The minimum response timeout, for requests that the controller may delay.
     fn least_wait(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// The request as it may be sent again: `before` is the metadata from when it was sent first.
+    /// Makes the request safe to retry. `before` is the metadata at the first attempt.
     fn again(self, _before: &Image) -> Self {
         self
     }
 
-    /// The answer to a request that was sent more than once: `now` is the metadata from after it.
+    /// Adjusts the response to a retried request. `now` is the metadata after the last attempt.
     fn settle(&self, response: Self::Response, _before: &Image, _now: &Image) -> Self::Response {
         response
     }
 }
 
-// The quorum decides about these.
+// Handled by the quorum.
 impl Repeat for AddRaftVoterRequest {
     fn least_wait(&self) -> Duration {
         add_voter_wait(self)
@@ -44,7 +43,7 @@ impl Repeat for AddRaftVoterRequest {
 impl Repeat for DescribeQuorumRequest {}
 impl Repeat for RemoveRaftVoterRequest {}
 
-// A token that nobody has heard of expires, and times can be set twice.
+// Safe to retry: an orphaned token expires, and expiry times can be set twice.
 impl Repeat for CreateDelegationTokenRequest {}
 impl Repeat for ExpireDelegationTokenRequest {}
 impl Repeat for RenewDelegationTokenRequest {}
@@ -62,8 +61,8 @@ macro_rules! decided_by_controller {
                 before: &Image,
                 now: &Image,
             ) -> Self::Response {
-                let (request, answer) = (self.clone().into(), response.clone().into());
-                let settled = resend::settle(&request, answer, before, now);
+                let (request, received) = (self.clone().into(), response.clone().into());
+                let settled = resend::settle(&request, received, before, now);
                 Self::answer(settled).unwrap_or(response)
             }
         }

@@ -1,4 +1,4 @@
-//! AlterShareGroupOffsets: a share group without members is to go on from elsewhere (KIP-932).
+//! AlterShareGroupOffsets: resets the start offsets of an empty share group (KIP-932).
 
 use std::sync::Arc;
 
@@ -15,7 +15,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -38,10 +37,10 @@ async fn alter(
     if request.group_id.is_empty() {
         return Err(ErrorCode::INVALID_GROUP_ID);
     }
-    let refused = request
+    let rejected = request
         .topics
         .extract_if(.., |topic| !ctx.allows(Operation::Read, Resource::Topic(&topic.topic_name)));
-    let refusals: Vec<AlterShareGroupOffsetsResponseTopic> = refused.map(refuse).collect();
+    let rejections: Vec<AlterShareGroupOffsetsResponseTopic> = rejected.map(reject).collect();
     let altered =
         shard.change(|core, now_ms, step| core.alter_share_offsets(&request, now_ms, step)).await?;
     let (mut responses, initial) = altered.map_err(GroupError::code)?;
@@ -59,11 +58,11 @@ async fn alter(
         altered.map(move |it| format!("{}-{}", topic.topic_name, it.partition_index))
     });
     ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, altered);
-    responses.extend(refusals);
+    responses.extend(rejections);
     Ok(AlterShareGroupOffsetsResponse { responses, ..AlterShareGroupOffsetsResponse::default() })
 }
 
-fn refuse(topic: AlterShareGroupOffsetsRequestTopic) -> AlterShareGroupOffsetsResponseTopic {
+fn reject(topic: AlterShareGroupOffsetsRequestTopic) -> AlterShareGroupOffsetsResponseTopic {
     let partitions = topic.partitions.iter().map(|it| AlterShareGroupOffsetsResponsePartition {
         partition_index: it.partition_index,
         error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,

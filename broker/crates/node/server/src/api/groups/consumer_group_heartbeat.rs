@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat: a member of a consumer group joins, stays or leaves (KIP-848).
+//! ConsumerGroupHeartbeat: joins, renews or leaves a consumer group membership (KIP-848).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,23 +15,21 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Names that are matched before others have their turn: the worst pattern takes milliseconds for
-/// each.
-const NAMES_AT_ONCE: usize = 10;
+/// Topic names matched between yields. A worst-case pattern takes milliseconds per name.
+const NAMES_PER_YIELD: usize = 10;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ConsumerGroupHeartbeatRequest,
 ) -> ConsumerGroupHeartbeatResponse {
-    beat(cluster, coordinators, ctx, &request).await.unwrap_or_else(|error_code| {
+    heartbeat(cluster, coordinators, ctx, &request).await.unwrap_or_else(|error_code| {
         ConsumerGroupHeartbeatResponse { error_code, ..ConsumerGroupHeartbeatResponse::default() }
     })
 }
 
-async fn beat(
+async fn heartbeat(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
@@ -41,29 +39,29 @@ async fn beat(
     group::check_consumer_protocol(cluster)?;
     group::check_topics(ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
-    // Most heartbeats write nothing, and are answered also while nothing can be written.
+    // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet = shard.try_look(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }
     let random = group::randomness();
-    let answer = shard
+    let result = shard
         .change(|core, now_ms, step| core.member_heartbeat(request, &client, random, now_ms, step))
         .await?;
-    if !answer.unmatched.is_empty() {
+    if !result.unmatched.is_empty() {
         let matched =
-            match_patterns(cluster, ctx, &shard, &request.group_id, answer.unmatched).await;
-        // The other members cannot help it. Their heartbeats try again.
+            match_patterns(cluster, ctx, &shard, &request.group_id, result.unmatched).await;
+        // Only a member that sent a regex gets the error. Other heartbeats retry the match.
         if matched == Err(ErrorCode::INVALID_REGULAR_EXPRESSION)
             && request.subscribed_topic_regex.is_some()
         {
             return Err(ErrorCode::INVALID_REGULAR_EXPRESSION);
         }
     }
-    Ok(answer.response)
+    Ok(result.response)
 }
 
-/// Matches the patterns of a group with the names of all topics that the member may see.
+/// Matches the group's patterns against all topics that the member may describe.
 async fn match_patterns(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -71,16 +69,16 @@ async fn match_patterns(
     group: &str,
     patterns: Vec<String>,
 ) -> Result<(), ErrorCode> {
-    // Before the names: later topics are matched again.
+    // Read the version first, so that topics created later trigger another match.
     let version = shard.peek(Coordinator::topics_version)?;
     let names: Vec<Arc<str>> =
         cluster.image.load_full().topics.iter().map(|topic| Arc::clone(&topic.name)).collect();
     let mut matches = BTreeMap::new();
     for text in patterns {
         let mut matching = Vec::new();
-        // Apache Kafka may have accepted another one: it matches nothing.
+        // A pattern that only Apache Kafka accepts matches nothing.
         if let Ok(pattern) = TopicPattern::new(&text) {
-            for names in names.chunks(NAMES_AT_ONCE) {
+            for names in names.chunks(NAMES_PER_YIELD) {
                 let names = names.iter().filter(|name| {
                     pattern.matches(name) && ctx.shows(Operation::Describe, Resource::Topic(name))
                 });

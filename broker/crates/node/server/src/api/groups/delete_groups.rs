@@ -14,7 +14,6 @@ use crate::api::RequestContext;
 use crate::node::Node;
 use crate::share_states;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -31,8 +30,8 @@ pub(crate) async fn handle(
 
 async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<(), ErrorCode> {
     let shard = group::shard(&node.cluster, &node.coordinators, ctx, Operation::Delete, name)?;
-    let begun = shard.change(|core, now_ms, step| core.begin_share_deletion(name, now_ms, step));
-    let partitions = begun.await?.map_err(GroupError::code)?;
+    let started = shard.change(|core, now_ms, step| core.begin_share_deletion(name, now_ms, step));
+    let partitions = started.await?.map_err(GroupError::code)?;
     if !partitions.is_empty() {
         let deleted = share_states::delete(node, name, &partitions).await;
         deleted.into_values().collect::<Result<(), ErrorCode>>()?;

@@ -1,4 +1,4 @@
-//! DeleteShareGroupOffsets: a share group without members forgets topics (KIP-932).
+//! DeleteShareGroupOffsets: deletes an empty share group's offsets for topics (KIP-932).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +16,6 @@ use crate::api::RequestContext;
 use crate::node::Node;
 use crate::share_states;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -41,19 +40,19 @@ async fn delete(
     if request.group_id.is_empty() {
         return Err(ErrorCode::INVALID_GROUP_ID);
     }
-    let refused = request
+    let rejected = request
         .topics
         .extract_if(.., |topic| !ctx.allows(Operation::Read, Resource::Topic(&topic.topic_name)));
-    let refused = refused.map(|topic| DeleteShareGroupOffsetsResponseTopic {
+    let rejected = rejected.map(|topic| DeleteShareGroupOffsetsResponseTopic {
         topic_name: topic.topic_name,
         error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
         ..DeleteShareGroupOffsetsResponseTopic::default()
     });
-    let mut responses: Vec<DeleteShareGroupOffsetsResponseTopic> = refused.collect();
-    let begun = shard
+    let mut responses: Vec<DeleteShareGroupOffsetsResponseTopic> = rejected.collect();
+    let started = shard
         .change(|core, now_ms, step| core.begin_share_offset_deletion(&request, now_ms, step))
         .await?;
-    let (without_offsets, partitions) = begun.map_err(GroupError::code)?;
+    let (without_offsets, partitions) = started.map_err(GroupError::code)?;
     responses.extend(without_offsets);
     let name = &request.group_id;
     let mut outcomes = BTreeMap::<Uuid, ErrorCode>::new();

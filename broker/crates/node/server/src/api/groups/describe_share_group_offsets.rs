@@ -1,4 +1,4 @@
-//! DescribeShareGroupOffsets: where share groups are in their partitions (KIP-932, KIP-1226).
+//! DescribeShareGroupOffsets: start offsets and lag of share groups (KIP-932, KIP-1226).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,26 +15,25 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::{add_topics, answer_each};
+use crate::api::questions::{add_topics, respond_to_each};
 use crate::node::{ClusterState, Node};
 use crate::share_states::{self, Results, StateSummary};
 
 /// From this version on, responses contain the lag (KIP-1226).
 const LAG_SINCE: i16 = 1;
-/// Stands for an offset, a lag or a number of records that is not known.
+/// Sentinel for an unknown offset, lag or record count.
 const UNKNOWN: i32 = -1;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: DescribeShareGroupOffsetsRequest,
 ) -> DescribeShareGroupOffsetsResponse {
-    let groups = answer_each(
+    let groups = respond_to_each(
         request.groups,
-        |asked| &asked.group_id,
-        |asked, more| add_topics(&mut asked.topics, more.topics),
-        |asked| describe(node, ctx, asked),
+        |requested| &requested.group_id,
+        |requested, more| add_topics(&mut requested.topics, more.topics),
+        |requested| describe(node, ctx, requested),
     )
     .await;
     DescribeShareGroupOffsetsResponse { groups, ..DescribeShareGroupOffsetsResponse::default() }
@@ -43,10 +42,10 @@ pub(crate) async fn handle(
 async fn describe(
     node: &Arc<Node>,
     ctx: &RequestContext,
-    asked: DescribeShareGroupOffsetsRequestGroup,
+    requested: DescribeShareGroupOffsetsRequestGroup,
 ) -> DescribeShareGroupOffsetsResponseGroup {
-    let group_id = asked.group_id.clone();
-    let (topics, error_code) = match describe_topics(node, ctx, asked).await {
+    let group_id = requested.group_id.clone();
+    let (topics, error_code) = match describe_topics(node, ctx, requested).await {
         Ok(topics) => (topics, ErrorCode::NONE),
         Err(error) => (Vec::new(), error),
     };
@@ -56,24 +55,24 @@ async fn describe(
 async fn describe_topics(
     node: &Arc<Node>,
     ctx: &RequestContext,
-    asked: DescribeShareGroupOffsetsRequestGroup,
+    requested: DescribeShareGroupOffsetsRequestGroup,
 ) -> Result<Vec<DescribeShareGroupOffsetsResponseTopic>, ErrorCode> {
-    let name = asked.group_id;
+    let name = requested.group_id;
     let shard = group::shard(&node.cluster, &node.coordinators, ctx, Operation::Describe, &name)?;
     group::check_share_protocol(&node.cluster)?;
-    let mut answers = Vec::new();
-    let partitions = match asked.topics {
+    let mut responses = Vec::new();
+    let partitions = match requested.topics {
         Some(topics) => {
             let mut partitions = Partitions::new();
             for topic in topics {
-                answers.extend(take_known(&node.cluster, ctx, topic, &mut partitions));
+                responses.extend(take_known(&node.cluster, ctx, topic, &mut partitions));
             }
             partitions
         }
         None => shard.peek(|core| core.share_partitions(&name))?,
     };
     if partitions.is_empty() {
-        return Ok(answers);
+        return Ok(responses);
     }
     let summaries = share_states::summaries(node, &name, &partitions).await;
     let ends = if ctx.version >= LAG_SINCE {
@@ -85,7 +84,7 @@ async fn describe_topics(
     let image = node.cluster.image.load_full();
     for (topic_id, numbers) in partitions {
         let Some(topic) = image.topics.by_id(topic_id) else { continue };
-        // Who asks for all does not hear of topics that it may not see.
+        // A request for all topics omits unauthorized ones.
         if !ctx.shows(Operation::Describe, Resource::Topic(&topic.name)) {
             continue;
         }
@@ -95,52 +94,52 @@ async fn describe_topics(
             let summary = summary.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
             respond(number, summary, ends.get(&partition).copied())
         };
-        answers.push(DescribeShareGroupOffsetsResponseTopic {
+        responses.push(DescribeShareGroupOffsetsResponseTopic {
             topic_name: topic.name.to_string(),
             topic_id,
             partitions: numbers.into_iter().map(of_partition).collect(),
         });
     }
-    Ok(answers)
+    Ok(responses)
 }
 
-/// Notes the partitions that there are of a topic, and answers for the others.
+/// Adds a topic's existing partitions to `partitions` and returns a response for the rest.
 fn take_known(
     cluster: &ClusterState,
     ctx: &RequestContext,
-    asked: DescribeShareGroupOffsetsRequestTopic,
+    requested: DescribeShareGroupOffsetsRequestTopic,
     partitions: &mut Partitions,
 ) -> Option<DescribeShareGroupOffsetsResponseTopic> {
     let image = cluster.image.load_full();
-    let is_allowed = ctx.allows(Operation::Describe, Resource::Topic(&asked.topic_name));
-    let known = image.topics.by_name(&asked.topic_name).filter(|_| is_allowed);
+    let is_allowed = ctx.allows(Operation::Describe, Resource::Topic(&requested.topic_name));
+    let known = image.topics.by_name(&requested.topic_name).filter(|_| is_allowed);
     let is_known = |number: &i32| known.is_some_and(|topic| topic.partition(*number).is_some());
     let (numbers, others): (BTreeSet<i32>, BTreeSet<i32>) =
-        asked.partitions.into_iter().partition(is_known);
+        requested.partitions.into_iter().partition(is_known);
     if let Some(topic) = known.filter(|_| !numbers.is_empty()) {
         partitions.entry(topic.id).or_default().extend(numbers);
     }
     let error_code =
         if is_allowed { ErrorCode::NONE } else { ErrorCode::TOPIC_AUTHORIZATION_FAILED };
-    let answer = |number| DescribeShareGroupOffsetsResponsePartition {
+    let error_for = |number| DescribeShareGroupOffsetsResponsePartition {
         error_code,
         ..respond(number, Err(ErrorCode::NONE), None)
     };
     (!others.is_empty()).then(|| DescribeShareGroupOffsetsResponseTopic {
-        topic_name: asked.topic_name,
+        topic_name: requested.topic_name,
         topic_id: Uuid::ZERO,
-        partitions: others.into_iter().map(answer).collect(),
+        partitions: others.into_iter().map(error_for).collect(),
     })
 }
 
-/// Whether it is known how much of a partition is done.
+/// Whether the summary has the fields needed to compute the lag.
 fn has_lag(summary: &Result<StateSummary, ErrorCode>) -> bool {
     summary.is_ok_and(|summary| {
         summary.start_offset != i64::from(UNKNOWN) && summary.delivery_complete_count != UNKNOWN
     })
 }
 
-/// A partition without state has no offset; that is no error.
+/// A partition without state reports no offset and no error.
 fn respond(
     partition_index: i32,
     summary: Result<StateSummary, ErrorCode>,
@@ -175,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_that_are_done_do_not_count_as_lag() {
+    fn lag_excludes_completed_records() {
         let summary = StateSummary { start_offset: 5, leader_epoch: 2, delivery_complete_count: 3 };
         let described = respond(1, Ok(summary), Some(Ok(10)));
         assert_eq!((described.start_offset, described.leader_epoch, described.lag), (5, 2, 2));

@@ -1,4 +1,4 @@
-//! FindCoordinator: which broker to talk to about a group or a transactional id.
+//! FindCoordinator: locates the coordinator of a group, transactional id or share partition.
 
 use std::sync::Arc;
 
@@ -18,46 +18,45 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Versions from this on ask for several keys (KIP-699).
+/// From this version on, requests carry multiple keys (KIP-699).
 const KEYS_SINCE: i16 = 4;
 
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
-/// A share partition, which only brokers ask for.
+/// The key type of share partitions, used only by brokers.
 const SHARE: i8 = 2;
-/// Versions from this on know share partitions.
+/// From this version on, share partition keys are supported.
 const SHARE_SINCE: i16 = 6;
 
-/// What has coordinators: the leaders of the partitions of a topic.
-struct Coordinated {
+/// An internal topic whose partition leaders are coordinators.
+struct CoordinatorTopic {
     topic: &'static str,
-    /// The topic, as it is made when it is first needed.
+    /// The definition used to create the topic on first use.
     definition: fn(&Node) -> CreatableTopic,
     partition_for: fn(&Image, &str) -> Option<i32>,
 }
 
-const GROUPS: Coordinated = Coordinated {
+const GROUPS: CoordinatorTopic = CoordinatorTopic {
     topic: OFFSETS_TOPIC,
     definition: |node| node.coordinators.groups.topic(),
     partition_for,
 };
 
-const TRANSACTIONS: Coordinated = Coordinated {
+const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     topic: TRANSACTIONS_TOPIC,
     definition: |node| node.coordinators.transactions.topic(),
     partition_for: transaction_partition_for,
 };
 
-const SHARES: Coordinated = Coordinated {
+const SHARES: CoordinatorTopic = CoordinatorTopic {
     topic: SHARE_STATE_TOPIC,
     definition: |node| node.coordinators.share_states.topic(),
     partition_for: |image, key| share_state_partition_for(image, &key.parse().ok()?),
 };
 
-/// A refusal and what the client's log should say about it.
-type Refusal = (ErrorCode, Option<&'static str>);
+/// An error code and optional message.
+type LookupError = (ErrorCode, Option<&'static str>);
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -98,8 +97,8 @@ async fn find(
     ctx: &RequestContext,
     key_type: i8,
     key: &str,
-) -> Result<Coordinator, Refusal> {
-    let coordinated = match key_type {
+) -> Result<Coordinator, LookupError> {
+    let internal = match key_type {
         GROUP if !ctx.allows(Operation::Describe, Resource::Group(key)) => {
             return Err((ErrorCode::GROUP_AUTHORIZATION_FAILED, None));
         }
@@ -111,7 +110,7 @@ async fn find(
                 return Err((ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None));
             }
             if key.parse::<ShareKey>().is_err() {
-                let message = "A share partition is named as group:topicId:partition.";
+                let message = "A share partition key must have the form group:topicId:partition.";
                 return Err((ErrorCode::INVALID_REQUEST, Some(message)));
             }
             SHARES
@@ -124,21 +123,21 @@ async fn find(
         }
     };
     let image = node.cluster.image.load_full();
-    if image.topics.by_name(coordinated.topic).is_none() {
-        node.cluster.create_topics(vec![(coordinated.definition)(node)], ctx.received_ms).await;
-        return locate(&node.cluster.image.load(), ctx, &coordinated, key);
+    if image.topics.by_name(internal.topic).is_none() {
+        node.cluster.create_topics(vec![(internal.definition)(node)], ctx.received_ms).await;
+        return locate(&node.cluster.image.load(), ctx, &internal, key);
     }
-    locate(&image, ctx, &coordinated, key)
+    locate(&image, ctx, &internal, key)
 }
 
 fn locate(
     image: &Image,
     ctx: &RequestContext,
-    coordinated: &Coordinated,
+    internal: &CoordinatorTopic,
     key: &str,
-) -> Result<Coordinator, Refusal> {
-    let broker = (coordinated.partition_for)(image, key)
-        .and_then(|partition| image.topics.by_name(coordinated.topic)?.partition(partition))
+) -> Result<Coordinator, LookupError> {
+    let broker = (internal.partition_for)(image, key)
+        .and_then(|partition| image.topics.by_name(internal.topic)?.partition(partition))
         .and_then(|partition| image.cluster.broker(partition.leader))
         .filter(|broker| !broker.fenced);
     let endpoint = broker.and_then(|broker| broker.endpoint(&ctx.connection.listener));

@@ -1,4 +1,4 @@
-//! What the handlers of group requests share.
+//! Helpers shared by the group handlers.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -26,17 +26,17 @@ pub(super) fn shard(
     coordinators.groups.shard_of(&cluster.image.load(), group)
 }
 
-/// Refuses the APIs of consumer groups while their feature is switched off.
+/// Fails if consumer groups are disabled.
 pub(super) fn check_consumer_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
     check_feature(cluster, "group.version")
 }
 
-/// The same for those of share groups.
+/// Fails if share groups are disabled.
 pub(super) fn check_share_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
     check_feature(cluster, "share.version")
 }
 
-/// The same for streams groups.
+/// Fails if streams groups are disabled.
 pub(super) fn check_streams_protocol(cluster: &ClusterState) -> Result<(), ErrorCode> {
     check_feature(cluster, "streams.version")
 }
@@ -46,7 +46,7 @@ fn check_feature(cluster: &ClusterState, name: &str) -> Result<(), ErrorCode> {
     if is_on { Ok(()) } else { Err(ErrorCode::UNSUPPORTED_VERSION) }
 }
 
-/// Refuses a client that may not see all of the topics.
+/// Fails unless the client may describe all the topics.
 pub(super) fn check_topics(
     ctx: &RequestContext,
     topics: impl IntoIterator<Item: AsRef<str>>,
@@ -59,7 +59,7 @@ pub(super) fn check_topics(
     }
 }
 
-/// The error message for the client if a group is not described, or not changed.
+/// The error message for a failed describe or alter request.
 pub(super) fn describe_message(error: ErrorCode, group: &str) -> Option<String> {
     match error {
         ErrorCode::GROUP_ID_NOT_FOUND => Some(format!("Group {group} not found.")),
@@ -70,7 +70,7 @@ pub(super) fn describe_message(error: ErrorCode, group: &str) -> Option<String> 
     }
 }
 
-/// The client as a group knows it.
+/// The client's identity as stored in group metadata.
 pub(super) fn client(ctx: &RequestContext) -> Client {
     Client {
         id: ctx.client_id.clone().unwrap_or_default(),

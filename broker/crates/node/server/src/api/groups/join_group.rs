@@ -9,10 +9,9 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Versions from this on may leave the protocol out.
+/// From this version on, the protocol name is nullable.
 const NULLABLE_PROTOCOL_SINCE: i16 = 7;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,

@@ -8,7 +8,6 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,

@@ -7,7 +7,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Coordinators;
 
-/// Serves the API.
 pub(crate) async fn handle(
     coordinators: &Coordinators,
     ctx: &RequestContext,
@@ -17,7 +16,7 @@ pub(crate) async fn handle(
     for shard in coordinators.groups.all() {
         match shard.peek(|core| core.list_groups(&request)) {
             Ok(listed) => response.groups.extend(listed),
-            // It moved while we looked: its new coordinator lists it.
+            // The shard has just moved, and its new coordinator lists its groups.
             Err(ErrorCode::NOT_COORDINATOR) => {}
             Err(error_code) => {
                 return ListGroupsResponse { error_code, ..ListGroupsResponse::default() };

@@ -12,10 +12,9 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Versions from this on name topics by id.
+/// From this version on, topics are identified by id.
 const TOPIC_IDS_SINCE: i16 = 10;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -24,10 +23,10 @@ pub(crate) async fn handle(
 ) -> OffsetCommitResponse {
     let shard = match group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id) {
         Ok(shard) => shard,
-        Err(error) => return refused(request.topics, error),
+        Err(error) => return error_response(request.topics, error),
     };
     let image = cluster.image.load_full();
-    let mut refusals = Vec::new();
+    let mut rejections = Vec::new();
     let (mut accepted, mut unknown) = (Vec::new(), Vec::new());
     for mut topic in std::mem::take(&mut request.topics) {
         match resolve(ctx, &image, &mut topic) {
@@ -35,7 +34,7 @@ pub(crate) async fn handle(
                 accepted.push(topic);
                 unknown.push(partitions);
             }
-            Err(error) => refusals.push(refuse(topic, error)),
+            Err(error) => rejections.push(reject(topic, error)),
         }
     }
     request.topics = accepted;
@@ -46,18 +45,18 @@ pub(crate) async fn handle(
         shard
             .change(|core, now_ms, step| core.commit_offsets(&request, &client, now_ms, step))
             .await
-            .unwrap_or_else(|error| refused(request.topics, error))
+            .unwrap_or_else(|error| error_response(request.topics, error))
     };
-    // Topics are answered in the order in which they were asked for.
+    // The response lists topics in request order.
     for (topic, unknown) in response.topics.iter_mut().zip(unknown) {
         topic.partitions.extend(unknown);
     }
-    response.topics.extend(refusals);
+    response.topics.extend(rejections);
     response
 }
 
-/// Completes a topic's name and id; a topic that is not there has no offsets to commit. Takes out
-/// the partitions that it does not have, and answers with their refusals.
+/// Fills in a topic's name and id, or fails if it is unknown or unauthorized. Removes unknown
+/// partitions and returns their errors.
 fn resolve(
     ctx: &RequestContext,
     image: &Image,
@@ -77,18 +76,18 @@ fn resolve(
         known.partition(partition.partition_index).is_none()
     };
     let unknown = topic.partitions.extract_if(.., is_unknown);
-    let refuse = |partition| refuse_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-    Ok(unknown.map(refuse).collect())
+    let reject = |partition| reject_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    Ok(unknown.map(reject).collect())
 }
 
-fn refused(topics: Vec<OffsetCommitRequestTopic>, error: ErrorCode) -> OffsetCommitResponse {
-    let topics = topics.into_iter().map(|topic| refuse(topic, error)).collect();
+fn error_response(topics: Vec<OffsetCommitRequestTopic>, error: ErrorCode) -> OffsetCommitResponse {
+    let topics = topics.into_iter().map(|topic| reject(topic, error)).collect();
     OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }
 }
 
-fn refuse(topic: OffsetCommitRequestTopic, error_code: ErrorCode) -> OffsetCommitResponseTopic {
+fn reject(topic: OffsetCommitRequestTopic, error_code: ErrorCode) -> OffsetCommitResponseTopic {
     let partitions =
-        topic.partitions.iter().map(|partition| refuse_partition(partition, error_code));
+        topic.partitions.iter().map(|partition| reject_partition(partition, error_code));
     OffsetCommitResponseTopic {
         partitions: partitions.collect(),
         name: topic.name,
@@ -96,7 +95,7 @@ fn refuse(topic: OffsetCommitRequestTopic, error_code: ErrorCode) -> OffsetCommi
     }
 }
 
-fn refuse_partition(
+fn reject_partition(
     partition: &OffsetCommitRequestPartition,
     error_code: ErrorCode,
 ) -> OffsetCommitResponsePartition {

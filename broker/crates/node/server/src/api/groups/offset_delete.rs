@@ -12,7 +12,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -32,7 +31,7 @@ async fn delete(
 ) -> Result<OffsetDeleteResponse, ErrorCode> {
     let shard = group::shard(cluster, coordinators, ctx, Operation::Delete, &request.group_id)?;
     let image = cluster.image.load_full();
-    let (mut refusals, mut unknown) = (Vec::new(), Vec::new());
+    let (mut rejections, mut unknown) = (Vec::new(), Vec::new());
     request.topics.retain_mut(|topic| {
         let error = if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
@@ -42,7 +41,7 @@ async fn delete(
         } else {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
         };
-        refusals.push(refuse(topic, error));
+        rejections.push(reject(topic, error));
         false
     });
     let mut response = shard.change(|core, _, step| core.delete_offsets(&request, step)).await?;
@@ -52,16 +51,16 @@ async fn delete(
     });
     ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, deleted);
     if response.error_code == ErrorCode::NONE {
-        // Topics are answered in the order in which they were asked for.
+        // The response lists topics in request order.
         for (topic, unknown) in response.topics.iter_mut().zip(unknown) {
             topic.partitions.extend(unknown);
         }
-        response.topics.extend(refusals);
+        response.topics.extend(rejections);
     }
     Ok(response)
 }
 
-/// Takes out the partitions that the topic does not have, and answers with their refusals.
+/// Removes unknown partitions and returns their errors.
 fn take_unknown(
     known: &TopicImage,
     topic: &mut OffsetDeleteRequestTopic,
@@ -69,17 +68,17 @@ fn take_unknown(
     let unknown = topic
         .partitions
         .extract_if(.., |partition| known.partition(partition.partition_index).is_none());
-    let refuse = |partition| refuse_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-    unknown.map(refuse).collect()
+    let reject = |partition| reject_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    unknown.map(reject).collect()
 }
 
-fn refuse(topic: &OffsetDeleteRequestTopic, error_code: ErrorCode) -> OffsetDeleteResponseTopic {
+fn reject(topic: &OffsetDeleteRequestTopic, error_code: ErrorCode) -> OffsetDeleteResponseTopic {
     let partitions =
-        topic.partitions.iter().map(|partition| refuse_partition(partition, error_code));
+        topic.partitions.iter().map(|partition| reject_partition(partition, error_code));
     OffsetDeleteResponseTopic { name: topic.name.clone(), partitions: partitions.collect() }
 }
 
-fn refuse_partition(
+fn reject_partition(
     partition: &OffsetDeleteRequestPartition,
     error_code: ErrorCode,
 ) -> OffsetDeleteResponsePartition {

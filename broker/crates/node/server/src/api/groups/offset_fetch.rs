@@ -15,17 +15,16 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::{Named, add_topics, answer_each};
+use crate::api::questions::{Named, add_topics, respond_to_each};
 use crate::node::{ClusterState, Coordinators};
 
-/// Versions from this on ask for several groups (KIP-709).
+/// From this version on, requests carry multiple groups (KIP-709).
 const GROUPS_SINCE: i16 = 8;
-/// Versions from this on name topics by id.
+/// From this version on, topics are identified by id.
 const TOPIC_IDS_SINCE: i16 = 10;
-/// Versions from this on have a place for an error of the group.
+/// From this version on, responses have a group-level error code.
 const GROUP_ERROR_SINCE: i16 = 2;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -34,17 +33,17 @@ pub(crate) async fn handle(
 ) -> OffsetFetchResponse {
     let require_stable = request.require_stable;
     if ctx.version < GROUPS_SINCE {
-        let asked = single(request);
+        let requested = single(request);
         // Later versions return an error for the whole group, so they need no topic names.
-        let named = if ctx.version < GROUP_ERROR_SINCE { asked.topics.clone() } else { None };
-        let answer = fetch(cluster, coordinators, ctx, asked, require_stable).await;
-        return flatten(answer, named, ctx.version);
+        let named = if ctx.version < GROUP_ERROR_SINCE { requested.topics.clone() } else { None };
+        let response = fetch(cluster, coordinators, ctx, requested, require_stable).await;
+        return flatten(response, named, ctx.version);
     }
-    let groups = answer_each(
+    let groups = respond_to_each(
         request.groups,
-        |asked| &asked.group_id,
-        |asked, more| add_topics(&mut asked.topics, more.topics),
-        |asked| fetch(cluster, coordinators, ctx, asked, require_stable),
+        |requested| &requested.group_id,
+        |requested, more| add_topics(&mut requested.topics, more.topics),
+        |requested| fetch(cluster, coordinators, ctx, requested, require_stable),
     )
     .await;
     OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
@@ -54,41 +53,43 @@ async fn fetch(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
-    asked: OffsetFetchRequestGroup,
+    requested: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
-    let mut answer =
-        OffsetFetchResponseGroup { group_id: asked.group_id.clone(), ..Default::default() };
-    match fetch_topics(cluster, coordinators, ctx, asked, require_stable).await {
-        Ok(topics) => answer.topics = topics,
-        // Java's consumers before 3.9 take the other code for the end of the world.
-        Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) => answer.error_code = ErrorCode::NOT_COORDINATOR,
-        Err(error) => answer.error_code = error,
+    let mut response =
+        OffsetFetchResponseGroup { group_id: requested.group_id.clone(), ..Default::default() };
+    match fetch_topics(cluster, coordinators, ctx, requested, require_stable).await {
+        Ok(topics) => response.topics = topics,
+        // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal.
+        Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
+            response.error_code = ErrorCode::NOT_COORDINATOR
+        }
+        Err(error) => response.error_code = error,
     }
-    answer
+    response
 }
 
 async fn fetch_topics(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
-    asked: OffsetFetchRequestGroup,
+    requested: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> Result<Vec<OffsetFetchResponseTopics>, ErrorCode> {
-    let group = asked.group_id;
+    let group = requested.group_id;
     let shard = group::shard(cluster, coordinators, ctx, Operation::Describe, &group)?;
-    let (member_id, epoch) = (asked.member_id.as_deref(), asked.member_epoch);
+    let (member_id, epoch) = (requested.member_id.as_deref(), requested.member_epoch);
     shard.peek(|core| core.check_fetch(&group, member_id, epoch))?.map_err(GroupError::code)?;
     let image = cluster.image.load_full();
-    let Some(topics) = asked.topics else {
+    let Some(topics) = requested.topics else {
         let all = |offsets: &GroupOffsets<'_>| offsets.all(|name| id_of(&image, name));
         let mut all = read(&shard, &group, require_stable, all).await?;
         all.retain(|topic| may_see(ctx, topic));
         return Ok(all);
     };
-    let mut refusals = Vec::new();
+    let mut rejections = Vec::new();
     let mut accepted = Vec::new();
-    // The metadata of an offset may be long, so each partition is answered once.
+    // Offset metadata may be large, so deduplicate partitions.
     let mut named = Named::default();
     for mut topic in topics {
         match resolve(ctx, &image, &mut topic) {
@@ -96,17 +97,17 @@ async fn fetch_topics(
                 named.keep_new(&topic.name, &mut topic.partition_indexes);
                 accepted.push(topic);
             }
-            Err(error) => refusals.push(refuse(topic, error)),
+            Err(error) => rejections.push(reject(topic, error)),
         }
     }
     let of = |offsets: &GroupOffsets<'_>| offsets.of(&accepted);
     let mut found = read(&shard, &group, require_stable, of).await?;
-    found.extend(refusals);
+    found.extend(rejections);
     Ok(found)
 }
 
-/// A consumer that goes on from its offsets needs the latest, and waits until they are committed.
-/// Who only looks gets what is committed by now, also while nothing more can be.
+/// With `require_stable`, reads the latest offsets and waits for them to be replicated. Otherwise
+/// reads at the high watermark, which works while the log is not writable.
 async fn read(
     shard: &Arc<GroupShard>,
     group: &str,
@@ -133,8 +134,8 @@ async fn read(
     shard.look(latest).await
 }
 
-/// All offsets of a group leave out what the client may not see, and topics without an id when it
-/// asks for ids.
+/// Whether to list a topic among all offsets: it must be authorized, and have an id if the version
+/// uses ids.
 fn may_see(ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
     let can_be_named = ctx.version < TOPIC_IDS_SINCE || topic.topic_id != Uuid::ZERO;
     can_be_named && ctx.shows(Operation::Describe, Resource::Topic(&topic.name))
@@ -149,7 +150,7 @@ fn resolve(
         let known = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         topic.name = known.name.to_string();
     } else {
-        // Offsets of an earlier topic of this name are none of this one's.
+        // Excludes offsets of a deleted topic with the same name.
         topic.topic_id = id_of(image, &topic.name);
     }
     if ctx.allows(Operation::Describe, Resource::Topic(&topic.name)) {
@@ -159,12 +160,12 @@ fn resolve(
     }
 }
 
-/// The id of the topic that has the name; zero if none has.
+/// The topic's id, or zero if it does not exist.
 fn id_of(image: &Image, name: &str) -> Uuid {
     image.topics.by_name(name).map_or(Uuid::ZERO, |known| known.id)
 }
 
-fn refuse(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
+fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
     let partitions = topic.partition_indexes.iter().map(|index| OffsetFetchResponsePartitions {
         partition_index: *index,
         committed_offset: -1,
@@ -191,19 +192,19 @@ fn single(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() }
 }
 
-/// The answer for one group in the shape of older versions; the oldest has no place for the
-/// group's error but its partitions.
+/// Converts a group's response to the single-group format. The oldest version reports the group
+/// error on each partition.
 fn flatten(
-    mut answer: OffsetFetchResponseGroup,
+    mut response: OffsetFetchResponseGroup,
     named: Option<Vec<OffsetFetchRequestTopics>>,
     version: i16,
 ) -> OffsetFetchResponse {
-    let error = answer.error_code;
+    let error = response.error_code;
     if error != ErrorCode::NONE && version < GROUP_ERROR_SINCE {
         let named = named.unwrap_or_default();
-        answer.topics = named.into_iter().map(|topic| refuse(topic, error)).collect();
+        response.topics = named.into_iter().map(|topic| reject(topic, error)).collect();
     }
-    let topics = answer.topics.into_iter().map(|topic| OffsetFetchResponseTopic {
+    let topics = response.topics.into_iter().map(|topic| OffsetFetchResponseTopic {
         name: topic.name,
         partitions: topic
             .partitions

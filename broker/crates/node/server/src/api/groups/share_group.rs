@@ -1,4 +1,4 @@
-//! What the handlers of share groups have in common.
+//! Helpers shared by the share group handlers.
 
 use std::sync::Arc;
 
@@ -24,21 +24,22 @@ pub(super) async fn initialize(
         let chosen = results.iter().filter(|(_, result)| result.is_ok() == is_ok);
         share_states::by_topic(chosen.map(|(partition, _)| *partition))
     };
-    let (initialized, refused) = (with(true), with(false));
+    let (initialized, rejected) = (with(true), with(false));
     if let Some(error) = results.values().copied().find_map(Result::err) {
-        let topics = refused.len();
+        let topics = rejected.len();
         tracing::warn!(
             group,
             topics,
             %error,
-            "share coordinators do not begin the state of some partitions: heartbeats try again"
+            "failed to initialize the share state of some partitions; retrying on the next \
+             heartbeat"
         );
     }
     let taken = shard.change(|core, now_ms, step| {
-        core.take_share_states(group, &initialized, &refused, now_ms, step)
+        core.take_share_states(group, &initialized, &rejected, now_ms, step)
     });
     if let Err(error) = taken.await.and_then(|taken| taken.map_err(GroupError::code)) {
-        // The next coordinator of the group does not know of the state, and begins it anew.
+        // The next group coordinator has no record of the state and initializes it again.
         results.values_mut().for_each(|result| *result = Err(error));
     }
     results

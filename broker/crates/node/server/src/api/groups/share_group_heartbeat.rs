@@ -1,4 +1,4 @@
-//! ShareGroupHeartbeat: a member of a share group joins, stays or leaves (KIP-932).
+//! ShareGroupHeartbeat: joins, renews or leaves a share group membership (KIP-932).
 
 use std::sync::Arc;
 
@@ -13,19 +13,18 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ShareGroupHeartbeatRequest,
 ) -> ShareGroupHeartbeatResponse {
-    beat(node, ctx, request).await.unwrap_or_else(|error_code| ShareGroupHeartbeatResponse {
+    heartbeat(node, ctx, request).await.unwrap_or_else(|error_code| ShareGroupHeartbeatResponse {
         error_code,
         ..ShareGroupHeartbeatResponse::default()
     })
 }
 
-async fn beat(
+async fn heartbeat(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ShareGroupHeartbeatRequest,
@@ -35,16 +34,16 @@ async fn beat(
     group::check_share_protocol(&node.cluster)?;
     group::check_topics(ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
-    // Most heartbeats write nothing, and are answered also while nothing can be written.
+    // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
         shard.try_look(|core, now_ms| core.quiet_share_heartbeat(&request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }
-    let answer = shard
+    let result = shard
         .change(|core, now_ms, step| core.share_heartbeat(&request, &client, now_ms, step))
         .await?;
-    let initial = answer.uninitialized;
+    let initial = result.uninitialized;
     if !initial.start_offsets.is_empty() {
         // The member does not wait: it gets the partitions with a later heartbeat.
         let node = Arc::clone(node);
@@ -52,5 +51,5 @@ async fn beat(
             share_group::initialize(&node, &shard, &request.group_id, &initial).await;
         });
     }
-    Ok(answer.response)
+    Ok(result.response)
 }

@@ -14,7 +14,6 @@ use crate::api::RequestContext;
 use crate::api::questions::once;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,

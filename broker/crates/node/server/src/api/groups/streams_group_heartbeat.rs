@@ -1,5 +1,5 @@
-//! StreamsGroupHeartbeat: a thread of a Kafka Streams application joins, stays or leaves, and has
-//! the internal topics made that the application needs (KIP-1071).
+//! StreamsGroupHeartbeat: maintains a Kafka Streams thread's group membership and creates the
+//! application's internal topics (KIP-1071).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,33 +20,32 @@ use crate::api::mutations::Mutations;
 use crate::creation::NotCreated;
 use crate::node::{ClusterState, Coordinators};
 
-/// The most topics that a response names when their creation fails.
+/// Maximum topics listed in a creation failure message.
 const SHOWN: usize = 3;
 
-/// An error code, and what there is to say about it.
-type Refusal = (ErrorCode, Option<String>);
+/// An error code and optional message.
+type HeartbeatError = (ErrorCode, Option<String>);
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
     request: StreamsGroupHeartbeatRequest,
 ) -> StreamsGroupHeartbeatResponse {
-    let answer = beat(cluster, coordinators, ctx, &request).await;
-    answer.unwrap_or_else(|(error_code, error_message)| StreamsGroupHeartbeatResponse {
+    let result = heartbeat(cluster, coordinators, ctx, &request).await;
+    result.unwrap_or_else(|(error_code, error_message)| StreamsGroupHeartbeatResponse {
         error_code,
         error_message,
         ..StreamsGroupHeartbeatResponse::default()
     })
 }
 
-async fn beat(
+async fn heartbeat(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
     request: &StreamsGroupHeartbeatRequest,
-) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
+) -> Result<StreamsGroupHeartbeatResponse, HeartbeatError> {
     let plain = |error_code| (error_code, None);
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)
         .map_err(plain)?;
@@ -55,26 +54,26 @@ async fn beat(
         check_topics(ctx, topology)?;
     }
     let client = group::client(ctx);
-    // Most heartbeats write nothing, and are answered also while nothing can be written.
+    // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
         shard.try_look(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
-    let mut answer = match quiet.await.map_err(plain)? {
-        Some(answer) => answer,
+    let mut result = match quiet.await.map_err(plain)? {
+        Some(result) => result,
         None => {
-            let answer = shard.change(|core, now_ms, step| {
+            let result = shard.change(|core, now_ms, step| {
                 core.streams_heartbeat(request, &client, now_ms, step)
             });
-            answer.await.map_err(plain)?
+            result.await.map_err(plain)?
         }
     };
-    if !answer.missing_topics.is_empty() {
-        create_missing(cluster, ctx, &mut answer).await;
+    if !result.missing_topics.is_empty() {
+        create_missing(cluster, ctx, &mut result).await;
     }
-    Ok(answer.response)
+    Ok(result.response)
 }
 
-/// Checks the topics of an application that joins: their names, and whether its user may see them.
-fn check_topics(ctx: &RequestContext, topology: &Topology) -> Result<(), Refusal> {
+/// Validates and authorizes the topics of a joining member's topology.
+fn check_topics(ctx: &RequestContext, topology: &Topology) -> Result<(), HeartbeatError> {
     let mut topics = BTreeSet::<&str>::new();
     for subtopology in &topology.subtopologies {
         let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
@@ -82,59 +81,60 @@ fn check_topics(ctx: &RequestContext, topology: &Topology) -> Result<(), Refusal
         let internal = internal.iter().chain(&subtopology.state_changelog_topics);
         topics.extend(named.chain(internal.map(|topic| &topic.name)).map(String::as_str));
     }
-    let refuse = |message| Err((ErrorCode::STREAMS_INVALID_TOPOLOGY, Some(message)));
+    let reject = |message| Err((ErrorCode::STREAMS_INVALID_TOPOLOGY, Some(message)));
     if let Some(topic) = topics.iter().find(|topic| is_internal(topic)) {
-        return refuse(format!("{topic} belongs to the brokers: an application cannot use it"));
+        return reject(format!(
+            "{topic} is an internal broker topic and cannot be used in a topology"
+        ));
     }
     if let Some(topic) = topics.iter().find(|topic| validate_topic_name(topic).is_err()) {
-        return refuse(format!("{topic} is not a valid name of a topic"));
+        return reject(format!("{topic} is not a valid topic name"));
     }
     group::check_topics(ctx, topics).map_err(|error_code| (error_code, None))
 }
 
-/// Has the internal topics of an application made, if its user may create them. Either way the
-/// member hears next time whether they are there. Those that the controller refuses are tried again
-/// after the time of two heartbeats.
+/// Creates the application's internal topics, if authorized. The next heartbeat reports whether
+/// they exist. Rejected topics are retried after two heartbeat intervals.
 async fn create_missing(
     cluster: &ClusterState,
     ctx: &RequestContext,
-    answer: &mut StreamsHeartbeat,
+    result: &mut StreamsHeartbeat,
 ) {
-    let mut topics = std::mem::take(&mut answer.missing_topics);
+    let mut topics = std::mem::take(&mut result.missing_topics);
     if !ctx.shows(Operation::Create, Resource::Cluster) {
-        let is_refused =
+        let is_denied =
             |topic: &&CreatableTopic| !ctx.allows(Operation::Create, Resource::Topic(&topic.name));
-        let refused = topics.iter().filter(is_refused).map(|topic| topic.name.clone());
-        let refused: Vec<String> = refused.collect();
-        if !refused.is_empty() {
-            let names = refused.join(", ");
-            return answer.explain_missing(&format!("Unauthorized to CREATE on topics {names}."));
+        let rejected = topics.iter().filter(is_denied).map(|topic| topic.name.clone());
+        let rejected: Vec<String> = rejected.collect();
+        if !rejected.is_empty() {
+            let names = rejected.join(", ");
+            return result.explain_missing(&format!("Unauthorized to CREATE on topics {names}."));
         }
     }
-    // Another member may have had them made meanwhile.
+    // Another member may have created them in the meantime.
     let image = cluster.image.load_full();
     topics.retain(|topic| image.topics.by_name(&topic.name).is_none());
     let explain = |it: NotCreated| format!("{} ({})", it.topic, it.reason);
-    let mut trouble: Vec<String> =
+    let mut failures: Vec<String> =
         cluster.creations.take_paused(&mut topics).into_iter().map(explain).collect();
     let mut mutations = Mutations::new(ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
         let charged = mutations.charge(&topic.name, partitions);
-        charged.map_err(|it| trouble.push(format!("{} ({})", topic.name, it.message))).is_ok()
+        charged.map_err(|it| failures.push(format!("{} ({})", topic.name, it.message))).is_ok()
     });
-    let interval_ms = u64::try_from(answer.response.heartbeat_interval_ms).unwrap_or_default();
+    let interval_ms = u64::try_from(result.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
     let refund = mutations.refund();
-    let refused =
+    let rejected =
         cluster.creations.create(&cluster.controller, topics, pause, ctx.received_ms, refund);
-    trouble.extend(refused.await.into_iter().map(explain));
-    if !trouble.is_empty() {
-        let shown = trouble[..trouble.len().min(SHOWN)].join(", ");
-        let more = match trouble.len().saturating_sub(SHOWN) {
+    failures.extend(rejected.await.into_iter().map(explain));
+    if !failures.is_empty() {
+        let shown = failures[..failures.len().min(SHOWN)].join(", ");
+        let more = match failures.len().saturating_sub(SHOWN) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
-        answer.explain_missing(&format!("Creation failed: {shown}{more}."));
+        result.explain_missing(&format!("Creation failed: {shown}{more}."));
     }
 }

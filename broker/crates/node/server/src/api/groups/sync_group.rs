@@ -9,10 +9,9 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Versions from this on name the protocol, so that the coordinator can check it (KIP-559).
+/// From this version on, requests include the protocol for validation (KIP-559).
 const PROTOCOL_SINCE: i16 = 5;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -20,7 +19,7 @@ pub(crate) async fn handle(
     request: SyncGroupRequest,
 ) -> SyncGroupResponse {
     sync(cluster, coordinators, ctx, &request).await.unwrap_or_else(|error_code| {
-        // Java's consumer gives up at a code that it does not expect here. It joins again after
+        // The Java consumer treats unexpected codes as fatal, but rejoins after
         // REBALANCE_IN_PROGRESS.
         let loading = error_code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
         let error_code = if loading { ErrorCode::REBALANCE_IN_PROGRESS } else { error_code };

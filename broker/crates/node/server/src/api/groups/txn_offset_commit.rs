@@ -1,4 +1,4 @@
-//! TxnOffsetCommit: offsets that count when a transaction is committed (KIP-98, KIP-447, KIP-890).
+//! TxnOffsetCommit: commits offsets as part of a transaction (KIP-98, KIP-447, KIP-890).
 
 use std::sync::Arc;
 
@@ -17,10 +17,9 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
 
-/// Producers before this version give up when they get COORDINATOR_LOAD_IN_PROGRESS.
+/// Before this version, producers treat COORDINATOR_LOAD_IN_PROGRESS as fatal.
 const LOADING_SINCE: i16 = 2;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
@@ -28,7 +27,7 @@ pub(crate) async fn handle(
 ) -> TxnOffsetCommitResponse {
     let id = Resource::TransactionalId(&request.transactional_id);
     if !ctx.allows(Operation::Write, id) {
-        return refused(request.topics, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        return error_response(request.topics, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
     let shard = match group::shard(
         &node.cluster,
@@ -38,12 +37,12 @@ pub(crate) async fn handle(
         &request.group_id,
     ) {
         Ok(shard) => shard,
-        Err(error) => return refused(request.topics, known_error(error, ctx.version)),
+        Err(error) => return error_response(request.topics, known_error(error, ctx.version)),
     };
     let image = node.cluster.image.load_full();
-    let mut refusals = Vec::new();
+    let mut rejections = Vec::new();
     request.topics.retain_mut(|topic| {
-        refusals.extend(take_refused(ctx, &image, topic));
+        rejections.extend(take_rejected(ctx, &image, topic));
         !topic.partitions.is_empty()
     });
     let mut response = if request.topics.is_empty() {
@@ -51,10 +50,10 @@ pub(crate) async fn handle(
     } else {
         match commit(node, ctx, &image, &shard, &request).await {
             Ok(response) => response,
-            Err(error) => refused(request.topics, known_error(error, ctx.version)),
+            Err(error) => error_response(request.topics, known_error(error, ctx.version)),
         }
     };
-    response.topics.extend(refusals);
+    response.topics.extend(rejections);
     response
 }
 
@@ -71,8 +70,8 @@ async fn commit(
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
     let key = PartitionKey { topic: id_of(OFFSETS_TOPIC), partition: shard.partition() };
-    let mut turn = node.coordinators.turns.line_up([(key, producer.id)].into());
-    turn.comes().await;
+    let mut ticket = node.coordinators.turns.enqueue([(key, producer.id)].into());
+    ticket.ready().await;
     let guard = if node.coordinators.transactions.verifies(joining) {
         let guard = shard.verify(producer, joining == Joining::Add)?;
         if guard.is_some() {
@@ -94,8 +93,8 @@ async fn commit(
         .await
 }
 
-/// Takes out the partitions that do not exist or that the client may not read, with their refusal.
-fn take_refused(
+/// Removes unknown or unauthorized partitions and returns their errors.
+fn take_rejected(
     ctx: &RequestContext,
     image: &Image,
     topic: &mut TxnOffsetCommitRequestTopic,
@@ -113,13 +112,13 @@ fn take_refused(
     };
     let name = topic.name.clone();
     let is_any = !partitions.is_empty();
-    is_any.then(|| refuse(TxnOffsetCommitRequestTopic { name, partitions }, error))
+    is_any.then(|| reject(TxnOffsetCommitRequestTopic { name, partitions }, error))
 }
 
 fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
-        // The coordinator of the transaction does not answer. Clients try again for this error,
-        // without a look for the coordinator of the group.
+        // The transaction coordinator is unreachable. Return a code that clients retry without
+        // rediscovering the group coordinator.
         ErrorCode::NETWORK_EXCEPTION => {
             known_error(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, version)
         }
@@ -130,12 +129,15 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     }
 }
 
-fn refused(topics: Vec<TxnOffsetCommitRequestTopic>, error: ErrorCode) -> TxnOffsetCommitResponse {
-    let topics = topics.into_iter().map(|topic| refuse(topic, error)).collect();
+fn error_response(
+    topics: Vec<TxnOffsetCommitRequestTopic>,
+    error: ErrorCode,
+) -> TxnOffsetCommitResponse {
+    let topics = topics.into_iter().map(|topic| reject(topic, error)).collect();
     TxnOffsetCommitResponse { topics, ..TxnOffsetCommitResponse::default() }
 }
 
-fn refuse(
+fn reject(
     topic: TxnOffsetCommitRequestTopic,
     error_code: ErrorCode,
 ) -> TxnOffsetCommitResponseTopic {

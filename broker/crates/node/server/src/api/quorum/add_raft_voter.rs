@@ -7,21 +7,20 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::controller_link::VoterChange;
 
-/// Serves the API; the leader of the quorum decides.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: AddRaftVoterRequest,
 ) -> AddRaftVoterResponse {
-    let answer = |error_code, error_message| AddRaftVoterResponse {
+    let respond = |error_code, error_message| AddRaftVoterResponse {
         throttle_time_ms: 0,
         error_code,
         error_message,
     };
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
-        return answer(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None);
+        return respond(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None);
     }
     match ctx.controller().change_voters(VoterChange::Add(request)).await {
-        Ok(changed) => answer(changed.code, changed.message),
-        Err(error) => answer(ErrorCode::NOT_LEADER_OR_FOLLOWER, Some(error.to_string())),
+        Ok(changed) => respond(changed.code, changed.message),
+        Err(error) => respond(ErrorCode::NOT_LEADER_OR_FOLLOWER, Some(error.to_string())),
     }
 }

@@ -13,23 +13,22 @@ use super::quorum_peer::{
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: BeginQuorumEpochRequest,
 ) -> BeginQuorumEpochResponse {
-    let refused =
+    let rejected =
         |error_code| BeginQuorumEpochResponse { error_code, ..BeginQuorumEpochResponse::default() };
     if let Err(code) = authorize(ctx) {
-        return refused(code);
+        return rejected(code);
     }
     let given = request.leader_endpoints.into_iter();
     let endpoints = endpoints(given.map(|known| (known.name, known.host, known.port)));
     let Some(partition) = metadata_partition!(request.topics) else {
-        return refused(ErrorCode::INVALID_REQUEST);
+        return rejected(ErrorCode::INVALID_REQUEST);
     };
-    let question = quorum::BeginQuorumEpochRequest {
+    let command = quorum::BeginQuorumEpochRequest {
         cluster_id: request.cluster_id,
         leader: NodeId(partition.leader_id),
         epoch: Epoch(partition.leader_epoch),
@@ -37,11 +36,11 @@ pub(crate) async fn handle(
         voter: (request.voter_id >= 0)
             .then(|| replica(request.voter_id, partition.voter_directory_id)),
     };
-    let answer = match ask(cluster, question).await {
-        Ok(answer) => answer,
-        Err(code) => return refused(code),
+    let response = match ask(cluster, command).await {
+        Ok(response) => response,
+        Err(code) => return rejected(code),
     };
-    let node_endpoints = node_endpoints(ctx, &answer.leadership, |node_id, host, port| {
+    let node_endpoints = node_endpoints(ctx, &response.leadership, |node_id, host, port| {
         NodeEndpoint { node_id, host, port }
     });
     BeginQuorumEpochResponse {
@@ -50,9 +49,9 @@ pub(crate) async fn handle(
             topic_name: TOPIC.to_owned(),
             partitions: vec![ResponsePartitionData {
                 partition_index: 0,
-                error_code: answer.error,
-                leader_id: leader_id(&answer.leadership),
-                leader_epoch: answer.leadership.epoch.0,
+                error_code: response.error,
+                leader_id: leader_id(&response.leadership),
+                leader_epoch: response.leadership.epoch.0,
             }],
         }],
         node_endpoints,

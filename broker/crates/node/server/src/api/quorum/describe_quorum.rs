@@ -14,16 +14,18 @@ use crate::api::RequestContext;
 /// From this version on, responses contain directory ids and the voters' endpoints.
 const WITH_NODES: i16 = 2;
 
-/// Serves the API.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeQuorumRequest,
 ) -> DescribeQuorumResponse {
     if !ctx.allows(Operation::Describe, Resource::Cluster) {
-        return refusal(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, "describing is not allowed");
+        return error_response(
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+            "describing is not allowed",
+        );
     }
     let Ok(view) = ctx.controller().describe_quorum().await else {
-        return refusal(ErrorCode::NOT_LEADER_OR_FOLLOWER, "no controller is active");
+        return error_response(ErrorCode::NOT_LEADER_OR_FOLLOWER, "no controller is active");
     };
     let topics = request.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| {
@@ -53,7 +55,7 @@ pub(crate) async fn handle(
     }
 }
 
-fn refusal(error_code: ErrorCode, message: &str) -> DescribeQuorumResponse {
+fn error_response(error_code: ErrorCode, message: &str) -> DescribeQuorumResponse {
     DescribeQuorumResponse {
         error_code,
         error_message: Some(message.to_owned()),

@@ -1,4 +1,4 @@
-//! FetchSnapshot: a piece of a metadata snapshot (KIP-630).
+//! FetchSnapshot: reads a chunk of a metadata snapshot (KIP-630).
 
 use barnabas_quorum::{self as quorum, Epoch, LogPosition};
 use barnabas_wire::api::fetch_snapshot::{
@@ -11,21 +11,20 @@ use super::quorum_peer::{TOPIC, ask, authorize, leader_id, node_endpoints, only,
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: FetchSnapshotRequest,
 ) -> FetchSnapshotResponse {
-    let refused =
+    let rejected =
         |error_code| FetchSnapshotResponse { error_code, ..FetchSnapshotResponse::default() };
     if let Err(code) = authorize(ctx) {
-        return refused(code);
+        return rejected(code);
     }
-    let Some(topic) = only(request.topics) else { return refused(ErrorCode::INVALID_REQUEST) };
+    let Some(topic) = only(request.topics) else { return rejected(ErrorCode::INVALID_REQUEST) };
     let name = topic.name;
     let Some(partition) = only(topic.partitions) else {
-        return refused(ErrorCode::INVALID_REQUEST);
+        return rejected(ErrorCode::INVALID_REQUEST);
     };
     if name != TOPIC || partition.partition != 0 {
         let unknown = ResponsePartitionSnapshot {
@@ -33,9 +32,9 @@ pub(crate) async fn handle(
             error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
             ..ResponsePartitionSnapshot::default()
         };
-        return response(name, unknown, Vec::new());
+        return build_response(name, unknown, Vec::new());
     }
-    let question = quorum::FetchSnapshotRequest {
+    let command = quorum::FetchSnapshotRequest {
         cluster_id: request.cluster_id,
         replica: (request.replica_id >= 0)
             .then(|| replica(request.replica_id, partition.replica_directory_id)),
@@ -47,32 +46,32 @@ pub(crate) async fn handle(
         position: partition.position,
         max_bytes: request.max_bytes,
     };
-    let answer = match ask(cluster, question).await {
-        Ok(answer) => answer,
-        Err(code) => return refused(code),
+    let response = match ask(cluster, command).await {
+        Ok(response) => response,
+        Err(code) => return rejected(code),
     };
-    let node_endpoints = node_endpoints(ctx, &answer.leadership, |node_id, host, port| {
+    let node_endpoints = node_endpoints(ctx, &response.leadership, |node_id, host, port| {
         NodeEndpoint { node_id, host, port }
     });
     let data = ResponsePartitionSnapshot {
         index: 0,
-        error_code: answer.error,
+        error_code: response.error,
         snapshot_id: ResponseSnapshotId {
-            end_offset: answer.snapshot.offset,
-            epoch: answer.snapshot.epoch.0,
+            end_offset: response.snapshot.offset,
+            epoch: response.snapshot.epoch.0,
         },
         current_leader: LeaderIdAndEpoch {
-            leader_id: leader_id(&answer.leadership),
-            leader_epoch: answer.leadership.epoch.0,
+            leader_id: leader_id(&response.leadership),
+            leader_epoch: response.leadership.epoch.0,
         },
-        size: answer.size.cast_signed(),
-        position: answer.position.cast_signed(),
-        unaligned_records: Records::Inline(answer.bytes),
+        size: response.size.cast_signed(),
+        position: response.position.cast_signed(),
+        unaligned_records: Records::Inline(response.bytes),
     };
-    response(name, data, node_endpoints)
+    build_response(name, data, node_endpoints)
 }
 
-fn response(
+fn build_response(
     name: String,
     partition: ResponsePartitionSnapshot,
     node_endpoints: Vec<NodeEndpoint>,

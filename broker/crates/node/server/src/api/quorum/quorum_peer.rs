@@ -1,4 +1,4 @@
-//! What the requests between members of the metadata quorum have in common.
+//! Helpers shared by the handlers of metadata quorum requests.
 
 pub(in crate::api) use barnabas_metadata::METADATA_TOPIC as TOPIC;
 pub(in crate::api) use barnabas_metadata_log::only;
@@ -24,7 +24,7 @@ macro_rules! metadata_partition {
 }
 pub(super) use metadata_partition;
 
-/// Checks that the client is a member of the cluster, before anything else is said to it.
+/// Requires `ClusterAction`. Call this before any other validation.
 pub(in crate::api) fn authorize(ctx: &RequestContext) -> Result<(), ErrorCode> {
     if ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         Ok(())
@@ -33,26 +33,26 @@ pub(in crate::api) fn authorize(ctx: &RequestContext) -> Result<(), ErrorCode> {
     }
 }
 
-/// Asks the quorum. That the client belongs to another cluster concerns its request as a whole.
+/// Passes a request to the quorum. A cluster id mismatch is a top-level error.
 pub(in crate::api) async fn ask<Q: Question>(
     cluster: &ClusterState,
-    question: Q,
+    request: Q,
 ) -> Result<Q::Answer, ErrorCode> {
     let controller = cluster.controller.get().ok_or(ErrorCode::BROKER_NOT_AVAILABLE)?;
-    let answer = controller.peer(question.into()).await;
-    let answer = answer.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)?;
-    if answer.error() == ErrorCode::INCONSISTENT_CLUSTER_ID {
+    let response = controller.peer(request.into()).await;
+    let response = response.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)?;
+    if response.error() == ErrorCode::INCONSISTENT_CLUSTER_ID {
         return Err(ErrorCode::INCONSISTENT_CLUSTER_ID);
     }
-    Q::answer(answer).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
+    Q::answer(response).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
 }
 
-/// Endpoints, given by listener, host and port.
+/// Builds endpoints from (listener, host, port) tuples.
 pub(super) fn endpoints(given: impl Iterator<Item = (String, String, u16)>) -> Vec<Endpoint> {
     given.map(|(listener, host, port)| Endpoint { listener, host, port }).collect()
 }
 
-/// Where the leader is, in an API's own form, if the request's version has endpoints.
+/// The leader's endpoint converted by `form`, if the request version has endpoints.
 pub(super) fn node_endpoints<E>(
     ctx: &RequestContext,
     leadership: &Leadership,
@@ -62,7 +62,7 @@ pub(super) fn node_endpoints<E>(
     leader.map(|(id, at)| form(id, at.host.clone(), at.port)).into_iter().collect()
 }
 
-/// A replica; the zero directory is none (before KIP-853).
+/// Builds a replica key. A zero directory id means none (before KIP-853).
 pub(in crate::api) fn replica(id: i32, directory: Uuid) -> ReplicaKey {
     ReplicaKey { id: NodeId(id), directory: (!directory.is_zero()).then_some(directory) }
 }
@@ -72,7 +72,7 @@ pub(in crate::api) fn leader_id(leadership: &Leadership) -> i32 {
     leadership.leader.map_or(-1, |leader| leader.0)
 }
 
-/// Where the leader is, if the request's version has endpoints.
+/// The leader's id and endpoint, if the request version has endpoints.
 pub(in crate::api) fn leader_endpoint(
     leadership: &Leadership,
     has_endpoints: bool,

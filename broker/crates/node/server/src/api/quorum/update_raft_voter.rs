@@ -9,19 +9,18 @@ use super::quorum_peer::{ask, authorize, endpoints, leader_endpoint, leader_id, 
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: UpdateRaftVoterRequest,
 ) -> UpdateRaftVoterResponse {
-    let refused =
+    let rejected =
         |error_code| UpdateRaftVoterResponse { error_code, ..UpdateRaftVoterResponse::default() };
     if let Err(code) = authorize(ctx) {
-        return refused(code);
+        return rejected(code);
     }
     let listeners = request.listeners.into_iter();
-    let question = quorum::UpdateVoterRequest {
+    let command = quorum::UpdateVoterRequest {
         cluster_id: request.cluster_id,
         epoch: Epoch(request.current_leader_epoch),
         voter: Voter {
@@ -31,20 +30,20 @@ pub(crate) async fn handle(
             kraft_version_max: request.kraft_version_feature.max_supported_version,
         },
     };
-    let answer = match ask(cluster, question).await {
-        Ok(answer) => answer,
-        Err(code) => return refused(code),
+    let response = match ask(cluster, command).await {
+        Ok(response) => response,
+        Err(code) => return rejected(code),
     };
-    let endpoint = leader_endpoint(&answer.leadership, true);
+    let endpoint = leader_endpoint(&response.leadership, true);
     let (host, port) = endpoint
         .map(|(_, endpoint)| (endpoint.host.clone(), i32::from(endpoint.port)))
         .unwrap_or_default();
     UpdateRaftVoterResponse {
         throttle_time_ms: 0,
-        error_code: answer.error,
+        error_code: response.error,
         current_leader: CurrentLeader {
-            leader_id: leader_id(&answer.leadership),
-            leader_epoch: answer.leadership.epoch.0,
+            leader_id: leader_id(&response.leadership),
+            leader_epoch: response.leadership.epoch.0,
             host,
             port,
         },

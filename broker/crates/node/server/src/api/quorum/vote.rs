@@ -1,4 +1,4 @@
-//! Vote: a voter of the metadata quorum wants to lead, or asks whether it could.
+//! Vote: a vote or pre-vote request in a metadata quorum election.
 
 use barnabas_quorum::{self as quorum, Epoch, LogPosition};
 use barnabas_wire::ErrorCode;
@@ -12,22 +12,21 @@ use super::quorum_peer::{
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: VoteRequest,
 ) -> VoteResponse {
-    let refused = |error_code| VoteResponse { error_code, ..VoteResponse::default() };
+    let error_response = |error_code| VoteResponse { error_code, ..VoteResponse::default() };
     if let Err(code) = authorize(ctx) {
-        return refused(code);
+        return error_response(code);
     }
     let voter = if request.voter_id < 0 { cluster.identity.node_id } else { request.voter_id };
     let cluster_id = request.cluster_id;
     let Some(partition) = metadata_partition!(request.topics) else {
-        return refused(ErrorCode::INVALID_REQUEST);
+        return error_response(ErrorCode::INVALID_REQUEST);
     };
-    let question = quorum::VoteRequest {
+    let command = quorum::VoteRequest {
         cluster_id,
         voter: replica(voter, partition.voter_directory_id),
         candidate: replica(partition.replica_id, partition.replica_directory_id),
@@ -38,11 +37,11 @@ pub(crate) async fn handle(
         },
         pre_vote: partition.pre_vote,
     };
-    let answer = match ask(cluster, question).await {
-        Ok(answer) => answer,
-        Err(code) => return refused(code),
+    let response = match ask(cluster, command).await {
+        Ok(response) => response,
+        Err(code) => return error_response(code),
     };
-    let node_endpoints = node_endpoints(ctx, &answer.leadership, |node_id, host, port| {
+    let node_endpoints = node_endpoints(ctx, &response.leadership, |node_id, host, port| {
         NodeEndpoint { node_id, host, port }
     });
     VoteResponse {
@@ -51,10 +50,10 @@ pub(crate) async fn handle(
             topic_name: TOPIC.to_owned(),
             partitions: vec![ResponsePartitionData {
                 partition_index: 0,
-                error_code: answer.error,
-                leader_id: leader_id(&answer.leadership),
-                leader_epoch: answer.leadership.epoch.0,
-                vote_granted: answer.granted,
+                error_code: response.error,
+                leader_id: leader_id(&response.leadership),
+                leader_epoch: response.leadership.epoch.0,
+                vote_granted: response.granted,
             }],
         }],
         node_endpoints,

@@ -1,4 +1,4 @@
-//! What the requests about ACLs have in common.
+//! Helpers shared by the ACL handlers.
 
 use barnabas_wire::ErrorCode;
 
@@ -6,8 +6,8 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::Refused;
 
-/// Checks that the client may do `operation` to the cluster, and that ACLs count: who may not, does
-/// not learn whether they do.
+/// Authorizes `operation` on the cluster, then checks that ACLs are enabled. This order hides the
+/// authorizer configuration from unauthorized clients.
 pub(super) fn authorize(ctx: &RequestContext, operation: Operation) -> Result<(), Refused> {
     if !ctx.allows(operation, Resource::Cluster) {
         let message = format!("{operation:?} of the cluster is not allowed");

@@ -12,32 +12,31 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: AlterUserScramCredentialsRequest,
 ) -> AlterUserScramCredentialsResponse {
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the credentials of users is not allowed";
-        let refused = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        let rejected = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
         let deleted = request.deletions.into_iter().map(|deletion| deletion.name);
         let set = request.upsertions.into_iter().map(|upsertion| upsertion.name);
-        return refuse(deleted.chain(set).collect(), &refused);
+        return reject(deleted.chain(set).collect(), &rejected);
     }
     let deleted = request.deletions.iter().map(|deletion| deletion.name.clone());
     let set = request.upsertions.iter().map(|upsertion| upsertion.name.clone());
     let users: BTreeSet<String> = deleted.chain(set).collect();
     match ctx.controller().ask(request).await {
         Ok(response) => response,
-        Err(_) => refuse(users, &no_controller()),
+        Err(_) => reject(users, &no_controller()),
     }
 }
 
-fn refuse(users: BTreeSet<String>, refused: &Refused) -> AlterUserScramCredentialsResponse {
+fn reject(users: BTreeSet<String>, rejected: &Refused) -> AlterUserScramCredentialsResponse {
     let result = |user| AlterUserScramCredentialsResult {
         user,
-        error_code: refused.code,
-        error_message: Some(refused.message.clone()),
+        error_code: rejected.code,
+        error_message: Some(rejected.message.clone()),
     };
     AlterUserScramCredentialsResponse {
         throttle_time_ms: 0,

@@ -4,28 +4,27 @@ use barnabas_controller::{ByUser, TokenPrincipal};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
-use super::delegation_tokens::{NO_TIME, may_ask};
+use super::delegation_tokens::{NO_TIME, allows_token_requests};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 
 /// The first version whose response names the requester of a token.
 const WITH_REQUESTER: i16 = 3;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: CreateDelegationTokenRequest,
 ) -> CreateDelegationTokenResponse {
     let owner = TokenPrincipal::owner(&ctx.principal, &request);
-    let answer = match check(ctx, &owner) {
+    let created = match check(ctx, &owner) {
         Ok(()) => {
-            let question = ByUser { user: ctx.principal.clone(), request };
-            let asked = ctx.controller().ask(question).await;
-            asked.map_err(|_| ErrorCode::NOT_CONTROLLER)
+            let command = ByUser { user: ctx.principal.clone(), request };
+            let result = ctx.controller().ask(command).await;
+            result.map_err(|_| ErrorCode::NOT_CONTROLLER)
         }
         Err(error_code) => Err(error_code),
     };
-    let mut response = answer.unwrap_or_else(|error_code| refuse(ctx, owner, error_code));
+    let mut response = created.unwrap_or_else(|error_code| reject(ctx, owner, error_code));
     if ctx.version < WITH_REQUESTER {
         response.token_requester_principal_type.clear();
         response.token_requester_principal_name.clear();
@@ -33,9 +32,9 @@ pub(crate) async fn handle(
     response
 }
 
-/// Everybody may have tokens for themselves.
+/// Users need no ACL to create tokens for themselves.
 fn check(ctx: &RequestContext, owner: &TokenPrincipal) -> Result<(), ErrorCode> {
-    if !may_ask(ctx) {
+    if !allows_token_requests(ctx) {
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
     let owner = owner.to_string();
@@ -47,7 +46,7 @@ fn check(ctx: &RequestContext, owner: &TokenPrincipal) -> Result<(), ErrorCode> 
     Ok(())
 }
 
-fn refuse(
+fn reject(
     ctx: &RequestContext,
     owner: TokenPrincipal,
     error_code: ErrorCode,

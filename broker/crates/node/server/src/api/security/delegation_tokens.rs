@@ -1,4 +1,4 @@
-//! What the requests about delegation tokens have in common.
+//! Helpers shared by the delegation token handlers.
 
 use crate::access::Principal;
 use crate::api::RequestContext;
@@ -6,8 +6,8 @@ use crate::api::RequestContext;
 /// The timestamp in a response with an error (`DelegationTokenManager.ERROR_TIMESTAMP`).
 pub(super) const NO_TIME: i64 = -1;
 
-/// Whether the client has proved who it is, and otherwise than by a delegation token: whoever has
-/// one could prolong it for ever.
-pub(super) fn may_ask(ctx: &RequestContext) -> bool {
+/// Whether the client is authenticated, and not by a delegation token. A token holder could
+/// otherwise extend its access indefinitely.
+pub(super) fn allows_token_requests(ctx: &RequestContext) -> bool {
     !ctx.principal.is_by_token() && ctx.principal != Principal::anonymous()
 }

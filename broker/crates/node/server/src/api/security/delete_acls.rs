@@ -9,21 +9,20 @@ use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
 
-/// Serves the API; the controller decides and writes. On return the ACLs count no more on this
-/// node.
+/// On return, the deleted ACLs no longer apply on this node.
 pub(crate) async fn handle(ctx: &RequestContext, request: DeleteAclsRequest) -> DeleteAclsResponse {
     let count = request.filters.len();
-    let refuse = |refused: Refused| {
+    let reject = |rejected: Refused| {
         let result = DeleteAclsFilterResult {
-            error_code: refused.code,
-            error_message: Some(refused.message),
+            error_code: rejected.code,
+            error_message: Some(rejected.message),
             matching_acls: Vec::new(),
         };
         DeleteAclsResponse { throttle_time_ms: 0, filter_results: vec![result; count] }
     };
-    if let Err(refused) = authorize(ctx, Operation::Alter) {
-        return refuse(refused);
+    if let Err(rejected) = authorize(ctx, Operation::Alter) {
+        return reject(rejected);
     }
-    let asked = ctx.controller().ask(request).await;
-    asked.unwrap_or_else(|_| refuse(no_controller()))
+    let response = ctx.controller().ask(request).await;
+    response.unwrap_or_else(|_| reject(no_controller()))
 }

@@ -1,4 +1,4 @@
-//! DescribeAcls: the ACLs that this node knows.
+//! DescribeAcls: lists the ACLs in this node's metadata image.
 
 use barnabas_metadata::image::{AclFilter, AclsImage};
 use barnabas_wire::ErrorCode;
@@ -12,7 +12,6 @@ use crate::api::RequestContext;
 use crate::api::refused::Refused;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -30,7 +29,7 @@ pub(crate) async fn handle(
     }
 }
 
-/// The entries that match, together for each pattern of resources.
+/// Matching entries, grouped by resource pattern.
 fn describe(
     acls: &AclsImage,
     request: DescribeAclsRequest,

@@ -1,4 +1,4 @@
-//! DescribeDelegationToken (KIP-48, KIP-373): the tokens that this node knows.
+//! DescribeDelegationToken (KIP-48, KIP-373): lists the tokens in this node's metadata image.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use barnabas_wire::api::describe_delegation_token::{
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 
-use super::delegation_tokens::may_ask;
+use super::delegation_tokens::allows_token_requests;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
@@ -19,7 +19,6 @@ use crate::node::ClusterState;
 /// The first version whose response names the requester of a token.
 const WITH_REQUESTER: i16 = 3;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -37,7 +36,7 @@ fn describe(
     ctx: &RequestContext,
     request: DescribeDelegationTokenRequest,
 ) -> Result<Vec<DescribedDelegationToken>, ErrorCode> {
-    if !may_ask(ctx) {
+    if !allows_token_requests(ctx) {
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
     let key = ctx.security().tokens.key().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)?;
@@ -50,7 +49,8 @@ fn describe(
     };
     let user = ctx.principal.to_string();
     let image = cluster.image.load();
-    let tokens = image.tokens.iter().filter(|token| is_named(token) && shows(ctx, &user, token));
+    let tokens =
+        image.tokens.iter().filter(|token| is_named(token) && is_visible(ctx, &user, token));
     let mut tokens: Vec<_> = tokens.map(|token| described(token, key)).collect();
     if ctx.version < WITH_REQUESTER {
         for token in &mut tokens {
@@ -61,13 +61,13 @@ fn describe(
     Ok(tokens)
 }
 
-/// Whom a token has to do with.
+/// The token's owner, requester and renewers.
 fn users(token: &DelegationTokenRecord) -> impl Iterator<Item = &str> {
     [&token.owner, &token.requester].into_iter().chain(&token.renewers).map(String::as_str)
 }
 
-/// Everybody sees the tokens that they have to do with.
-fn shows(ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
+/// A token is always visible to its owner, requester and renewers.
+fn is_visible(ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
     users(token).any(|known| known == user)
         || ctx.shows(Operation::Describe, Resource::DelegationToken(&token.token_id))
         || ctx.shows(Operation::DescribeTokens, Resource::User(&token.owner))

@@ -1,4 +1,4 @@
-//! DescribeUserScramCredentials (KIP-554): who has which credential, never the credential.
+//! DescribeUserScramCredentials (KIP-554): mechanisms and iterations per user, never secrets.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -23,7 +22,7 @@ pub(crate) async fn handle(
     if !ctx.allows(Operation::Describe, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         let error_message = Some("describing the credentials of users is not allowed".to_owned());
-        let refused = |user: UserName| DescribeUserScramCredentialsResult {
+        let rejected = |user: UserName| DescribeUserScramCredentialsResult {
             user: user.name,
             error_code,
             error_message: error_message.clone(),
@@ -32,7 +31,7 @@ pub(crate) async fn handle(
         return DescribeUserScramCredentialsResponse {
             error_code,
             error_message: error_message.clone(),
-            results: users.into_iter().map(refused).collect(),
+            results: users.into_iter().map(rejected).collect(),
             ..DescribeUserScramCredentialsResponse::default()
         };
     }
@@ -42,22 +41,22 @@ pub(crate) async fn handle(
     }
 }
 
-/// The users that are named, or all if none is.
+/// Describes the given users, or all users if the list is empty.
 fn describe(scram: &ScramImage, users: Vec<UserName>) -> Vec<DescribeUserScramCredentialsResult> {
-    let mut asked: BTreeMap<String, usize> = BTreeMap::new();
+    let mut requested: BTreeMap<String, usize> = BTreeMap::new();
     for UserName { name } in users {
-        *asked.entry(name).or_default() += 1;
+        *requested.entry(name).or_default() += 1;
     }
-    if asked.is_empty() {
-        asked = scram.iter().map(|credential| (credential.name.clone(), 1)).collect();
+    if requested.is_empty() {
+        requested = scram.iter().map(|credential| (credential.name.clone(), 1)).collect();
     }
     let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
-    for credential in scram.iter().filter(|credential| asked.contains_key(&credential.name)) {
+    for credential in scram.iter().filter(|credential| requested.contains_key(&credential.name)) {
         let info =
             CredentialInfo { mechanism: credential.mechanism, iterations: credential.iterations };
         known.entry(&credential.name).or_default().push(info);
     }
-    let refused = |user: String, error_code, reason: &str| DescribeUserScramCredentialsResult {
+    let rejected = |user: String, error_code, reason: &str| DescribeUserScramCredentialsResult {
         error_message: Some(format!("{reason}: {user}")),
         error_code,
         user,
@@ -67,7 +66,7 @@ fn describe(scram: &ScramImage, users: Vec<UserName>) -> Vec<DescribeUserScramCr
         _ if times > 1 => {
             let reason = "Cannot describe SCRAM credentials for the same user twice in a single \
                           request";
-            refused(user, ErrorCode::DUPLICATE_RESOURCE, reason)
+            rejected(user, ErrorCode::DUPLICATE_RESOURCE, reason)
         }
         Some(credential_infos) => DescribeUserScramCredentialsResult {
             user,
@@ -76,8 +75,8 @@ fn describe(scram: &ScramImage, users: Vec<UserName>) -> Vec<DescribeUserScramCr
         },
         None => {
             let reason = "Attempt to describe a user credential that does not exist";
-            refused(user, ErrorCode::RESOURCE_NOT_FOUND, reason)
+            rejected(user, ErrorCode::RESOURCE_NOT_FOUND, reason)
         }
     };
-    asked.into_iter().map(result).collect()
+    requested.into_iter().map(result).collect()
 }

@@ -1,11 +1,11 @@
-//! SaslAuthenticate where there is nothing to authenticate (`api/authentication.rs` has the rest).
+//! SaslAuthenticate outside a SASL exchange. See `api/authentication.rs` for the exchange.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
 use crate::api::RequestContext;
 
-/// Refuses a client that goes on with an authentication that nobody began.
+/// Rejects the request, since no exchange is in progress.
 pub(crate) async fn handle(
     _: &RequestContext,
     _: SaslAuthenticateRequest,

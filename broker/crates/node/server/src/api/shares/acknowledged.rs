@@ -1,4 +1,4 @@
-//! What a request says of the records that its member has.
+//! Acknowledgements in ShareFetch and ShareAcknowledge requests.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use crate::api::RequestContext;
 use crate::api::portions::portions;
 use crate::node::{ClusterState, Coordinators, Monitoring};
 
-/// By partition, and in the order of their offsets.
+/// Acknowledgements by partition, in offset order.
 pub(super) type Acknowledged = BTreeMap<TopicPartition, Result<Vec<Acknowledgement>, AckError>>;
 
-/// Takes what the member says; returns what came of it, once that lasts.
+/// Applies acknowledgements and returns each partition's result once it is durable.
 pub(super) async fn take(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -26,36 +26,36 @@ pub(super) async fn take(
 ) -> BTreeMap<TopicPartition, ErrorCode> {
     let image = cluster.image.load_full();
     let name: Arc<str> = Arc::from(member.member_id);
-    let mut answers = BTreeMap::new();
-    for some in portions(acknowledged.into_iter().collect()) {
-        let some = some.into_iter().map(|(partition, said)| {
-            let said =
-                member::check(ctx, &image, &partition).and_then(|()| said.map_err(AckError::code));
+    let mut responses = BTreeMap::new();
+    for chunk in portions(acknowledged.into_iter().collect()) {
+        let chunk = chunk.into_iter().map(|(partition, acks)| {
+            let acks =
+                member::check(ctx, &image, &partition).and_then(|()| acks.map_err(AckError::code));
             let name = Arc::clone(&name);
             async move {
-                let taken = match said {
-                    Ok(said) if said.is_empty() => Ok(()),
-                    Ok(said) => {
+                let result = match acks {
+                    Ok(acks) if acks.is_empty() => Ok(()),
+                    Ok(acks) => {
                         let shares = &coordinators.share_partitions;
-                        let taken =
-                            shares.acknowledge(member.group_id, &name, partition, &said).await;
-                        if taken.is_ok() {
-                            said.iter().for_each(|said| count(monitoring, said));
+                        let result =
+                            shares.acknowledge(member.group_id, &name, partition, &acks).await;
+                        if result.is_ok() {
+                            acks.iter().for_each(|acks| count(monitoring, acks));
                         }
-                        taken
+                        result
                     }
                     Err(error) => Err(error),
                 };
-                (partition, taken.err().unwrap_or(ErrorCode::NONE))
+                (partition, result.err().unwrap_or(ErrorCode::NONE))
             }
         });
-        answers.extend(join_all(some).await);
+        responses.extend(join_all(chunk).await);
     }
-    answers
+    responses
 }
 
-fn count(monitoring: &Monitoring, said: &Acknowledgement) {
-    let kind = match said.kind {
+fn count(monitoring: &Monitoring, acks: &Acknowledgement) {
+    let kind = match acks.kind {
         // There was no record.
         AckType::Gap => return,
         AckType::Accept => "Accept",
@@ -63,5 +63,5 @@ fn count(monitoring: &Monitoring, said: &Acknowledgement) {
         AckType::Reject => "Reject",
         AckType::Renew => "Renew",
     };
-    monitoring.metrics.shares.acknowledged(kind, said.last.abs_diff(said.first) + 1);
+    monitoring.metrics.shares.acknowledged(kind, acks.last.abs_diff(acks.first) + 1);
 }

@@ -1,4 +1,4 @@
-//! Who fetches and acknowledges, and which partitions it may see.
+//! Validation and authorization of share group members.
 
 use std::sync::Arc;
 
@@ -11,13 +11,13 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
-/// The longest id of a member, in characters.
+/// Maximum member id length, in characters.
 const ID_MAX: usize = 36;
 
-/// A refusal of the whole request, with what the client's log should say about it.
-pub(super) type Refusal = (ErrorCode, Option<String>);
+/// A top-level error code and optional message.
+pub(super) type ShareRequestError = (ErrorCode, Option<String>);
 
-/// A member of a share group, as its request names it.
+/// The share group member that sent a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Member<'a> {
     pub(super) group_id: &'a str,
@@ -25,15 +25,15 @@ pub(super) struct Member<'a> {
 }
 
 impl<'a> Member<'a> {
-    /// The member, if the client may read as one of the group.
+    /// Validates the ids and authorizes `Read` on the group.
     pub(super) fn new(
         cluster: &ClusterState,
         ctx: &RequestContext,
         group_id: Option<&'a str>,
         member_id: Option<&'a str>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, ShareRequestError> {
         let invalid = |what: &str| (ErrorCode::INVALID_REQUEST, Some(what.to_owned()));
-        let group_id = group_id.ok_or_else(|| invalid("The request names no group."))?;
+        let group_id = group_id.ok_or_else(|| invalid("The group id is missing."))?;
         if !ctx.allows(Operation::Read, Resource::Group(group_id)) {
             return Err((ErrorCode::GROUP_AUTHORIZATION_FAILED, None));
         }
@@ -43,7 +43,7 @@ impl<'a> Member<'a> {
         let is_valid = |id: &&str| !id.is_empty() && id.chars().count() <= ID_MAX;
         let member_id = member_id.filter(is_valid);
         let member_id = member_id
-            .ok_or_else(|| invalid("The id of a member has between 1 and 36 characters."))?;
+            .ok_or_else(|| invalid("The member id must have between 1 and 36 characters."))?;
         Ok(Self { group_id, member_id })
     }
 }

@@ -1,4 +1,4 @@
-//! ReadShareGroupState: a new leader goes on where the last one was (KIP-932).
+//! ReadShareGroupState: a new partition leader loads the share state (KIP-932).
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::read_share_group_state::{
@@ -9,7 +9,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API, for brokers.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -21,8 +20,8 @@ pub(crate) async fn handle(
     }
     let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let results = request.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| PartitionResult {
-            partition: asked.partition,
+        let partitions = topic.partitions.iter().map(|requested| PartitionResult {
+            partition: requested.partition,
             error_code,
             ..PartitionResult::default()
         });

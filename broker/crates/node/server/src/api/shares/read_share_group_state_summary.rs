@@ -1,4 +1,4 @@
-//! ReadShareGroupStateSummary: how far a group is (KIP-932).
+//! ReadShareGroupStateSummary: a share group's progress in its partitions (KIP-932).
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::read_share_group_state_summary::{
@@ -10,7 +10,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API, for brokers.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -22,8 +21,8 @@ pub(crate) async fn handle(
     }
     let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let results = request.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| PartitionResult {
-            partition: asked.partition,
+        let partitions = topic.partitions.iter().map(|requested| PartitionResult {
+            partition: requested.partition,
             error_code,
             ..PartitionResult::default()
         });

@@ -1,4 +1,4 @@
-//! ShareAcknowledge: a member says what became of its records (KIP-932, KIP-1222).
+//! ShareAcknowledge: acknowledges acquired records (KIP-932, KIP-1222).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,22 +12,21 @@ use barnabas_wire::api::share_acknowledge::{
 };
 
 use super::acknowledged::{self, Acknowledged};
-use super::member::{Member, Refusal};
+use super::member::{Member, ShareRequestError};
 use crate::api::RequestContext;
 use crate::api::data::new_leader;
 use crate::node::{ClusterState, Node, ReplicaManager};
 
-/// The epoch with which a session ends.
-const LAST: i32 = -1;
+/// The epoch that closes a share session.
+const FINAL_EPOCH: i32 = -1;
 
-/// Serves the API.
 pub(crate) async fn handle(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: ShareAcknowledgeRequest,
 ) -> ShareAcknowledgeResponse {
-    let answer = acknowledge(node, ctx, &request).await;
-    answer.unwrap_or_else(|(error_code, error_message)| ShareAcknowledgeResponse {
+    let response = acknowledge(node, ctx, &request).await;
+    response.unwrap_or_else(|(error_code, error_message)| ShareAcknowledgeResponse {
         error_code,
         error_message,
         ..ShareAcknowledgeResponse::default()
@@ -38,26 +37,26 @@ async fn acknowledge(
     node: &Arc<Node>,
     ctx: &RequestContext,
     request: &ShareAcknowledgeRequest,
-) -> Result<ShareAcknowledgeResponse, Refusal> {
+) -> Result<ShareAcknowledgeResponse, ShareRequestError> {
     let ShareAcknowledgeRequest { group_id, member_id, share_session_epoch: epoch, .. } = request;
     let member = Member::new(&node.cluster, ctx, group_id.as_deref(), member_id.as_deref())?;
     let Member { group_id, member_id } = member;
     let shares = &node.coordinators.share_partitions;
-    let refused = |error: SessionError| (error.code(), Some(error.to_string()));
-    shares.session_acknowledge(group_id, member_id, *epoch).map_err(refused)?;
-    let taken = acknowledged::take(
+    let rejected = |error: SessionError| (error.code(), Some(error.to_string()));
+    shares.session_acknowledge(group_id, member_id, *epoch).map_err(rejected)?;
+    let ack_results = acknowledged::take(
         &node.cluster,
         &node.coordinators,
         &node.monitoring,
         ctx,
         member,
-        said(request),
+        parse_acks(request),
     )
     .await;
-    if *epoch == LAST {
+    if *epoch == FINAL_EPOCH {
         shares.end_session(group_id, member_id);
     }
-    let responses = topics(&node.cluster, &node.replicas, taken);
+    let responses = topics(&node.cluster, &node.replicas, ack_results);
     let partitions = responses.iter().flat_map(|topic| &topic.partitions);
     let leaders = partitions.map(|partition| partition.current_leader.leader_id);
     let node_endpoints =
@@ -73,16 +72,16 @@ async fn acknowledge(
     })
 }
 
-fn said(request: &ShareAcknowledgeRequest) -> Acknowledged {
+fn parse_acks(request: &ShareAcknowledgeRequest) -> Acknowledged {
     let topics = request
         .topics
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(move |it| (topic.topic_id, it)));
-    let read = topics.map(|(topic_id, said)| {
-        let batches = said.acknowledgement_batches.iter();
+    let read = topics.map(|(topic_id, entry)| {
+        let batches = entry.acknowledgement_batches.iter();
         let batches =
             batches.map(|it| (it.first_offset, it.last_offset, it.acknowledge_types.as_slice()));
-        let partition = TopicPartition { topic_id, partition: said.partition_index };
+        let partition = TopicPartition { topic_id, partition: entry.partition_index };
         (partition, acknowledgements(batches, request.is_renew_ack))
     });
     read.collect()
@@ -91,10 +90,10 @@ fn said(request: &ShareAcknowledgeRequest) -> Acknowledged {
 fn topics(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
-    taken: BTreeMap<TopicPartition, ErrorCode>,
+    ack_results: BTreeMap<TopicPartition, ErrorCode>,
 ) -> Vec<ShareAcknowledgeTopicResponse> {
     let mut topics: Vec<ShareAcknowledgeTopicResponse> = Vec::new();
-    for (TopicPartition { topic_id, partition }, error_code) in taken {
+    for (TopicPartition { topic_id, partition }, error_code) in ack_results {
         let leader = new_leader::of(
             cluster,
             replicas,
@@ -119,5 +118,5 @@ fn topics(
     topics
 }
 
-/// The response names no other leader.
+/// The value of `current_leader` without a leader hint.
 const NO_LEADER: LeaderIdAndEpoch = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1 };

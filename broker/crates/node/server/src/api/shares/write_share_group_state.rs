@@ -9,7 +9,6 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Serves the API, for brokers.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -21,8 +20,8 @@ pub(crate) async fn handle(
     }
     let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let results = request.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| PartitionResult {
-            partition: asked.partition,
+        let partitions = topic.partitions.iter().map(|requested| PartitionResult {
+            partition: requested.partition,
             error_code,
             ..PartitionResult::default()
         });

@@ -1,11 +1,11 @@
-//! Who sends metrics.
+//! Client identity for telemetry.
 
 use barnabas_telemetry::Client;
 use barnabas_wire::Uuid;
 
 use crate::api::RequestContext;
 
-/// What is known of the client that sent a request.
+/// The attributes of the client that sent a request.
 pub(super) fn client(ctx: &RequestContext, instance_id: Uuid) -> Client<'_> {
     let software = ctx.connection.software.get();
     Client {

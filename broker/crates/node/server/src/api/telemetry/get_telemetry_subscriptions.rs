@@ -1,4 +1,4 @@
-//! GetTelemetrySubscriptions: which metrics a client is to send (KIP-714). Everybody may ask.
+//! GetTelemetrySubscriptions: the metrics that a client should push (KIP-714). Needs no ACL.
 
 use barnabas_records::Codec;
 use barnabas_runtime::machine;
@@ -9,10 +9,10 @@ use super::client::client;
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Monitoring};
 
-/// Codecs for metrics, the one that clients should use first.
+/// Accepted codecs, in order of preference.
 const CODECS: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
-/// Serves the API. A client that has no instance id gets one.
+/// Assigns an instance id if the client has none.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     monitoring: &Monitoring,
@@ -23,9 +23,9 @@ pub(crate) async fn handle(
         Uuid::ZERO => new_id(),
         known => known,
     };
-    let asked =
+    let result =
         monitoring.telemetry.subscription(&client(ctx, client_instance_id), ctx.received_ms);
-    match asked {
+    match result {
         Ok(subscription) => GetTelemetrySubscriptionsResponse {
             throttle_time_ms: 0,
             error_code: ErrorCode::NONE,

@@ -1,4 +1,4 @@
-//! PushTelemetry: the metrics of a client (KIP-714). Everybody may send them who asked which.
+//! PushTelemetry: receives client metrics (KIP-714). Needs a subscription but no ACL.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{PushTelemetryRequest, PushTelemetryResponse};
@@ -7,7 +7,6 @@ use super::client::client;
 use crate::api::RequestContext;
 use crate::node::Monitoring;
 
-/// Serves the API.
 pub(crate) async fn handle(
     monitoring: &Monitoring,
     ctx: &RequestContext,

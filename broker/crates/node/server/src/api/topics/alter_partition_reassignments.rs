@@ -10,26 +10,25 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::{Refused, no_controller};
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: AlterPartitionReassignmentsRequest,
 ) -> AlterPartitionReassignmentsResponse {
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
-        let refused = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
-        return refuse(request.topics, &refused);
+        let rejected = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        return reject(request.topics, &rejected);
     }
-    let asked = ctx.controller().ask(request).await;
-    asked.unwrap_or_else(|_| refuse(Vec::new(), &no_controller()))
+    let result = ctx.controller().ask(request).await;
+    result.unwrap_or_else(|_| reject(Vec::new(), &no_controller()))
 }
 
 /// As in Apache Kafka, the error is repeated for each partition.
-fn refuse(
+fn reject(
     topics: Vec<ReassignableTopic>,
-    refused: &Refused,
+    rejected: &Refused,
 ) -> AlterPartitionReassignmentsResponse {
-    let (error_code, error_message) = (refused.code, Some(refused.message.clone()));
+    let (error_code, error_message) = (rejected.code, Some(rejected.message.clone()));
     let responses = topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| ReassignablePartitionResponse {
             partition_index: partition.partition_index,

@@ -1,4 +1,4 @@
-//! CreatePartitions: more partitions for topics that exist.
+//! CreatePartitions: adds partitions to existing topics.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_partitions::{
@@ -11,24 +11,23 @@ use crate::api::mutations::Mutations;
 use crate::api::refused::no_controller;
 use crate::node::ClusterState;
 
-/// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
+/// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 3;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
-    let (mut wanted, refused): (Vec<_>, Vec<_>) = request
+    let (mut wanted, rejected): (Vec<_>, Vec<_>) = request
         .topics
         .into_iter()
         .partition(|topic| ctx.allows(Operation::Alter, Resource::Topic(&topic.name)));
-    let mut results: Vec<_> = refused
+    let mut results: Vec<_> = rejected
         .into_iter()
         .map(|topic| {
             let code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-            refusal(topic.name, code, "altering this topic is not allowed")
+            error_result(topic.name, code, "altering this topic is not allowed")
         })
         .collect();
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
@@ -39,7 +38,7 @@ pub(crate) async fn handle(
         let is_real = known.is_some() && !request.validate_only;
         let charged = mutations.charge(&topic.name, if is_real { more } else { 0 });
         charged
-            .map_err(|it| results.push(refusal(topic.name.clone(), it.code, &it.message)))
+            .map_err(|it| results.push(error_result(topic.name.clone(), it.code, &it.message)))
             .is_ok()
     });
     if !wanted.is_empty() {
@@ -48,9 +47,9 @@ pub(crate) async fn handle(
         match ctx.controller().ask(request).await {
             Ok(response) => results.extend(response.results),
             Err(_) => {
-                let refused = no_controller();
-                let answer = |name| refusal(name, refused.code, &refused.message);
-                results.extend(names.into_iter().map(answer));
+                let rejected = no_controller();
+                let error_for = |name| error_result(name, rejected.code, &rejected.message);
+                results.extend(names.into_iter().map(error_for));
             }
         }
     }
@@ -59,6 +58,6 @@ pub(crate) async fn handle(
     CreatePartitionsResponse { throttle_time_ms: mutations.throttle_time_ms(), results }
 }
 
-fn refusal(name: String, error_code: ErrorCode, message: &str) -> CreatePartitionsTopicResult {
+fn error_result(name: String, error_code: ErrorCode, message: &str) -> CreatePartitionsTopicResult {
     CreatePartitionsTopicResult { name, error_code, error_message: Some(message.to_owned()) }
 }

@@ -11,10 +11,10 @@ use crate::api::mutations::Mutations;
 use crate::api::refused::no_controller;
 use crate::node::ClusterState;
 
-/// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
+/// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 6;
 
-/// Serves the API; the controller decides and writes. On return the topics can be used.
+/// On return, the topics are usable.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -23,19 +23,21 @@ pub(crate) async fn handle(
     let all = ctx.shows(Operation::Create, Resource::Cluster);
     let allowed =
         |topic: &CreatableTopic| all || ctx.allows(Operation::Create, Resource::Topic(&topic.name));
-    let (mut wanted, refused): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
-    let mut topics: Vec<_> = refused
+    let (mut wanted, rejected): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
+    let mut topics: Vec<_> = rejected
         .into_iter()
         .map(|topic| {
             let code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-            refusal(topic.name, code, "creating this topic is not allowed".to_owned())
+            error_result(topic.name, code, "creating this topic is not allowed".to_owned())
         })
         .collect();
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     wanted.retain(|topic| {
         let partitions = if request.validate_only { 0 } else { partitions(cluster, topic) };
         let charged = mutations.charge(&topic.name, partitions);
-        charged.map_err(|it| topics.push(refusal(topic.name.clone(), it.code, it.message))).is_ok()
+        charged
+            .map_err(|it| topics.push(error_result(topic.name.clone(), it.code, it.message)))
+            .is_ok()
     });
     if !wanted.is_empty() {
         let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
@@ -43,9 +45,9 @@ pub(crate) async fn handle(
         match ctx.controller().ask(request).await {
             Ok(response) => topics.extend(response.topics),
             Err(_) => {
-                let refused = no_controller();
-                let answer = |name| refusal(name, refused.code, refused.message.clone());
-                topics.extend(names.into_iter().map(answer));
+                let rejected = no_controller();
+                let error_for = |name| error_result(name, rejected.code, rejected.message.clone());
+                topics.extend(names.into_iter().map(error_for));
             }
         }
     }
@@ -55,7 +57,7 @@ pub(crate) async fn handle(
     CreateTopicsResponse { throttle_time_ms: mutations.throttle_time_ms(), topics }
 }
 
-/// How many there will be. Where the client does not say it, this broker's default counts.
+/// The topic's partition count, falling back to this broker's default.
 fn partitions(cluster: &ClusterState, topic: &CreatableTopic) -> usize {
     if !topic.assignments.is_empty() {
         return topic.assignments.len();
@@ -64,7 +66,7 @@ fn partitions(cluster: &ClusterState, topic: &CreatableTopic) -> usize {
     usize::try_from(topic.num_partitions).ok().or_else(default).unwrap_or(1)
 }
 
-/// Who may not see configs learns neither them nor the defaults that were taken (KIP-525).
+/// Hides configs and applied defaults from clients without `DescribeConfigs` (KIP-525).
 fn hide_configs(ctx: &RequestContext, topics: &mut [CreatableTopicResult]) {
     for topic in topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::NONE) {
         if !ctx.shows(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
@@ -76,7 +78,7 @@ fn hide_configs(ctx: &RequestContext, topics: &mut [CreatableTopicResult]) {
     }
 }
 
-fn refusal(name: String, error_code: ErrorCode, message: String) -> CreatableTopicResult {
+fn error_result(name: String, error_code: ErrorCode, message: String) -> CreatableTopicResult {
     CreatableTopicResult {
         name,
         error_code,

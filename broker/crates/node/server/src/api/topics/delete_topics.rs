@@ -12,17 +12,16 @@ use crate::api::mutations::Mutations;
 use crate::api::refused::{Refused, no_controller};
 use crate::node::ClusterState;
 
-/// From this version on, clients know THROTTLING_QUOTA_EXCEEDED.
+/// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 5;
 
-/// Serves the API; the controller decides and writes.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: DeleteTopicsRequest,
 ) -> DeleteTopicsResponse {
     let image = cluster.image.load_full();
-    // Up to version 5 names alone, from 6 on names or ids.
+    // Versions up to 5 carry names; later versions carry names or ids.
     let names = request
         .topic_names
         .into_iter()
@@ -35,11 +34,13 @@ pub(crate) async fn handle(
         match checked {
             Ok(()) => match charge(&mut mutations, &image, &topic) {
                 Ok(()) => wanted.push(topic),
-                Err(refused) => responses.push(refusal(topic, refused.code, &refused.message)),
+                Err(rejected) => {
+                    responses.push(error_result(topic, rejected.code, &rejected.message))
+                }
             },
-            Err((name, refused)) => {
+            Err((name, rejected)) => {
                 let named = DeleteTopicState { name, topic_id: topic.topic_id };
-                responses.push(refusal(named, refused.code, &refused.message));
+                responses.push(error_result(named, rejected.code, &rejected.message));
             }
         }
     }
@@ -52,9 +53,9 @@ pub(crate) async fn handle(
         match ctx.controller().ask(request).await {
             Ok(response) => responses.extend(response.responses),
             Err(_) => {
-                let refused = no_controller();
-                let answer = |topic| refusal(topic, refused.code, &refused.message);
-                responses.extend(wanted.into_iter().map(answer));
+                let rejected = no_controller();
+                let error_for = |topic| error_result(topic, rejected.code, &rejected.message);
+                responses.extend(wanted.into_iter().map(error_for));
             }
         }
     }
@@ -71,8 +72,8 @@ fn charge(
     found.map_or(Ok(()), |found| mutations.charge(&found.name, found.partitions.len()))
 }
 
-/// Whether the topic may be deleted; if not, the name to answer with, and why. Who may not see a
-/// topic must learn neither its name from its id, nor whether there is one of a name.
+/// Authorizes a deletion, returning the name to report with the error. A client without `Describe`
+/// must not learn a topic's name from its id, or whether a name exists.
 fn check(
     ctx: &RequestContext,
     image: &Image,
@@ -83,7 +84,7 @@ fn check(
         if topic.topic_id.is_zero() {
             return Ok(());
         }
-        // The controller may know one already, whose name nobody has checked.
+        // Do not forward: the controller may already have the topic, which was not authorized.
         let message = format!("no topic has the id {}", topic.topic_id);
         return Err((None, Refused::new(ErrorCode::UNKNOWN_TOPIC_ID, message)));
     };
@@ -93,17 +94,21 @@ fn check(
     }
     let is_visible = ctx.shows(Operation::Describe, resource);
     let is_missing = by_id.is_none() && image.topics.by_name(name).is_none();
-    let refused = if is_visible && is_missing {
+    let rejected = if is_visible && is_missing {
         let message = format!("topic {name} does not exist");
         Refused::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
     } else {
         Refused::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "deleting this topic is not allowed")
     };
     let is_known = topic.name.is_some() || is_visible;
-    Err((is_known.then(|| name.to_owned()), refused))
+    Err((is_known.then(|| name.to_owned()), rejected))
 }
 
-fn refusal(topic: DeleteTopicState, error_code: ErrorCode, message: &str) -> DeletableTopicResult {
+fn error_result(
+    topic: DeleteTopicState,
+    error_code: ErrorCode,
+    message: &str,
+) -> DeletableTopicResult {
     DeletableTopicResult {
         name: topic.name,
         topic_id: topic.topic_id,

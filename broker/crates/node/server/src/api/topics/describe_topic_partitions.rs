@@ -16,7 +16,6 @@ use crate::api::RequestContext;
 use crate::api::cluster::metadata::partition_error;
 use crate::node::ClusterState;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     ctx: &RequestContext,
@@ -60,7 +59,7 @@ struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Adds a topic from a partition on. Returns whether there is room for more.
+    /// Adds a topic, starting at partition `from`. Returns `false` once the page is full.
     fn add(&mut self, name: &str, from: i32, skip_forbidden: bool) -> bool {
         let resource = Resource::Topic(name);
         let allowed = if skip_forbidden {
@@ -89,7 +88,7 @@ impl Page<'_> {
                     is_internal: is_internal(name),
                     ..DescribeTopicPartitionsResponseTopic::default()
                 };
-                // What is allowed does not depend on whether the topic exists.
+                // Authorized operations do not depend on whether the topic exists.
                 if allowed {
                     response.topic_authorized_operations = self.ctx.authorized_operations(resource);
                 }

@@ -1,4 +1,4 @@
-//! ListPartitionReassignments: the moves of replicas that are not complete (KIP-455).
+//! ListPartitionReassignments: reassignments in progress (KIP-455).
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_partition_reassignments::{
@@ -9,25 +9,24 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::refused::no_controller;
 
-/// Serves the API; the controller knows.
 pub(crate) async fn handle(
     ctx: &RequestContext,
     request: ListPartitionReassignmentsRequest,
 ) -> ListPartitionReassignmentsResponse {
-    let refused = |error_code, message: String| ListPartitionReassignmentsResponse {
+    let error_response = |error_code, message: String| ListPartitionReassignmentsResponse {
         error_code,
         error_message: Some(message),
         ..ListPartitionReassignmentsResponse::default()
     };
     if !ctx.allows(Operation::Describe, Resource::Cluster) {
         let message = "describing the cluster is not allowed".to_owned();
-        return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        return error_response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
     match ctx.controller().ask(request).await {
         Ok(response) => response,
         Err(_) => {
             let no_controller = no_controller();
-            refused(no_controller.code, no_controller.message)
+            error_response(no_controller.code, no_controller.message)
         }
     }
 }

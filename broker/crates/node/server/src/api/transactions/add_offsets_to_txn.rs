@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn: the offsets of a group join a transaction (KIP-98).
+//! AddOffsetsToTxn: adds a group's offsets partition to a transaction (KIP-98).
 
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_transactions::TransactionVersion;
@@ -13,10 +13,9 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Clients know PRODUCER_FENCED from this version on.
+/// Clients support PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 2;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,

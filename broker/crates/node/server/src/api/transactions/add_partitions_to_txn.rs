@@ -1,5 +1,4 @@
-//! AddPartitionsToTxn: partitions join a transaction, or are verified to be in it (KIP-98,
-//! KIP-890).
+//! AddPartitionsToTxn: adds partitions to a transaction or verifies them (KIP-98, KIP-890).
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
@@ -16,12 +15,11 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// From this version on, the request comes from brokers, and is about several transactions.
+/// From this version on, brokers send the request, and it batches transactions.
 const BROKERS_SINCE: i16 = 4;
-/// Clients know PRODUCER_FENCED from this version on.
+/// Clients support PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 2;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -62,15 +60,15 @@ async fn add_for_client(
         let error = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
         return results(&transaction, |_, _| error);
     }
-    let refusal = |topic: &str, partition| {
+    let check = |topic: &str, partition| {
         let may_write = || ctx.allows(Operation::Write, Resource::Topic(topic));
         if is_internal(topic) || !may_write() {
             return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         }
         unknown(image, topic, partition)
     };
-    if let Some(refused) = refused(&transaction, refusal) {
-        return refused;
+    if let Some(rejected) = rejected(&transaction, check) {
+        return rejected;
     }
     let added =
         coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V1).await;
@@ -87,8 +85,8 @@ async fn add_for_broker(
     image: &Image,
     transaction: AddPartitionsToTxnTransaction,
 ) -> AddPartitionsToTxnResult {
-    let refusal = |topic: &str, partition| unknown(image, topic, partition);
-    if let Some(topic_results) = refused(&transaction, refusal) {
+    let check = |topic: &str, partition| unknown(image, topic, partition);
+    if let Some(topic_results) = rejected(&transaction, check) {
         let transactional_id = transaction.transactional_id;
         return AddPartitionsToTxnResult { transactional_id, topic_results };
     }
@@ -100,12 +98,12 @@ fn unknown(image: &Image, topic: &str, partition: i32) -> ErrorCode {
     if known.is_some() { ErrorCode::NONE } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
 }
 
-/// All of the partitions join, or none: the results if one is refused.
-fn refused(
+/// Returns error results if any partition is rejected: adding is all-or-nothing.
+fn rejected(
     transaction: &AddPartitionsToTxnTransaction,
-    refusal: impl Fn(&str, i32) -> ErrorCode,
+    check: impl Fn(&str, i32) -> ErrorCode,
 ) -> Option<Vec<AddPartitionsToTxnTopicResult>> {
-    let mut results = results(transaction, refusal);
+    let mut results = results(transaction, check);
     let codes = results.iter().flat_map(|topic| &topic.results_by_partition);
     let mut codes = codes.map(|result| result.partition_error_code);
     if codes.all(|code| code == ErrorCode::NONE) {

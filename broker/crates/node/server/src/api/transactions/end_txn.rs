@@ -9,12 +9,12 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// Clients know PRODUCER_FENCED from this version on.
+/// Clients support PRODUCER_FENCED from this version on.
 const FENCED_SINCE: i16 = 2;
-/// Clients get a new epoch with each end from this version on.
+/// From this version on, every transaction bumps the producer epoch.
 const EPOCH_PER_TRANSACTION_SINCE: i16 = 5;
 
-/// Serves the API. The answer comes when the decision is committed; the markers follow.
+/// Responds once the decision is committed. Markers are written afterwards.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -40,7 +40,7 @@ pub(crate) async fn handle(
     }
 }
 
-/// Returns the producer as which the client begins its next transaction.
+/// Returns the producer id and epoch for the next transaction.
 async fn end(
     cluster: &ClusterState,
     coordinators: &Coordinators,

@@ -12,46 +12,46 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
 
-/// States that Apache Kafka knows, and that no transactional id is in for longer than a moment.
-const FLEETING: [&str; 2] = ["Dead", "PrepareEpochFence"];
-/// The largest program that a pattern may become, bytes: it can name about 100 UUIDs.
+/// Transient states that Apache Kafka accepts in filters.
+const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
+/// Maximum compiled regex size, enough for about 100 UUIDs.
 const PROGRAM_MAX_BYTES: usize = 256 * 1024;
-/// Bytes of ids that are looked at before others have their turn: the worst pattern takes
-/// milliseconds for a hundred. Others do not wait for an id that is longer.
-const BYTES_AT_ONCE: usize = 600;
+/// Bytes of ids matched between yields. A worst-case pattern takes milliseconds per 100 bytes.
+/// Longer ids are matched in a blocking section.
+const BYTES_PER_YIELD: usize = 600;
 
-/// Serves the API.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     ctx: &RequestContext,
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
-    let refused = |error_code| ListTransactionsResponse { error_code, ..Default::default() };
+    let error_response = |error_code| ListTransactionsResponse { error_code, ..Default::default() };
     let pattern = request.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
     let pattern = pattern.map(compile).transpose();
-    let Ok(pattern) = pattern else { return refused(ErrorCode::INVALID_REGULAR_EXPRESSION) };
+    let Ok(pattern) = pattern else { return error_response(ErrorCode::INVALID_REGULAR_EXPRESSION) };
     let listed = match coordinators.transactions.list(&cluster.image.load(), &request) {
         Ok(listed) => listed,
-        Err(error_code) => return refused(error_code),
+        Err(error_code) => return error_response(error_code),
     };
-    // Brokers have to know of all, or they would end transactions that are still open.
+    // Brokers need the unfiltered list, or they would end transactions that are still open.
     let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
     let ListTransactionsResponse { transaction_states, coverage, .. } = listed;
     let transaction_states = visible(ctx, is_broker, pattern.as_ref(), transaction_states).await;
     let mut unknown_state_filters = request.state_filters;
-    unknown_state_filters
-        .retain(|name| State::from_name(name).is_none() && !FLEETING.contains(&name.as_str()));
+    unknown_state_filters.retain(|name| {
+        State::from_name(name).is_none() && !TRANSIENT_STATES.contains(&name.as_str())
+    });
     ListTransactionsResponse {
         unknown_state_filters,
         transaction_states,
-        // A list that ACLs have filtered proves nothing.
+        // A list filtered by ACLs cannot claim to be complete.
         coverage: if is_broker { coverage } else { Vec::new() },
         ..ListTransactionsResponse::default()
     }
 }
 
-/// Those that the client may see and asks for.
+/// Keeps the transactions that are authorized and match the pattern.
 async fn visible(
     ctx: &RequestContext,
     is_broker: bool,
@@ -66,13 +66,13 @@ async fn visible(
     for found in listed {
         let id = found.transactional_id.as_str();
         bytes += id.len();
-        let is_long = id.len() > BYTES_AT_ONCE;
+        let is_long = id.len() > BYTES_PER_YIELD;
         let is_wanted =
             if is_long { machine::wait_for_disk(|| is_visible(id)) } else { is_visible(id) };
         if is_wanted {
             visible.push(found);
         }
-        if bytes >= BYTES_AT_ONCE {
+        if bytes >= BYTES_PER_YIELD {
             bytes = 0;
             tokio::task::yield_now().await;
         }
@@ -80,10 +80,10 @@ async fn visible(
     visible
 }
 
-/// Reads a pattern for whole ids, as those for names of topics. Ids may have characters beyond
-/// ASCII. Where these make a pattern too large, each byte counts as a character.
+/// Compiles an anchored pattern, as for topic names. Ids may be non-ASCII, so Unicode mode is tried
+/// first, falling back to bytes if the result is too large.
 fn compile(text: &str) -> Result<TopicPattern, PatternError> {
-    // Classes in upper and lower case of all languages take milliseconds.
+    // Case-insensitive Unicode classes take milliseconds to compile.
     machine::wait_for_disk(|| TopicPattern::unicode(text, PROGRAM_MAX_BYTES))
         .or_else(|_| TopicPattern::sized(text, PROGRAM_MAX_BYTES))
 }
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_pattern_or_too_large_is_refused() {
+    fn rejects_invalid_or_oversized_patterns() {
         for text in ["(", "a)|(b", "(a{1000}){1000}"] {
             assert_eq!(compile(text).unwrap_err(), PatternError, "{text}");
         }

@@ -1,4 +1,4 @@
-//! WriteTxnMarkers: a coordinator of transactions ends one in partitions that this broker leads.
+//! WriteTxnMarkers: writes commit or abort markers to partitions that this broker leads.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::write_txn_markers::{
@@ -13,7 +13,7 @@ use crate::node::{ClusterState, Coordinators};
 /// The prefix of the client IDs of brokers.
 const BROKER_CLIENT: &str = "broker-";
 
-/// Serves the API, for brokers and for administrators that end a hanging transaction.
+/// Serves transaction coordinators, and administrators who abort a hanging transaction.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -23,7 +23,7 @@ pub(crate) async fn handle(
     let is_administrator = ctx.shows(Operation::Alter, Resource::Cluster);
     if !is_administrator && !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
-        let markers = request.markers.into_iter().map(|marker| refused(marker, error_code));
+        let markers = request.markers.into_iter().map(|marker| rejected(marker, error_code));
         return WriteTxnMarkersResponse { markers: markers.collect() };
     }
     // Only coordinators number their markers. The leader remembers a number even if it rejects the
@@ -58,14 +58,14 @@ fn audit_abort(ctx: &RequestContext, marker: &WritableTxnMarkerResult) {
     ctx.security().audit.changed_parts(ctx.occasion(), &producer, aborted);
 }
 
-fn refused(marker: WritableTxnMarker, error_code: ErrorCode) -> WritableTxnMarkerResult {
+fn rejected(marker: WritableTxnMarker, error_code: ErrorCode) -> WritableTxnMarkerResult {
     let topics = marker.topics.into_iter().map(|topic| {
         let partitions = topic.partition_indexes.into_iter();
-        let refuse =
+        let reject =
             |partition_index| WritableTxnMarkerPartitionResult { partition_index, error_code };
         WritableTxnMarkerTopicResult {
             name: topic.name,
-            partitions: partitions.map(refuse).collect(),
+            partitions: partitions.map(reject).collect(),
         }
     });
     WritableTxnMarkerResult { producer_id: marker.producer_id, topics: topics.collect() }

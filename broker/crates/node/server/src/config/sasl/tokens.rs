@@ -1,4 +1,4 @@
-//! `sasl.oauthbearer.*`: which tokens a listener accepts, and which one this node shows to others.
+//! `sasl.oauthbearer.*`: token validation on listeners, and this node's own token.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -24,25 +24,25 @@ const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const TRUST_STORE: &str = "ssl.truststore.";
 
-/// Which tokens of OAUTHBEARER are valid.
+/// OAUTHBEARER token validation settings.
 #[derive(Debug)]
 pub struct Tokens {
-    /// What they have to say.
+    /// Required claims.
     pub rules: TokenRules,
-    /// Who has to have signed them.
+    /// Signature verification keys.
     pub keys: Arc<KnownKeys>,
 }
 
-/// Where the token is from that this node shows.
+/// The source of this node's token.
 #[derive(Debug)]
 pub(super) enum TokenSource {
-    /// A file that somebody keeps up to date.
+    /// A file that is refreshed externally.
     File(PathBuf),
     /// An OAuth server.
     Endpoint(Box<TokenEndpoint>),
 }
 
-/// Which tokens a listener accepts.
+/// Reads a listener's token validation settings.
 pub(super) fn accepted(settings: &Settings, listener: &str) -> Result<Tokens, SettingsError> {
     let configs = Configs { settings, listener };
     let audiences = match configs.own("sasl.oauthbearer.expected.audience") {
@@ -62,7 +62,7 @@ pub(super) fn accepted(settings: &Settings, listener: &str) -> Result<Tokens, Se
     Ok(Tokens { rules, keys: Arc::new(KnownKeys::new(configs.keys()?)) })
 }
 
-/// The token that this node shows to others that have this listener.
+/// The source of the token that this node presents to the listener `to` on other nodes.
 pub(super) fn shown(settings: &Settings, to: &str) -> Result<TokenSource, SettingsError> {
     let configs = Configs { settings, listener: to };
     let module = login_module(settings, to, Mechanism::OauthBearer)?;
@@ -73,7 +73,7 @@ pub(super) fn shown(settings: &Settings, to: &str) -> Result<TokenSource, Settin
     let Some(url) = configs.address(TOKEN_URL, text)? else {
         let reason = format!(
             "this node needs a token to connect to {to}: set this to the https:// address of an \
-             OAuth server, or have the token saved to a file, and set this to file:///path/to/it"
+             OAuth server, or save the token to a file and set this to file:///path/to/it"
         );
         return Err(SettingsError::invalid(TOKEN_URL, reason));
     };
@@ -105,7 +105,7 @@ struct Configs<'a> {
 }
 
 impl<'a> Configs<'a> {
-    /// What is set for this listener alone.
+    /// The listener-specific value of a config.
     fn own(&self, name: &str) -> Option<&'a str> {
         let of = |mechanism| of_listener(self.settings, self.listener, mechanism, name);
         of(Some(Mechanism::OauthBearer)).or_else(|| of(None)).filter(|text| !text.is_empty())
@@ -119,18 +119,18 @@ impl<'a> Configs<'a> {
     }
 
     fn integer(&self, name: &'static str) -> Result<i64, SettingsError> {
-        // It was checked when it was set.
+        // Already validated by `Settings::set`.
         match self.own(name).and_then(|text| text.parse().ok()) {
             Some(number) => Ok(number),
             None => self.settings.integer(name),
         }
     }
 
-    /// An address that this node may ask; none if the text is no address of the web.
+    /// Parses a URL and checks it against the allow list. `None` if it is not an HTTP(S) URL.
     fn address(&self, name: &'static str, text: &str) -> Result<Option<Url>, SettingsError> {
         let Some(url) = Url::parse(text) else { return Ok(None) };
         if !url.is_encrypted && !url.is_local() {
-            let reason = format!("{text} is not on this machine: only https:// is safe there");
+            let reason = format!("{text} is a remote URL: only https:// is allowed");
             return Err(SettingsError::invalid(name, reason));
         }
         if !self.settings.list(ALLOWED_URLS)?.iter().any(|allowed| allowed == text) {
@@ -145,7 +145,7 @@ impl<'a> Configs<'a> {
         url: Url,
         options: &BTreeMap<String, Secret>,
     ) -> Result<TokenEndpoint, SettingsError> {
-        // The configs are newer than the options, and count first.
+        // The newer configs take precedence over the JAAS options.
         let value = |name, option: &str| -> Result<Option<String>, SettingsError> {
             let text = self.text(name)?.or_else(|| options.get(option).map(Secret::reveal));
             Ok(text.map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned))
@@ -154,8 +154,8 @@ impl<'a> Configs<'a> {
         let (Some(id), Some(secret)) = (id, secret) else {
             let module = setting(self.listener, Some(Mechanism::OauthBearer), JAAS);
             let reason = format!(
-                "{url} gives tokens only to clients that it knows: set this and {CLIENT_SECRET}, \
-                 or clientId and clientSecret in {module}"
+                "{url} requires client credentials: set this and {CLIENT_SECRET}, or clientId \
+                 and clientSecret in {module}"
             );
             return Err(SettingsError::invalid(CLIENT_ID, reason));
         };
@@ -218,7 +218,7 @@ impl<'a> Configs<'a> {
         Ok(IssuerPolicy { allowed_urls, adds_system_roots })
     }
 
-    /// TLS with an issuer, if its address in `name` wants that.
+    /// TLS settings for the issuer, if the URL in config `name` uses HTTPS.
     fn tls(
         &self,
         name: &'static str,
@@ -229,8 +229,8 @@ impl<'a> Configs<'a> {
         tls.map_err(|error| SettingsError::invalid(name, error.to_string()))
     }
 
-    /// As the options of the login module say, else with the trust store of the listener. Without
-    /// any, whom this machine trusts is trusted.
+    /// Uses the login module's options, falling back to the listener's trust store and then to the
+    /// system CAs.
     fn tls_settings(&self, options: &BTreeMap<String, Secret>) -> Result<TlsSettings, TlsError> {
         let mut tls = TlsSettings::read(|name| {
             if name == "ssl.endpoint.identification.algorithm" {
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn the_issuer_is_asked_only_if_the_file_allows_it() {
+    fn issuer_url_must_be_allowed() {
         let named = |url: &str| format!("{KEYS_URL}={url}\n");
         let error = keys(&named(URL)).expect_err("not allowed");
         assert!(error.contains(&format!("add it to {ALLOWED_URLS}")), "{error}");
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_asks_for_its_token_as_the_configs_or_the_login_module_say() {
+    fn client_credentials_come_from_configs_or_login_module() {
         let url = "https://issuer.example.com/token";
         let token = |extra: &str| {
             let text = format!("{TOKEN_URL}={url}\n{extra}");
@@ -325,14 +325,14 @@ mod tests {
     }
 
     #[test]
-    fn the_login_module_says_whom_to_trust_or_else_the_listener() {
+    fn login_module_trust_store_overrides_listener() {
         let base = format!("{KEYS_URL}={URL}\n{ALLOWED_URLS}={URL}\n");
         let trusted = |extra: &str| {
             let source = keys(&format!("{base}{extra}"));
             let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
             let tls = endpoint.tls.expect("encrypted");
             assert!(tls.verifies_host && tls.key_store.is_none());
-            let store = match tls.trust_store.expect("somebody") {
+            let store = match tls.trust_store.expect("a trust store") {
                 TrustStore::File { path, .. } => path.display().to_string(),
                 TrustStore::System => "system".to_owned(),
                 TrustStore::Inline(_) => "inline".to_owned(),

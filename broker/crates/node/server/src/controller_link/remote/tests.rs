@@ -1,4 +1,4 @@
-//! Envelopes for controllers that answer in one way or the other.
+//! Envelope forwarding against a mock controller.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -26,9 +26,9 @@ const LIMIT: Duration = Duration::from_secs(5);
 
 /// Connects once.
 #[derive(Debug)]
-struct Prepared(Mutex<Option<DuplexStream>>);
+struct OneShotDialer(Mutex<Option<DuplexStream>>);
 
-impl Dialer for Prepared {
+impl Dialer for OneShotDialer {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let stream = self.0.lock().unwrap().take();
         Box::pin(async move {
@@ -38,7 +38,7 @@ impl Dialer for Prepared {
     }
 }
 
-async fn answer(controller: &mut DuplexStream, response: &impl Message) {
+async fn respond(controller: &mut DuplexStream, response: &impl Message) {
     let size = controller.read_i32().await.unwrap();
     let mut frame = vec![0; usize::try_from(size).unwrap()];
     controller.read_exact(&mut frame).await.unwrap();
@@ -48,19 +48,19 @@ async fn answer(controller: &mut DuplexStream, response: &impl Message) {
     controller.write_all(&frame.bytes).await.unwrap();
 }
 
-/// What becomes of an envelope for a controller that serves this API, and answers so.
+/// Forwards an envelope to a controller that supports `served` and returns `response`.
 async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> Delivery {
     let (near, mut controller) = tokio::io::duplex(1 << 16);
-    let dialer: Arc<dyn Dialer> = Arc::new(Prepared(Mutex::new(Some(near))));
+    let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(Some(near))));
     let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let serve = async {
         let api = ApiVersion { api_key: served as i16, min_version: 0, max_version: 0 };
         let versions =
             ApiVersionsResponse { api_keys: vec![api], ..ApiVersionsResponse::default() };
-        answer(&mut controller, &versions).await;
+        respond(&mut controller, &versions).await;
         if let Some(response) = response {
-            answer(&mut controller, &response).await;
+            respond(&mut controller, &response).await;
         }
     };
     tokio::join!(remote.deliver(&to, EnvelopeRequest::default(), LIMIT), serve).0
@@ -72,13 +72,13 @@ async fn a_controller_of_an_earlier_release_gets_no_envelope() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_controller_says_of_an_envelope_decides_whether_it_is_sent_again() {
+async fn envelope_error_code_determines_retry() {
     let data = SecretBytes(Bytes::from_static(b"response"));
     let cases = [
         (ErrorCode::NONE, Some(data.clone()), Delivery::Answered(data)),
         (ErrorCode::NOT_CONTROLLER, None, Delivery::Unknown),
         (ErrorCode::UNSUPPORTED_VERSION, None, Delivery::Declined),
-        // The request may have been served: a second token, say, is not wanted.
+        // The request may have been applied, and a retry could create a second token.
         (ErrorCode::UNKNOWN_SERVER_ERROR, None, Delivery::Failed),
     ];
     for (error_code, response_data, expected) in cases {
@@ -89,7 +89,7 @@ async fn what_a_controller_says_of_an_envelope_decides_whether_it_is_sent_again(
 
 #[tokio::test(start_paused = true)]
 async fn a_token_request_gets_not_controller_while_the_controller_changes() {
-    let dialer: Arc<dyn Dialer> = Arc::new(Prepared(Mutex::new(None)));
+    let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(None)));
     let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let user = || Principal::user("ann");
@@ -109,10 +109,10 @@ async fn a_token_request_gets_not_controller_while_the_controller_changes() {
     ];
     for request in requests {
         let code = match remote.ask(&to, request, LIMIT).await {
-            Verdict::Answered(Response::CreateDelegationToken(answer)) => answer.error_code,
-            Verdict::Answered(Response::ExpireDelegationToken(answer)) => answer.error_code,
-            Verdict::Answered(Response::RenewDelegationToken(answer)) => answer.error_code,
-            _ => panic!("there is an answer for the client"),
+            Verdict::Answered(Response::CreateDelegationToken(response)) => response.error_code,
+            Verdict::Answered(Response::ExpireDelegationToken(response)) => response.error_code,
+            Verdict::Answered(Response::RenewDelegationToken(response)) => response.error_code,
+            _ => panic!("expected a delegation token response"),
         };
         assert_eq!(code, ErrorCode::NOT_CONTROLLER);
     }

@@ -1,4 +1,4 @@
-//! What a node shows to one that is to become a voter.
+//! Probing a new voter.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -17,9 +17,9 @@ use super::*;
 
 /// Connects once.
 #[derive(Debug)]
-struct Prepared(Mutex<Option<DuplexStream>>);
+struct OneShotDialer(Mutex<Option<DuplexStream>>);
 
-impl Dialer for Prepared {
+impl Dialer for OneShotDialer {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let stream = self.0.lock().unwrap().take();
         Box::pin(async move {
@@ -30,11 +30,11 @@ impl Dialer for Prepared {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_slow_new_voter_is_asked_what_it_supports_and_gets_no_password() {
+async fn probes_slow_new_voter_without_credentials() {
     let (near, mut far) = tokio::io::duplex(1 << 16);
     let password = Secret::new("pencil");
     let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
-    let inner = Arc::new(Prepared(Mutex::new(Some(near))));
+    let inner = Arc::new(OneShotDialer(Mutex::new(Some(near))));
     let dialer = SaslDialer::over(inner, Some(&Credentials::Fixed(login)));
     let listener =
         Listener { name: "CONTROLLER".to_owned(), host: "anywhere".to_owned(), port: 9093 };
@@ -62,11 +62,14 @@ async fn a_slow_new_voter_is_asked_what_it_supports_and_gets_no_password() {
         far.write_all(&frame.bytes).await.unwrap();
         let mut rest = Vec::new();
         far.read_to_end(&mut rest).await.unwrap();
-        assert!(rest.is_empty(), "nothing else is said");
+        assert!(rest.is_empty(), "nothing else is sent");
     };
-    let (asked, ()) =
+    let (requested, ()) =
         tokio::join!(addition(dialer.as_ref(), request, Duration::from_secs(10)), serve);
-    let Ok(Request::AddVoter(asked)) = asked else { panic!("{asked:?}") };
-    assert_eq!((asked.voter.kraft_version_min, asked.voter.kraft_version_max), (0, 1));
-    assert!((6_000..=7_000).contains(&asked.timeout_ms), "the probe counts against the timeout");
+    let Ok(Request::AddVoter(requested)) = requested else { panic!("{requested:?}") };
+    assert_eq!((requested.voter.kraft_version_min, requested.voter.kraft_version_max), (0, 1));
+    assert!(
+        (6_000..=7_000).contains(&requested.timeout_ms),
+        "the probe counts against the timeout"
+    );
 }

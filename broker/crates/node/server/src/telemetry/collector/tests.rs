@@ -10,20 +10,20 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::super::queue::WAITING_BYTES_MAX;
 use super::*;
 
-/// A collector in memory: what it is going to answer, then 200, and what it was sent.
+/// A mock collector that records request bodies and returns the given statuses, then 200.
 #[derive(Clone, Debug, Default)]
-struct Service {
-    answers: Arc<Mutex<VecDeque<u16>>>,
+struct MockCollector {
+    statuses: Arc<Mutex<VecDeque<u16>>>,
     bodies: Arc<Mutex<Vec<Vec<u8>>>>,
 }
 
-impl Service {
-    fn answering(answers: &[u16]) -> Self {
-        let answers = Arc::new(Mutex::new(answers.iter().copied().collect()));
-        Self { answers, ..Self::default() }
+impl MockCollector {
+    fn with_statuses(statuses: &[u16]) -> Self {
+        let statuses = Arc::new(Mutex::new(statuses.iter().copied().collect()));
+        Self { statuses, ..Self::default() }
     }
 
-    /// How many pushes each request had, by the label of the broker that each push has once.
+    /// Pushes per request, counted by the broker label that each push has once.
     fn pushes(&self) -> Vec<usize> {
         let bodies = self.bodies.lock().unwrap();
         let count =
@@ -32,7 +32,7 @@ impl Service {
     }
 }
 
-impl Dialer for Service {
+impl Dialer for MockCollector {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         assert_eq!((host, port), ("localhost", 4318));
         let (near, mut far) = tokio::io::duplex(1 << 10);
@@ -47,15 +47,15 @@ impl Dialer for Service {
             let mut body = vec![0; len.unwrap().parse().unwrap()];
             far.read_exact(&mut body).await.unwrap();
             service.bodies.lock().unwrap().push(body);
-            let status = service.answers.lock().unwrap().pop_front().unwrap_or(200);
-            let answer = format!("HTTP/1.1 {status} Said\r\nContent-Length: 0\r\n\r\n");
-            far.write_all(answer.as_bytes()).await.unwrap();
+            let status = service.statuses.lock().unwrap().pop_front().unwrap_or(200);
+            let response = format!("HTTP/1.1 {status} Status\r\nContent-Length: 0\r\n\r\n");
+            far.write_all(response.as_bytes()).await.unwrap();
         });
         Box::pin(async { Ok(Box::new(near) as Box<dyn PeerStream>) })
     }
 }
 
-fn collector(service: &Service, metrics: &Metrics) -> Arc<Collector> {
+fn collector(service: &MockCollector, metrics: &Metrics) -> Arc<Collector> {
     let url = Url::parse("http://localhost:4318/v1/metrics").unwrap();
     let settings = CollectorSettings { url, tls: None };
     let labels = vec![("broker_id", "1".to_owned())];
@@ -63,7 +63,7 @@ fn collector(service: &Service, metrics: &Metrics) -> Arc<Collector> {
     Arc::new(Collector::new(settings, dialer, labels, metrics.telemetry.clone()).unwrap())
 }
 
-/// A client sends metrics of one resource.
+/// Pushes the metrics of one resource.
 fn push(collector: &Collector) {
     let client = Client {
         instance_id: Uuid([7; 16]),
@@ -75,14 +75,14 @@ fn push(collector: &Collector) {
     collector.add(&client, &Principal::user("alice"), &[0x0a, 2, 0x12, 0]).unwrap();
 }
 
-fn shows(metrics: &Metrics, name: &str, value: usize) -> bool {
+fn has_metric(metrics: &Metrics, name: &str, value: usize) -> bool {
     let line = format!("kafka_server_client_metrics_{name} {value}");
     metrics.render().lines().any(|shown| shown == line)
 }
 
 #[tokio::test(start_paused = true)]
-async fn metrics_that_wait_go_together_with_what_is_known_of_their_clients() {
-    let (service, metrics) = (Service::default(), Metrics::new());
+async fn batches_queued_pushes_with_client_labels() {
+    let (service, metrics) = (MockCollector::default(), Metrics::new());
     let collector = collector(&service, &metrics);
     for _ in 0..3 {
         push(&collector);
@@ -95,13 +95,13 @@ async fn metrics_that_wait_go_together_with_what_is_known_of_their_clients() {
     for label in ["client_id", "app", "client_source_address", "10.0.0.9", "User:alice"] {
         assert!(body.contains(label), "{label}: {body}");
     }
-    assert!(shows(&metrics, "plugin_export_count", 3));
+    assert!(has_metric(&metrics, "plugin_export_count", 3));
     running.abort();
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_client_does_not_spoil_the_metrics_of_others() {
-    let (service, metrics) = (Service::answering(&[400, 200, 400, 200]), Metrics::new());
+async fn rejected_push_does_not_drop_others() {
+    let (service, metrics) = (MockCollector::with_statuses(&[400, 200, 400, 200]), Metrics::new());
     let collector = collector(&service, &metrics);
     for _ in 0..3 {
         push(&collector);
@@ -109,29 +109,29 @@ async fn one_client_does_not_spoil_the_metrics_of_others() {
     let running = tokio::spawn(collector.run());
     sleep(Duration::from_secs(1)).await;
     assert_eq!(service.pushes(), [3, 1, 1, 1]);
-    assert!(shows(&metrics, "plugin_export_count", 2));
-    assert!(shows(&metrics, "plugin_error_count", 1));
+    assert!(has_metric(&metrics, "plugin_export_count", 2));
+    assert!(has_metric(&metrics, "plugin_error_count", 1));
     running.abort();
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_collector_that_fails_for_a_while_gets_everything_later() {
-    let (service, metrics) = (Service::answering(&[503, 503]), Metrics::new());
+    let (service, metrics) = (MockCollector::with_statuses(&[503, 503]), Metrics::new());
     let collector = collector(&service, &metrics);
     push(&collector);
     let running = tokio::spawn(collector.run());
     sleep(3 * PAUSE).await;
     assert_eq!(service.pushes(), [1, 1, 1]);
-    assert!(shows(&metrics, "plugin_export_count", 1));
-    assert!(shows(&metrics, "plugin_error_count", 0));
+    assert!(has_metric(&metrics, "plugin_export_count", 1));
+    assert!(has_metric(&metrics, "plugin_error_count", 0));
     running.abort();
 }
 
 #[test]
-fn what_finds_no_room_is_counted() {
-    let (service, metrics) = (Service::default(), Metrics::new());
+fn counts_pushes_dropped_by_full_queue() {
+    let (service, metrics) = (MockCollector::default(), Metrics::new());
     let collector = collector(&service, &metrics);
     assert!(collector.queue.add(vec![0; WAITING_BYTES_MAX]));
     push(&collector);
-    assert!(shows(&metrics, "plugin_error_count", 1));
+    assert!(has_metric(&metrics, "plugin_error_count", 1));
 }

@@ -395,7 +395,7 @@ async fn a_session_ends_unless_it_is_renewed() {
     client.work().await.expect("served");
     pass(4000);
     let error = client.work().await.expect_err("the session has ended");
-    assert!(error.to_string().contains("session has ended"), "{error}");
+    assert!(error.to_string().contains("session expired"), "{error}");
     // Late, but better than never.
     let (answer, _) = client.log_in(Mechanism::Plain, "alice", "pencil").await.expect("renewed");
     assert_eq!(answer.error_code, ErrorCode::NONE);

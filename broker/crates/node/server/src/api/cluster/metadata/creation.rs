@@ -1,4 +1,4 @@
-//! Topics that come to be because somebody asked for them (`AutoTopicCreationManager`).
+//! Automatic topic creation for Metadata requests (`AutoTopicCreationManager`).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
 use crate::node::{ClusterState, Coordinators};
 
-/// Topics made for one request; the client asks for the others again.
+/// Maximum topics created per request. The client retries for the rest.
 const MAX_CREATED: usize = 100;
-/// Lets the controller decide.
+/// Selects the controller's default.
 const DEFAULT: i16 = -1;
 
-/// Makes the topics that are wanted and missing, as far as the configuration and the principal's
-/// rights go. Afterwards they are in the image, unless the controller refused.
+/// Creates missing topics where the configuration and ACLs allow. On return they are in the image,
+/// unless the controller rejected them.
 pub(super) async fn create_missing(
     cluster: &ClusterState,
     coordinators: &Coordinators,
@@ -43,10 +43,14 @@ pub(super) async fn create_missing(
         return;
     }
     let own = missing.contains(OFFSETS_TOPIC).then(|| coordinators.groups.topic());
-    let theirs = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
-    let mut topics: Vec<_> =
-        missing.iter().copied().filter(theirs).map(|name| creatable(cluster, name)).collect();
-    // A topic over the quota is answered as unknown, and the client asks again.
+    let is_user_topic = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
+    let mut topics: Vec<_> = missing
+        .iter()
+        .copied()
+        .filter(is_user_topic)
+        .map(|name| creatable(cluster, name))
+        .collect();
+    // A topic over the quota is reported as unknown, and the client retries.
     let mut mutations = Mutations::new(ctx, 0);
     topics.retain(|topic| {
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
@@ -60,8 +64,7 @@ pub(super) async fn create_missing(
         .await;
 }
 
-/// Whether a topic that is missing, and that the client may see, would have been made for somebody
-/// else.
+/// Whether only a missing `Create` permission prevents automatic creation of the topic.
 pub(super) fn is_forbidden(cluster: &ClusterState, ctx: &RequestContext, name: &str) -> bool {
     is_enabled(cluster)
         && !ctx.shows(Operation::Create, Resource::Cluster)
@@ -78,7 +81,7 @@ fn may_create(ctx: &RequestContext, topic: &str) -> bool {
             || ctx.shows(Operation::Create, Resource::Topic(topic)))
 }
 
-/// As this broker's file says, and where that says nothing, as the controller's does.
+/// Uses this broker's static defaults, falling back to the controller's.
 fn creatable(cluster: &ClusterState, name: &str) -> CreatableTopic {
     let own = |config: &str| cluster.properties.get(config);
     let partitions = own("num.partitions").and_then(|count| count.parse().ok());

@@ -1,4 +1,4 @@
-//! How much one answer describes that the size of the cluster does not limit.
+//! Limits the part of a response that is not bounded by the size of the cluster.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +8,11 @@ use barnabas_wire::ErrorCode;
 
 use crate::api::refused::Refused;
 
-/// Groups and client metrics subscriptions without configs, which need not exist, and resources
-/// that the request names again. Consoles ask about all groups of a cluster at once.
+/// Limit on duplicate resources and on groups and client metrics subscriptions without configs,
+/// which need not exist. Admin UIs describe all groups at once.
 const OTHERS_MAX: usize = 10_000;
 
-/// What a request has asked about so far.
+/// Tracks the resources that a request has described so far.
 #[derive(Debug, Default)]
 pub(super) struct Allowance {
     known: BTreeSet<(i8, String)>,
@@ -20,7 +20,7 @@ pub(super) struct Allowance {
 }
 
 impl Allowance {
-    /// Permits to describe one more resource.
+    /// Accounts for one more resource, or fails if the limit is exceeded.
     pub(super) fn take(
         &mut self,
         image: &Image,
@@ -28,7 +28,7 @@ impl Allowance {
     ) -> Result<(), Refused> {
         let has_configs = |resource| image.configs.get(&resource).is_some();
         let is_known = match ConfigResourceType::from_value(resource_type) {
-            // It has no configs to describe.
+            // An unknown topic has no configs to describe.
             Some(ConfigResourceType::Topic) if image.topics.by_name(name).is_none() => {
                 return Ok(());
             }
@@ -37,7 +37,7 @@ impl Allowance {
             Some(ConfigResourceType::ClientMetrics) => {
                 has_configs(ConfigResource::client_metrics(name))
             }
-            // A broker describes itself only, whose id can be written in many ways.
+            // A broker describes only itself, but its id has many spellings.
             Some(ConfigResourceType::Broker) | None => {
                 name.is_empty() || name.parse::<i32>().is_ok_and(|id| id.to_string() == name)
             }
@@ -50,8 +50,8 @@ impl Allowance {
             return Ok(());
         }
         let message = format!(
-            "a request describes up to {OTHERS_MAX} groups without configs of their own: ask about \
-             the others in another one"
+            "a request may describe at most {OTHERS_MAX} groups without config overrides: send \
+             another request for the rest"
         );
         Err(Refused::new(ErrorCode::INVALID_REQUEST, message))
     }
@@ -72,22 +72,22 @@ mod tests {
     }
 
     #[test]
-    fn what_need_not_exist_is_described_up_to_a_limit() {
+    fn limits_nonexistent_and_duplicate_resources() {
         let (image, mut allowance) = (image(3), Allowance::default());
         let mut described = |resource_type, name: &str| {
-            allowance.take(&image, (resource_type, name)).map_err(|refused| refused.code)
+            allowance.take(&image, (resource_type, name)).map_err(|rejected| rejected.code)
         };
         for group in 0..OTHERS_MAX {
             assert_eq!(described(32, &format!("g{group}")), Ok(()));
         }
-        let refused = Err(ErrorCode::INVALID_REQUEST);
-        assert_eq!(described(32, "one more"), refused);
-        assert_eq!(described(16, "a subscription"), refused);
+        let rejected = Err(ErrorCode::INVALID_REQUEST);
+        assert_eq!(described(32, "one more"), rejected);
+        assert_eq!(described(16, "a subscription"), rejected);
         for topic in ["t1", "t2", "t3", "nowhere"] {
             assert_eq!(described(2, topic), Ok(()));
         }
-        assert_eq!(described(2, "t1"), refused, "once more");
+        assert_eq!(described(2, "t1"), rejected, "once more");
         assert_eq!(described(4, "1"), Ok(()));
-        assert_eq!(described(4, "01"), refused, "the same broker");
+        assert_eq!(described(4, "01"), rejected, "the same broker");
     }
 }

@@ -8,7 +8,11 @@ use super::*;
 
 const EVERYTHING: Shown = Shown { synonyms: true, documentation: true };
 
-fn answer(id: (i8, &str), keys: Option<&[&str]>, shown: &Shown) -> DescribeConfigsResult {
+fn describe_resource(
+    id: (i8, &str),
+    keys: Option<&[&str]>,
+    shown: &Shown,
+) -> DescribeConfigsResult {
     let config = ConfigRecord {
         resource_type: 2,
         resource_name: "orders".to_owned(),
@@ -32,9 +36,9 @@ fn answer(id: (i8, &str), keys: Option<&[&str]>, shown: &Shown) -> DescribeConfi
 
 #[test]
 fn a_topic_is_described_with_source_type_and_documentation() {
-    let answer = answer((2, "orders"), Some(&["retention.ms"]), &EVERYTHING);
-    assert_eq!(answer.error_code, ErrorCode::NONE);
-    let [config] = &answer.configs[..] else { panic!("{answer:?}") };
+    let response = describe_resource((2, "orders"), Some(&["retention.ms"]), &EVERYTHING);
+    assert_eq!(response.error_code, ErrorCode::NONE);
+    let [config] = &response.configs[..] else { panic!("{response:?}") };
     assert_eq!(config.value.as_deref(), Some("5"));
     assert_eq!((config.config_source, config.config_type), (1, 5));
     assert!(!config.read_only && !config.is_sensitive);
@@ -46,28 +50,30 @@ fn a_topic_is_described_with_source_type_and_documentation() {
 }
 
 #[test]
-fn what_is_not_asked_for_is_not_shown() {
+fn omits_unrequested_details() {
     let shown = Shown { synonyms: false, documentation: false };
-    let all = answer((2, "orders"), None, &shown);
+    let all = describe_resource((2, "orders"), None, &shown);
     assert_eq!(all.configs.len(), 33);
     assert!(all.configs.iter().all(|c| c.synonyms.is_empty() && c.documentation.is_none()));
-    assert_eq!(answer((2, "orders"), Some(&[]), &shown).configs.len(), 33);
+    assert_eq!(describe_resource((2, "orders"), Some(&[]), &shown).configs.len(), 33);
 }
 
 #[test]
 fn brokers_describe_themselves_only() {
-    let own = answer((4, "1"), Some(&["node.id", "log.dirs"]), &EVERYTHING);
+    let own = describe_resource((4, "1"), Some(&["node.id", "log.dirs"]), &EVERYTHING);
     let shown: Vec<_> =
         own.configs.iter().map(|c| (c.name.as_str(), c.config_source, c.read_only)).collect();
     assert_eq!(shown, [("log.dirs", 5, true), ("node.id", 4, true)]);
-    assert_eq!(answer((4, ""), None, &EVERYTHING).configs, []);
-    let other = answer((4, "2"), None, &EVERYTHING);
+    assert_eq!(describe_resource((4, ""), None, &EVERYTHING).configs, []);
+    let other = describe_resource((4, "2"), None, &EVERYTHING);
     assert_eq!(other.error_code, ErrorCode::INVALID_REQUEST);
 }
 
 #[test]
-fn what_does_not_exist_is_refused() {
-    let code = |resource_type, name| answer((resource_type, name), None, &EVERYTHING).error_code;
+fn rejects_unknown_resources() {
+    let code = |resource_type, name| {
+        describe_resource((resource_type, name), None, &EVERYTHING).error_code
+    };
     assert_eq!(code(2, "nowhere"), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     assert_eq!(code(2, "no/where"), ErrorCode::INVALID_TOPIC_EXCEPTION);
     assert_eq!(code(32, ""), ErrorCode::INVALID_REQUEST);

@@ -1,4 +1,4 @@
-//! From what was found to a response: inline bytes and file ranges.
+//! Builds a Fetch response from inline bytes and file ranges.
 
 use std::sync::Arc;
 
@@ -24,24 +24,23 @@ use crate::node::{ClusterState, ReplicaManager};
 /// from the file. One vectored write is cheaper than a write, a `sendfile` and a write until the
 /// copy costs more than a system call (`docs/performance.md`).
 const INLINE_MAX: usize = 32 << 10;
-/// From this version on, clients know KAFKA_STORAGE_ERROR.
+/// From this version on, clients support KAFKA_STORAGE_ERROR.
 const STORAGE_ERROR_SINCE: i16 = 6;
-/// From this version on, refusals name the current leader (KIP-951).
+/// From this version on, rejections name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 16;
 
-/// Builds the response.
 pub(super) fn build(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
     ctx: &RequestContext,
     plan: &Plan,
     round: Vec<FetchedPartition>,
-    answer: &SessionAnswer,
+    session_response: &SessionAnswer,
 ) -> Reply<FetchResponse> {
     let mut sources = Sources::default();
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
     let mut last: Option<&TopicRef> = None;
-    let found = plan.partitions.iter().zip(round).zip(&answer.included);
+    let found = plan.partitions.iter().zip(round).zip(&session_response.included);
     for (((key, _), outcome), included) in found {
         if !included {
             continue;
@@ -57,7 +56,7 @@ pub(super) fn build(
     }
     let message = FetchResponse {
         error_code: ErrorCode::NONE,
-        session_id: answer.session_id.0,
+        session_id: session_response.session_id.0,
         node_endpoints: node_endpoints(cluster, ctx, &responses),
         responses,
         ..FetchResponse::default()
@@ -128,7 +127,7 @@ fn partition_data(
     }
 }
 
-/// The code, or for older clients the one that makes them do the same.
+/// Maps an error code to an equivalent that the client's version supports.
 fn known_error(version: i16, error_code: ErrorCode) -> ErrorCode {
     match error_code {
         ErrorCode::KAFKA_STORAGE_ERROR if version < STORAGE_ERROR_SINCE => {
@@ -138,7 +137,7 @@ fn known_error(version: i16, error_code: ErrorCode) -> ErrorCode {
     }
 }
 
-/// What the records of one response come from.
+/// Tracks the file slices and inline bytes of one response.
 #[derive(Default)]
 struct Sources {
     files: Vec<FileSlice>,
@@ -164,7 +163,7 @@ impl Sources {
 
 fn read(range: &FileRange) -> Result<Bytes, ErrorCode> {
     range.read().map_err(|error| {
-        tracing::error!(%error, "cannot read");
+        tracing::error!(%error, "failed to read records");
         ErrorCode::KAFKA_STORAGE_ERROR
     })
 }
@@ -216,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_response_holds_in_memory_is_bounded() {
+    fn inline_bytes_are_bounded() {
         let dir = tempfile::tempdir().unwrap();
         let disk: Arc<dyn Disk> = Arc::new(RealDisk);
         let partition = TopicPartition::new("topic", 0);
@@ -229,7 +228,7 @@ mod tests {
         let request = ReadRequest { offset: 0, max_bytes, upper, min_one: true, aborted: false };
         let range = log.read(&request).unwrap().range.unwrap();
         let mut sources = Sources::default();
-        // As often as a request may name it.
+        // A request may repeat a partition this often.
         let found: Vec<Records> = (0..1_700).map(|_| sources.records(&range).unwrap()).collect();
         let held = |records: &Records| match records {
             Records::Inline(bytes) => bytes.len(),

@@ -27,9 +27,9 @@ pub(super) async fn handle(
     ctx: &RequestContext,
     request: FetchRequest,
 ) -> FetchResponse {
-    let refused = |error_code| FetchResponse { error_code, ..FetchResponse::default() };
+    let error_response = |error_code| FetchResponse { error_code, ..FetchResponse::default() };
     if let Err(code) = authorize(ctx) {
-        return refused(code);
+        return error_response(code);
     }
     let replica_id = if ctx.version >= WITH_REPLICA_STATE {
         request.replica_state.replica_id
@@ -46,9 +46,9 @@ pub(super) async fn handle(
     let topic = only(request.topics).filter(named);
     let partition = topic.and_then(|topic| only(topic.partitions));
     let Some(partition) = partition.filter(|partition| partition.partition == 0) else {
-        return refused(ErrorCode::INVALID_REQUEST);
+        return error_response(ErrorCode::INVALID_REQUEST);
     };
-    let question = quorum::FetchRequest {
+    let command = quorum::FetchRequest {
         cluster_id: request.cluster_id,
         replica: (replica_id >= 0).then(|| replica(replica_id, partition.replica_directory_id)),
         epoch: Epoch(partition.current_leader_epoch),
@@ -58,27 +58,27 @@ pub(super) async fn handle(
         max_bytes: partition.partition_max_bytes.min(request.max_bytes),
         high_watermark: (ctx.version >= WITH_HIGH_WATERMARK).then_some(partition.high_watermark),
     };
-    match ask(cluster, question).await {
-        Ok(answer) => response(ctx.version, answer),
-        Err(code) => refused(code),
+    match ask(cluster, command).await {
+        Ok(response) => build_response(ctx.version, response),
+        Err(code) => error_response(code),
     }
 }
 
-fn response(version: i16, answer: quorum::FetchResponse) -> FetchResponse {
+fn build_response(version: i16, response: quorum::FetchResponse) -> FetchResponse {
     let mut data = PartitionData {
         partition_index: 0,
-        error_code: answer.error,
-        high_watermark: answer.high_watermark,
-        last_stable_offset: answer.high_watermark,
-        log_start_offset: answer.log_start_offset,
+        error_code: response.error,
+        high_watermark: response.high_watermark,
+        last_stable_offset: response.high_watermark,
+        log_start_offset: response.log_start_offset,
         current_leader: LeaderIdAndEpoch {
-            leader_id: leader_id(&answer.leadership),
-            leader_epoch: answer.leadership.epoch.0,
+            leader_id: leader_id(&response.leadership),
+            leader_epoch: response.leadership.epoch.0,
         },
         records: Some(Records::default()),
         ..PartitionData::default()
     };
-    match answer.body {
+    match response.body {
         FetchBody::Records(bytes) => data.records = Some(Records::Inline(bytes)),
         FetchBody::Diverging(end) => {
             data.diverging_epoch = EpochEndOffset { epoch: end.epoch.0, end_offset: end.offset };
@@ -87,7 +87,7 @@ fn response(version: i16, answer: quorum::FetchResponse) -> FetchResponse {
             data.snapshot_id = SnapshotId { end_offset: id.offset, epoch: id.epoch.0 };
         }
     }
-    let endpoint = leader_endpoint(&answer.leadership, version >= WITH_ENDPOINTS);
+    let endpoint = leader_endpoint(&response.leadership, version >= WITH_ENDPOINTS);
     let node_endpoints = endpoint.map(|(node_id, endpoint)| NodeEndpoint {
         node_id,
         host: endpoint.host.clone(),

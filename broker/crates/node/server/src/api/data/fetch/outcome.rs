@@ -1,4 +1,4 @@
-//! What a fetch finds in one partition.
+//! Per-partition fetch results.
 
 use std::sync::Arc;
 
@@ -7,25 +7,25 @@ use barnabas_partitions::{PartitionKey, Read};
 use barnabas_replication::{Answered, UNKNOWN_OFFSET};
 use barnabas_wire::ErrorCode;
 
-/// What was found for one partition.
+/// The result of reading one partition.
 pub(super) struct FetchedPartition {
-    /// None if the partition does not exist, or not for this client.
+    /// `None` if the partition is unknown or the client is not authorized.
     pub(super) key: Option<PartitionKey>,
     pub(super) result: Result<Read, ErrorCode>,
     pub(super) counters: Option<Arc<TopicCounters>>,
-    /// Nothing is sent this time, whatever there is.
+    /// Whether the replication throttle withholds the records.
     pub(super) held_back: bool,
-    /// The high watermark that a follower knows, if it wants to hear when it moves.
+    /// The follower's high watermark. The fetch completes when the leader's exceeds it.
     pub(super) known_high_watermark: i64,
     pub(super) is_for_follower: bool,
 }
 
 impl FetchedPartition {
-    /// Reads what was found into memory, so that its file need not stay open.
+    /// Loads the records into memory, so that their file need not stay open.
     pub(super) fn load(&mut self) {
         let Ok(Read { range: Some(range), .. }) = &mut self.result else { return };
         if let Err(error) = range.load() {
-            tracing::error!(%error, "cannot read");
+            tracing::error!(%error, "failed to read records");
             self.result = Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
     }

@@ -1,4 +1,4 @@
-//! From a request to what a session makes of it.
+//! Converts a Fetch request for the fetch session cache.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(super) fn follower(request: &FetchRequest) -> Option<(NodeId, BrokerEpoch)> 
     (request.replica_id >= 0).then_some((NodeId(request.replica_id), BrokerEpoch(-1)))
 }
 
-/// What a request says of sessions and partitions.
+/// Extracts the session fields and partitions of a request.
 pub(super) fn session_request(
     ctx: &RequestContext,
     request: FetchRequest,
@@ -36,7 +36,7 @@ pub(super) fn session_request(
         let named = topic_ref(topic.topic, topic.topic_id);
         partitions.extend(topic.partitions.into_iter().map(|partition| {
             let key = SessionKey { topic: named.clone(), partition: partition.partition };
-            let asked = FetchPartition {
+            let requested = FetchPartition {
                 fetch_offset: partition.fetch_offset,
                 max_bytes: partition.partition_max_bytes,
                 current_leader_epoch: partition.current_leader_epoch,
@@ -45,7 +45,7 @@ pub(super) fn session_request(
                 high_watermark: partition.high_watermark,
                 cleaned_offset: partition.cleaned_offset,
             };
-            (key, asked)
+            (key, requested)
         }));
     }
     let mut forgotten = Vec::new();

@@ -1,12 +1,11 @@
-//! What a response may still take while its partitions are read one after the other.
+//! Byte, memory and open file budgets of a Fetch response.
 
 use super::outcome::FetchedPartition;
 
-/// Most bytes that one response holds in memory. The rest of a fetch of many partitions is sent
-/// from their files.
+/// Maximum record bytes that a response holds in memory. The rest is sent from files.
 pub(super) const INLINE_TOTAL_MAX: usize = 1 << 20;
-/// Partitions whose files stay open until the response is sent. The records of further ones are
-/// read into memory: a consumer of ten thousand partitions must not need as many open files.
+/// Maximum files held open until the response is sent. Further partitions are read into memory, so
+/// that fetching 10,000 partitions does not need as many open files.
 const FILES_MAX: usize = 64;
 
 pub(super) struct Room {
@@ -20,7 +19,7 @@ impl Room {
         Self { bytes, files: 0, memory: 0 }
     }
 
-    /// Reads a partition: `read` gets how many bytes there may be, and whether they are the first.
+    /// Reads a partition. `read` receives the byte limit and whether the response is still empty.
     pub(super) fn fill(
         &mut self,
         read: impl FnOnce(usize, bool) -> FetchedPartition,

@@ -1,4 +1,4 @@
-//! One look at all partitions of a fetch.
+//! Reads the partitions of a fetch.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,14 +23,14 @@ use crate::node::Node;
 /// From this version on, consumers may fetch from followers (KIP-392).
 const ANY_REPLICA_SINCE: i16 = 11;
 
-/// What a request says besides its partitions.
+/// The request-level parameters of a fetch.
 pub(super) struct Fetch<'a> {
     node: &'a Node,
     ctx: &'a RequestContext,
     kind: ReadKind,
     max_bytes: usize,
     follower: Option<(NodeId, BrokerEpoch)>,
-    /// Whether the leader has learnt where the follower is.
+    /// Whether the follower's position has been reported to the leader.
     is_position_reported: bool,
     rack: String,
     may_wait: bool,
@@ -55,7 +55,7 @@ impl<'a> Fetch<'a> {
                 .min(node.security.quotas.fetch_bytes_max(ctx.requester())),
         };
         let max_bytes = (request.max_bytes.max(0) as usize).min(limit);
-        // A full response is enough, whatever the client would like to have.
+        // A full response always satisfies `min_bytes`.
         let min_bytes = u64::from(request.min_bytes.max(0).unsigned_abs()).min(max_bytes as u64);
         Self {
             node,
@@ -75,17 +75,16 @@ impl<'a> Fetch<'a> {
         }
     }
 
-    /// The leader knows from now on where the follower is.
     pub(super) fn mark_position_reported(&mut self) {
         self.is_position_reported = true;
     }
 
-    /// Whether followers must not answer (before KIP-392).
+    /// Whether only the leader may serve the fetch (replica fetches, and before KIP-392).
     pub(super) fn leader_only(&self) -> bool {
         self.follower.is_some() || self.ctx.version < ANY_REPLICA_SINCE
     }
 
-    /// Counts the records that were found; returns for how long a consumer is throttled.
+    /// Records the fetched bytes and returns a consumer's throttle time.
     pub(super) fn charge(&self, round: &[FetchedPartition]) -> Duration {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
         let usage = Usage { fetched_bytes: bytes, ..self.ctx.take_usage() };
@@ -107,21 +106,21 @@ impl<'a> Fetch<'a> {
         self.ctx.charge(usage)
     }
 
-    /// Finds records for the partitions in order, until the response is full. What was found
-    /// `before` a wait stays, where nothing has happened since.
+    /// Reads partitions in order until the response is full. Reuses results from `before` for
+    /// unchanged partitions.
     pub(super) fn read(&self, plan: &Plan, before: Vec<FetchedPartition>) -> Vec<FetchedPartition> {
         let image = self.node.cluster.image.load();
-        let mut room = Room::new(self.max_bytes);
+        let mut budget = Room::new(self.max_bytes);
         let mut before = before.into_iter();
-        let read = plan.partitions.iter().map(|(key, asked)| {
+        let read = plan.partitions.iter().map(|(key, requested)| {
             before.next().filter(|outcome| self.is_unchanged(outcome)).unwrap_or_else(|| {
-                room.fill(|most, is_first| self.read_one(&image, key, asked, most, is_first))
+                budget.fill(|most, is_first| self.read_one(&image, key, requested, most, is_first))
             })
         });
         read.collect()
     }
 
-    /// Has those of the `quiet` partitions watched that were read to their end, and returns them.
+    /// Watches the `quiet` partitions that were read to the log end, and returns them.
     pub(super) fn watch(
         &self,
         plan: &Plan,
@@ -129,8 +128,8 @@ impl<'a> Fetch<'a> {
         quiet: &[(usize, LinePlace)],
     ) -> Vec<LinePlace> {
         let watch = |(index, place): &(usize, LinePlace)| {
-            let ((_, asked), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
-            let offset = asked.fetch_offset;
+            let ((_, requested), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
+            let offset = requested.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
             let replica = self.node.replicas.partitions.get(&outcome.key?)?;
             let watcher = (plan.watch.as_ref()?, *place);
@@ -148,7 +147,7 @@ impl<'a> Fetch<'a> {
             })
     }
 
-    /// What to wait for; `None` if the answer is ready.
+    /// Returns the partitions to wait on, or `None` if the response is ready.
     pub(super) fn wait_for(
         &self,
         plan: &Plan,
@@ -158,7 +157,7 @@ impl<'a> Fetch<'a> {
         if !self.may_wait || bytes as u64 >= self.min_bytes {
             return None;
         }
-        // An unknown topic is no reason to keep a client busy that waits for others, too.
+        // Ignore unknown topics, so a client that also fetches known ones does not busy-loop.
         let mut found = round.iter().filter(|outcome| outcome.key.is_some()).peekable();
         if found.peek().is_none() && !plan.has_idle {
             return None;
@@ -167,9 +166,9 @@ impl<'a> Fetch<'a> {
             .filter(|outcome| !outcome.held_back)
             .map(|outcome| {
                 let read = outcome.result.as_ref().ok()?;
-                let is_news = read.high_watermark > outcome.known_high_watermark;
-                let is_answer = read.diverging.is_some() || read.preferred.is_some();
-                if is_news || is_answer || read.is_final {
+                let has_advanced = read.high_watermark > outcome.known_high_watermark;
+                let is_redirect = read.diverging.is_some() || read.preferred.is_some();
+                if has_advanced || is_redirect || read.is_final {
                     return None;
                 }
                 Some(WaitingFetch {
@@ -191,7 +190,7 @@ impl<'a> Fetch<'a> {
         &self,
         image: &Image,
         key: &SessionKey,
-        asked: &FetchPartition,
+        requested: &FetchPartition,
         left: usize,
         min_one: bool,
     ) -> FetchedPartition {
@@ -204,29 +203,29 @@ impl<'a> Fetch<'a> {
             if self.follower.is_none() {
                 counters = Some(Arc::clone(&replica.counters));
             }
-            if let Some(preferred) = self.preferred(image, &replica, asked) {
+            if let Some(preferred) = self.preferred(image, &replica, requested) {
                 return Ok(replica.redirected(preferred));
             }
-            let throttled = self.is_throttled(&replica, asked.fetch_offset);
+            let throttled = self.is_throttled(&replica, requested.fetch_offset);
             held_back = throttled && !self.node.replicas.throttles.may_send();
-            let most = if held_back { 0 } else { (asked.max_bytes.max(0) as usize).min(left) };
-            let wanted = Wanted {
-                offset: asked.fetch_offset,
+            let most = if held_back { 0 } else { (requested.max_bytes.max(0) as usize).min(left) };
+            let params = Wanted {
+                offset: requested.fetch_offset,
                 max_bytes: most,
                 min_one: min_one && !held_back,
                 kind: self.kind,
                 leader_only: self.leader_only(),
-                current_leader_epoch: asked.current_leader_epoch,
-                last_fetched_epoch: asked.last_fetched_epoch,
+                current_leader_epoch: requested.current_leader_epoch,
+                last_fetched_epoch: requested.last_fetched_epoch,
             };
-            let mut read = replica.read(&wanted).map_err(|fault| {
+            let mut read = replica.read(&params).map_err(|fault| {
                 if fault.is_internal() {
-                    tracing::error!(partition = %found, error = %fault, "cannot read");
+                    tracing::error!(partition = %found, error = %fault, "failed to read records");
                 }
                 fault.code()
             })?;
             if read.diverging.is_none() && !self.is_position_reported {
-                self.report_position(image, &replica, asked, &mut read)?;
+                self.report_position(image, &replica, requested, &mut read)?;
             }
             if throttled {
                 let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
@@ -237,15 +236,15 @@ impl<'a> Fetch<'a> {
             Ok(read)
         });
         let known_high_watermark = match self.follower {
-            Some(_) => asked.high_watermark,
+            Some(_) => requested.high_watermark,
             None => i64::MAX,
         };
         let (key, is_for_follower) = (found.ok(), self.follower.is_some());
         FetchedPartition { key, result, counters, held_back, known_high_watermark, is_for_follower }
     }
 
-    /// Whether `leader.replication.throttled.rate` counts what the follower is sent: not where
-    /// appends wait for it.
+    /// Whether `leader.replication.throttled.rate` applies. Followers that appends wait for are
+    /// exempt.
     fn is_throttled(&self, replica: &Replica, fetch_offset: i64) -> bool {
         let Some((node, _)) = self.follower else { return false };
         let me = self.node.cluster.identity.node_id;
@@ -258,18 +257,18 @@ impl<'a> Fetch<'a> {
         &self,
         image: &Image,
         replica: &Arc<Replica>,
-        asked: &FetchPartition,
+        requested: &FetchPartition,
         read: &mut Read,
     ) -> Result<(), ErrorCode> {
         let Some((node, broker_epoch)) = self.follower else { return Ok(()) };
         let fetch = FollowerFetch {
             replica: node,
             broker_epoch,
-            has_leader_epoch: asked.current_leader_epoch >= 0,
+            has_leader_epoch: requested.current_leader_epoch >= 0,
             leader_epoch: read.leader_epoch,
-            fetch_offset: asked.fetch_offset,
-            log_start_offset: asked.log_start_offset,
-            cleaned_offset: asked.cleaned_offset,
+            fetch_offset: requested.fetch_offset,
+            log_start_offset: requested.log_start_offset,
+            cleaned_offset: requested.cleaned_offset,
             leader_end_offset: read.end_offset,
         };
         let brokers = ImageBrokers(image);
@@ -286,10 +285,10 @@ impl<'a> Fetch<'a> {
         &self,
         image: &Image,
         replica: &Replica,
-        asked: &FetchPartition,
+        requested: &FetchPartition,
     ) -> Option<NodeId> {
-        let asks = self.follower.is_none() && !self.rack.is_empty();
-        if !asks || !self.node.replicas.replication.rack_aware {
+        let has_rack = self.follower.is_none() && !self.rack.is_empty();
+        if !has_rack || !self.node.replicas.replication.rack_aware {
             return None;
         }
         let listener = &self.ctx.connection.listener;
@@ -298,7 +297,9 @@ impl<'a> Fetch<'a> {
             broker.endpoint(listener)?;
             broker.rack.as_deref()
         };
-        replica.inspect(|core| core.preferred_read_replica(asked.fetch_offset, &self.rack, rack_of))
+        replica.inspect(|core| {
+            core.preferred_read_replica(requested.fetch_offset, &self.rack, rack_of)
+        })
     }
 
     fn find(&self, image: &Image, key: &SessionKey) -> Result<PartitionKey, ErrorCode> {

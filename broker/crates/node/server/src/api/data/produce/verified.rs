@@ -1,7 +1,7 @@
-//! Records that are part of a transaction (KIP-98, KIP-890).
+//! Transaction verification for Produce (KIP-98, KIP-890).
 //!
-//! The coordinator has to know of a partition before that gets the first records. Batches for which
-//! it has to be asked wait, and later ones of the same producer wait with them.
+//! A partition must be added to the transaction before its first records are appended. Batches that
+//! need verification are deferred, as are later batches of the same producer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::produce::{PartitionProduceResponse, ProduceRequest};
 use bytes::Bytes;
 
-use super::{Appends, PendingResponse, failed, refused};
+use super::{Appends, PendingResponse, failed, rejected};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{Coordinators, Node};
 
-/// Whose transaction the records of a request are part of.
+/// The transaction that a request's records belong to.
 #[derive(Debug)]
 pub(super) struct Transaction {
     id: String,
@@ -30,7 +30,7 @@ pub(super) struct Transaction {
 /// Records that are appended after their transaction was verified.
 #[derive(Debug)]
 pub(super) struct Deferred {
-    /// Where the answer belongs: the places of the topic and of the partition in the request.
+    /// The topic and partition index in the request and the response.
     pub(super) place: (usize, usize),
     pub(super) replica: Arc<Replica>,
     pub(super) batch: ProducerFields,
@@ -38,7 +38,7 @@ pub(super) struct Deferred {
 }
 
 impl Transaction {
-    /// That of a request, if its records are part of one. Who sends them needs the right to the
+    /// Returns the request's transaction, if it has transactional batches. Requires `Write` on the
     /// transactional id (CVE-2018-17196).
     pub(super) fn of(
         ctx: &RequestContext,
@@ -61,13 +61,13 @@ impl Transaction {
 
 /// The producer of records that are part of a transaction.
 fn transactional(records: &Bytes) -> Option<ProducerFields> {
-    // What is no batch is refused when it is validated.
+    // Malformed batches are rejected later, by validation.
     let batch = BatchHeader::parse(records).ok()?;
     batch.is_transactional().then(|| ProducerFields::from(&batch))
 }
 
-/// The batch, if it has to wait: its transaction has no records in the partition yet, or earlier
-/// batches wait.
+/// Returns the batch if it must be deferred: its transaction has no records in the partition yet,
+/// or earlier batches are queued.
 pub(super) fn awaited(
     round: &Appends<'_>,
     replica: &Replica,
@@ -75,33 +75,33 @@ pub(super) fn awaited(
 ) -> Option<ProducerFields> {
     round.transaction.as_ref()?;
     let batch = transactional(records)?;
-    let is_next = !round.node.coordinators.turns.is_taken(&(replica.key, batch.id));
+    let is_next = !round.node.coordinators.turns.is_occupied(&(replica.key, batch.id));
     (!is_next || !replica.has_transaction(batch)).then_some(batch)
 }
 
-/// Appends the records that had to wait.
-pub(super) async fn append(round: &mut Appends<'_>, answer: &mut PendingResponse) {
+/// Verifies and appends the deferred batches.
+pub(super) async fn append(round: &mut Appends<'_>, pending: &mut PendingResponse) {
     let deferred = std::mem::take(&mut round.deferred);
     let Some(transaction) = round.transaction.take() else { return };
-    // Before the first wait: the next request of the client is looked at after that.
-    let lines = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
-    let mut turn = round.node.coordinators.turns.line_up(lines.collect());
-    turn.comes().await;
+    // Enqueue before the first await, which lets the client's next request start.
+    let keys = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
+    let mut ticket = round.node.coordinators.turns.enqueue(keys.collect());
+    ticket.ready().await;
     let guards = guards(&round.node.coordinators, &transaction, &deferred);
     let unverified = unverified(round.node, &transaction, &deferred, &guards).await;
     for (deferred, guard) in deferred.into_iter().zip(guards) {
         let Deferred { place, replica, records, .. } = deferred;
         let index = replica.key.partition;
         let response = match (guard, unverified.get(&partition(&replica))) {
-            (Err(fault), _) => refused(index, &fault),
+            (Err(fault), _) => rejected(index, &fault),
             (Ok(_), Some(error)) => not_verified(index, *error, transaction.joining),
             (Ok(guard), None) => round.append(replica, &records, guard),
         };
-        answer.replace(place, response);
+        pending.replace(place, response);
     }
 }
 
-/// Begins to verify the transaction in each partition that has no records of it.
+/// Starts verification in each partition that has no records of the transaction.
 fn guards(
     coordinators: &Coordinators,
     transaction: &Transaction,
@@ -118,25 +118,25 @@ fn guards(
     deferred.iter().map(guard).collect()
 }
 
-/// Asks the coordinator about those partitions; returns the errors of what must not be appended.
+/// Verifies the partitions with the coordinator and returns those that failed.
 async fn unverified(
     node: &Node,
     transaction: &Transaction,
     deferred: &[Deferred],
     guards: &[Result<Option<VerificationGuard>, Fault>],
 ) -> BTreeMap<TopicPartition, ErrorCode> {
-    let asked = deferred.iter().zip(guards).filter(|(_, guard)| needs_answer(guard));
-    let asked: Vec<TopicPartition> =
-        asked.map(|(deferred, _)| partition(&deferred.replica)).collect();
-    if asked.is_empty() {
+    let requested = deferred.iter().zip(guards).filter(|(_, guard)| needs_verification(guard));
+    let requested: Vec<TopicPartition> =
+        requested.map(|(deferred, _)| partition(&deferred.replica)).collect();
+    if requested.is_empty() {
         return BTreeMap::new();
     }
     let image = node.cluster.image.load_full();
     let Transaction { id, producer, joining } = transaction;
-    node.join_transaction(&image, (id.as_str(), *producer), &asked, *joining).await
+    node.join_transaction(&image, (id.as_str(), *producer), &requested, *joining).await
 }
 
-fn needs_answer(guard: &Result<Option<VerificationGuard>, Fault>) -> bool {
+fn needs_verification(guard: &Result<Option<VerificationGuard>, Fault>) -> bool {
     matches!(guard, Ok(Some(guard)) if *guard != VerificationGuard::OFF)
 }
 
@@ -146,9 +146,9 @@ fn partition(replica: &Replica) -> TopicPartition {
 
 /// The response to a client whose transaction could not be verified (`ReplicaManager`).
 fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProduceResponse {
-    // Old clients do not send their records again for errors of a coordinator. For this one they
-    // do, without a look at the metadata.
-    let is_of_coordinator = [
+    // Old clients do not retry on coordinator errors. They retry on NOT_ENOUGH_REPLICAS, without
+    // refreshing metadata.
+    let is_coordinator_error = [
         ErrorCode::NETWORK_EXCEPTION,
         ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
         ErrorCode::COORDINATOR_NOT_AVAILABLE,
@@ -156,7 +156,9 @@ fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProd
     ]
     .contains(&error);
     let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && joining != Joining::Add;
-    let code = if is_of_coordinator || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
-    let message = format!("The coordinator does not confirm the partition's transaction: {error}.");
+    let code =
+        if is_coordinator_error || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
+    let message =
+        format!("Failed to verify the partition with the transaction coordinator: {error}.");
     PartitionProduceResponse { error_message: Some(message), ..failed(index, code) }
 }

@@ -1,4 +1,4 @@
-//! From what became of the partitions to a response.
+//! Builds a ShareFetch response from per-partition results.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,16 +23,16 @@ pub(super) fn build(
     ctx: &RequestContext,
     lock_ms: i32,
     mut fetched: Results,
-    taken: &BTreeMap<TopicPartition, ErrorCode>,
+    ack_results: &BTreeMap<TopicPartition, ErrorCode>,
 ) -> ShareFetchResponse {
     let partitions: BTreeSet<TopicPartition> =
-        fetched.keys().chain(taken.keys()).copied().collect();
+        fetched.keys().chain(ack_results.keys()).copied().collect();
     let mut responses: Vec<ShareFetchableTopicResponse> = Vec::new();
     for partition in partitions {
         let fetched = fetched.remove(&partition).unwrap_or_else(|| Ok(Fetched::default()));
-        let acknowledged = taken.get(&partition).copied();
-        let is_news = !fetched.as_ref().is_ok_and(|fetched| fetched.acquired.is_empty());
-        if !is_news && acknowledged.is_none() {
+        let acknowledged = ack_results.get(&partition).copied();
+        let has_result = !fetched.as_ref().is_ok_and(|fetched| fetched.acquired.is_empty());
+        if !has_result && acknowledged.is_none() {
             continue;
         }
         let acknowledge_error_code = acknowledged.unwrap_or(ErrorCode::NONE);
@@ -61,8 +61,8 @@ pub(super) fn build(
             }
         }
     }
-    let answered = responses.iter().flat_map(|topic| &topic.partitions);
-    let leaders = answered.map(|partition| partition.current_leader.leader_id);
+    let included = responses.iter().flat_map(|topic| &topic.partitions);
+    let leaders = included.map(|partition| partition.current_leader.leader_id);
     let node_endpoints = new_leader::endpoints(cluster, ctx, leaders, |broker, host, port| {
         let (host, rack) = (host.to_owned(), broker.rack.clone());
         NodeEndpoint { node_id: broker.id, host, port, rack }
