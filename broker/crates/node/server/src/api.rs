@@ -6,6 +6,7 @@
 
 mod authentication;
 mod call;
+mod chunks;
 mod cluster;
 mod configs;
 mod context;
@@ -15,11 +16,10 @@ mod envelope;
 mod forward;
 mod groups;
 mod mutations;
-mod portions;
-mod questions;
+mod queries;
 mod quorum;
-mod refused;
 mod reply;
+mod resource_error;
 mod route;
 mod security;
 mod served;

@@ -1,6 +1,6 @@
 //! The audit log: failed authentications, denied operations and changes.
 
-mod pace;
+mod rate_limit;
 mod request;
 
 use std::fmt::Display;
@@ -11,7 +11,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ApiKey;
 
 use crate::access::{Operation, Requester, Resource};
-use pace::LogRateLimiter;
+use rate_limit::LogRateLimiter;
 
 pub(crate) use request::{describe, errors};
 

@@ -1,7 +1,7 @@
 //! Automatic topic creation in the background. A request waits only briefly for it, because it also
 //! delays the client's other responses.
 
-mod refusals;
+mod rejections;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -15,7 +15,7 @@ use barnabas_wire::api::create_topics::{
 use tokio::time::timeout;
 
 use crate::controller_link::ControllerHandle;
-use refusals::RejectionCache;
+use rejections::RejectionCache;
 
 /// How long a request waits for its topics. Measured from its arrival, so that the waits of queued
 /// requests do not add up.

@@ -24,6 +24,6 @@ mod producer_ids;
 mod share_states;
 pub mod telemetry;
 pub mod tls;
-mod turns;
+mod verification_queue;
 
 pub use node::Node;

@@ -1,12 +1,12 @@
 //! The shared state of a node, grouped into the components that request handlers receive.
 
 mod cluster;
+mod coordinator_metrics;
 mod coordinators;
 mod http;
 mod monitoring;
 mod replicas;
 mod security;
-mod tally;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -11,7 +11,7 @@ use barnabas_wire::{
 use bytes::Bytes;
 
 use super::context::RequestContext;
-use super::questions;
+use super::queries;
 use super::reply::{IntoReply, Reply};
 use crate::access::Usage;
 
@@ -55,7 +55,7 @@ impl Call {
     /// Decodes the request and releases the frame, so that a request waiting for replication holds
     /// no records in memory.
     pub(super) fn decode<R: Request>(&mut self) -> Result<R, BadRequest> {
-        let (bytes, max_bytes) = (self.frame_bytes, questions::max_bytes(R::KEY));
+        let (bytes, max_bytes) = (self.frame_bytes, queries::max_bytes(R::KEY));
         if bytes > max_bytes {
             return Err(BadRequest::TooLong { key: R::KEY, bytes, max_bytes });
         }

@@ -1,7 +1,7 @@
 //! Forwards client requests to the active controller, which authorizes them with the client's
 //! principal and address (KIP-590, `ForwardingManager`).
 
-mod repeat;
+mod retry;
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::context::RequestContext;
 use super::envelope::{SIZE, USER};
 use crate::controller_link::Delivery;
-use repeat::Repeat;
+use retry::Repeat;
 
 /// How long to retry across elections and disconnects, unless `request.timeout.ms` is set.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);

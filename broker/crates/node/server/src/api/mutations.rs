@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_wire::ErrorCode;
 
 use super::context::RequestContext;
-use super::refused::Refused;
+use super::resource_error::Refused;
 
 /// Charges one request's partition mutations to the client's quota.
 pub(super) struct Mutations<'a> {

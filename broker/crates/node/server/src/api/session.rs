@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::authentication::{Authentication, Turn};
 use super::dispatch::start;
-use super::questions;
+use super::queries;
 use crate::access::Principal;
 use crate::node::Node;
 
@@ -73,11 +73,11 @@ impl Session for ClientSession {
     /// A response must not be staler than its predecessor: if a later Metadata response lacks a new
     /// topic, librdkafka considers it deleted and drops its records.
     fn waits_for_earlier(&self, frame: &[u8]) -> bool {
-        questions::is_query(frame)
+        queries::is_query(frame)
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
-        questions::key_of(frame).is_some_and(may_act_after_waiting)
+        queries::key_of(frame).is_some_and(may_act_after_waiting)
     }
 
     fn max_frame_bytes(&self) -> usize {
@@ -101,7 +101,7 @@ fn may_act_after_waiting(key: ApiKey) -> bool {
             | ApiKey::SyncGroup
     );
     let must_end = matches!(key, ApiKey::InitProducerId | ApiKey::ShareAcknowledge);
-    !is_long_poll && !must_end && !questions::is_read_only(key)
+    !is_long_poll && !must_end && !queries::is_read_only(key)
 }
 
 #[cfg(test)]

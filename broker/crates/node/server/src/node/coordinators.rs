@@ -11,7 +11,7 @@ use barnabas_coordinators::{
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 
-use crate::turns::VerificationQueues;
+use crate::verification_queue::VerificationQueues;
 
 /// The group, transaction and share coordinators, and the share partitions led here.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use barnabas_wire::api::update_features::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::no_controller;
+use crate::api::resource_error::no_controller;
 
 /// `FeatureUpdate.UpgradeType.SAFE_DOWNGRADE`.
 const SAFE_DOWNGRADE: i8 = 2;

@@ -9,7 +9,7 @@ use super::config_resource::alter;
 use super::tls_change::{Change, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::{ClusterState, Security};
 
 /// Validates this node's TLS configs, then forwards to the controller.

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
 
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::{ClusterState, Monitoring};
 
 /// The resource type; the resource is named by a broker's id.

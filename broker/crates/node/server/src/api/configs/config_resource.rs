@@ -5,7 +5,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::{Refused, no_controller};
+use crate::api::resource_error::{Refused, no_controller};
 
 /// Authorizes `operation` on a config resource. Unknown types are authorized against the cluster,
 /// so unauthorized clients learn nothing.

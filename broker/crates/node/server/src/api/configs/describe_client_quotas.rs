@@ -12,7 +12,7 @@ use barnabas_wire::api::describe_client_quotas::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::ClusterState;
 
 /// Reads this broker's metadata image.

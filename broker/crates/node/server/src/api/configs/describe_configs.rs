@@ -23,7 +23,7 @@ use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::{ClusterState, Monitoring};
 
 /// Reads this broker's metadata image.

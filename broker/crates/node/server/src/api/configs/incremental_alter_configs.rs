@@ -15,7 +15,7 @@ use super::tls_change::{Change, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::{ClusterState, Monitoring, Security};
 
 /// Forwards to the controller, except for log levels, which are local to each node.

@@ -11,7 +11,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::{ClusterState, Security};
 
 const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";

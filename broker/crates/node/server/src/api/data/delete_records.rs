@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use super::lookup;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::portions::portions;
+use crate::api::chunks::chunks;
 use crate::node::{ClusterState, ReplicaManager};
 
 /// The offset returned with an error (`DeleteRecordsResponse.INVALID_LOW_WATERMARK`).
@@ -48,7 +48,7 @@ pub(crate) async fn handle(
         }
         topics.push(DeleteRecordsTopicResult { name, partitions: rejected });
     }
-    for chunk in portions(allowed) {
+    for chunk in chunks(allowed) {
         let deleted = chunk.into_iter().map(|((topic, index), requested)| {
             let (image, name) = (&image, topics[topic].name.as_str());
             async move {

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_producers::{
 use super::lookup;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::questions::Named;
+use crate::api::queries::Named;
 use crate::node::{ClusterState, ReplicaManager};
 
 pub(crate) async fn handle(

@@ -1,10 +1,10 @@
 //! Fetch: reads records, waits for `min_bytes`, and responds with file ranges.
 
 mod answer;
+mod budget;
 mod metadata;
 mod outcome;
 mod plan;
-mod room;
 mod round;
 
 use std::sync::Arc;

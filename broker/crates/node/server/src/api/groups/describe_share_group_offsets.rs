@@ -15,7 +15,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::{add_topics, respond_to_each};
+use crate::api::queries::{add_topics, respond_to_each};
 use crate::node::{ClusterState, Node};
 use crate::share_states::{self, Results, StateSummary};
 

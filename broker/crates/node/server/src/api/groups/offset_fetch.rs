@@ -15,7 +15,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::{Named, add_topics, respond_to_each};
+use crate::api::queries::{Named, add_topics, respond_to_each};
 use crate::node::{ClusterState, Coordinators};
 
 /// From this version on, requests carry multiple groups (KIP-709).

@@ -11,7 +11,7 @@ use barnabas_wire::api::share_group_describe::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::once;
+use crate::api::queries::once;
 use crate::node::{ClusterState, Coordinators};
 
 pub(crate) async fn handle(

@@ -4,7 +4,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 
 /// Authorizes `operation` on the cluster, then checks that ACLs are enabled. This order hides the
 /// authorizer configuration from unauthorized clients.

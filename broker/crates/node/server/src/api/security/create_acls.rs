@@ -5,7 +5,7 @@ use barnabas_wire::api::create_acls::{AclCreationResult, CreateAclsRequest, Crea
 use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::refused::{Refused, no_controller};
+use crate::api::resource_error::{Refused, no_controller};
 
 /// On return, the new ACLs are in effect on this node.
 pub(crate) async fn handle(ctx: &RequestContext, request: CreateAclsRequest) -> CreateAclsResponse {

@@ -7,7 +7,7 @@ use barnabas_wire::api::delete_acls::{
 use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::refused::{Refused, no_controller};
+use crate::api::resource_error::{Refused, no_controller};
 
 /// On return, the deleted ACLs no longer apply on this node.
 pub(crate) async fn handle(ctx: &RequestContext, request: DeleteAclsRequest) -> DeleteAclsResponse {

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_acls::{
 use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 use crate::node::ClusterState;
 
 pub(crate) async fn handle(

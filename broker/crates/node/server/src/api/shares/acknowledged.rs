@@ -9,7 +9,7 @@ use futures::future::join_all;
 
 use super::member::{self, Member};
 use crate::api::RequestContext;
-use crate::api::portions::portions;
+use crate::api::chunks::chunks;
 use crate::node::{ClusterState, Coordinators, Monitoring};
 
 /// Acknowledgements by partition, in offset order.
@@ -27,7 +27,7 @@ pub(super) async fn take(
     let image = cluster.image.load_full();
     let name: Arc<str> = Arc::from(member.member_id);
     let mut responses = BTreeMap::new();
-    for chunk in portions(acknowledged.into_iter().collect()) {
+    for chunk in chunks(acknowledged.into_iter().collect()) {
         let chunk = chunk.into_iter().map(|(partition, acks)| {
             let acks =
                 member::check(ctx, &image, &partition).and_then(|()| acks.map_err(AckError::code));

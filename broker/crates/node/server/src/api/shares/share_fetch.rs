@@ -1,6 +1,6 @@
 //! ShareFetch: acquires records and acknowledges earlier ones (KIP-932, KIP-1206, KIP-1222).
 
-mod answer;
+mod response;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +63,8 @@ async fn serve(
     // The records are already acquired, so send them and throttle afterwards.
     let throttle = ctx.charge(usage);
     let lock_ms = shares.rules(member.group_id).limits.lock_ms;
-    let message = answer::build(&node.cluster, &node.replicas, ctx, lock_ms, fetched, &ack_results);
+    let message =
+        response::build(&node.cluster, &node.replicas, ctx, lock_ms, fetched, &ack_results);
     Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) })
 }
 

@@ -8,7 +8,7 @@ use barnabas_wire::api::alter_partition_reassignments::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::{Refused, no_controller};
+use crate::api::resource_error::{Refused, no_controller};
 
 pub(crate) async fn handle(
     ctx: &RequestContext,

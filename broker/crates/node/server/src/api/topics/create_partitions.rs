@@ -8,7 +8,7 @@ use barnabas_wire::api::create_partitions::{
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
-use crate::api::refused::no_controller;
+use crate::api::resource_error::no_controller;
 use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.

@@ -9,7 +9,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
-use crate::api::refused::{Refused, no_controller};
+use crate::api::resource_error::{Refused, no_controller};
 use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.

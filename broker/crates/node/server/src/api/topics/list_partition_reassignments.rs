@@ -7,7 +7,7 @@ use barnabas_wire::api::list_partition_reassignments::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::refused::no_controller;
+use crate::api::resource_error::no_controller;
 
 pub(crate) async fn handle(
     ctx: &RequestContext,

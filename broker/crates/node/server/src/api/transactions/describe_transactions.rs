@@ -7,7 +7,7 @@ use barnabas_wire::api::describe_transactions::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::questions::once;
+use crate::api::queries::once;
 use crate::node::{ClusterState, Coordinators};
 
 pub(crate) async fn handle(

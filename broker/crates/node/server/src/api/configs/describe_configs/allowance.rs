@@ -6,7 +6,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
-use crate::api::refused::Refused;
+use crate::api::resource_error::Refused;
 
 /// Limit on duplicate resources and on groups and client metrics subscriptions without configs,
 /// which need not exist. Admin UIs describe all groups at once.

@@ -13,8 +13,8 @@ use barnabas_wire::api::fetch::{
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
+use super::budget::INLINE_TOTAL_MAX;
 use super::outcome::FetchedPartition;
-use super::room::INLINE_TOTAL_MAX;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
 use crate::fetch_sessions::{Plan, TopicRef};

@@ -12,9 +12,9 @@ use barnabas_replication::{
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
 
+use super::budget::Room;
 use super::outcome::FetchedPartition;
 use super::plan;
-use super::room::Room;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
 use crate::fetch_sessions::{Plan, SessionKey, TopicRef};

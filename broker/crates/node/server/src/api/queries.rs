@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_wire::ApiKey;
 use futures::future::join_all;
 
-use super::portions::portions;
+use super::chunks::chunks;
 
 /// Maximum size of a read-only request. Even the smallest response entry takes many times the
 /// memory of its name.
@@ -72,7 +72,7 @@ pub(super) async fn respond_to_each<T, A: Future>(
 ) -> Vec<A::Output> {
     let requested = merge_duplicates(requested, name, add);
     let mut responses = Vec::with_capacity(requested.len());
-    for chunk in portions(requested) {
+    for chunk in chunks(requested) {
         // Run concurrently, since each may wait for other brokers.
         responses.extend(join_all(chunk.into_iter().map(&respond)).await);
     }
