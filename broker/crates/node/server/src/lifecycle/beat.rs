@@ -143,7 +143,7 @@ impl HeartbeatSender {
                 // Another process registered under this id: no leadership is left to hand over.
                 Ok(HeartbeatOutcome::Replaced) => return,
                 Ok(HeartbeatOutcome::Accepted(_) | HeartbeatOutcome::Failed) => {
-                    tokio::time::sleep(FAST_INTERVAL).await
+                    tokio::time::sleep(FAST_INTERVAL).await;
                 }
                 Err(_) => {
                     return tracing::warn!(

@@ -62,7 +62,7 @@ async fn fetch(
         Ok(topics) => response.topics = topics,
         // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal.
         Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
-            response.error_code = ErrorCode::NOT_COORDINATOR
+            response.error_code = ErrorCode::NOT_COORDINATOR;
         }
         Err(error) => response.error_code = error,
     }

@@ -35,7 +35,7 @@ pub(crate) async fn handle(
             Ok(()) => match charge(&mut mutations, &image, &topic) {
                 Ok(()) => wanted.push(topic),
                 Err(rejected) => {
-                    responses.push(error_result(topic, rejected.code, &rejected.message))
+                    responses.push(error_result(topic, rejected.code, &rejected.message));
                 }
             },
             Err((name, rejected)) => {
