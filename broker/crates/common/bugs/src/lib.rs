@@ -1,13 +1,13 @@
-//! Bugs: how one that nobody expects shows itself, and those that are made on purpose.
+//! Invariant checks, lock poisoning and seeded bugs.
 //!
-//! [`invariant!`] is for the first, [`Unpoisoned`] for the locks that a panic leaves. The others
-//! are seeded: the simulator must find them, or its checkers are not good enough. Without the
-//! feature `seeded` none exists: [`is_seeded`] is constant, and the compiler removes what depends
-//! on it. With it, one at a time can be switched on.
+//! [`invariant!`] reports unexpected bugs, and [`Unpoisoned`] ignores lock poisoning. Seeded bugs
+//! are deliberate faults that validate the simulator's checkers. Without the `seeded` feature,
+//! [`is_seeded`] is constant and the compiler removes them. With it, one bug can be enabled at a
+//! time.
 //!
-//! A deposed leader that still answers consumers is not among them: up to its high watermark it has
-//! what every replica has, and followers may answer, too (KIP-392). Nor is a follower that appends
-//! without a look at checksums: it seldom fetches what rotted in a simulation.
+//! Two faults are not seeded. A stale leader may safely serve consumers: all replicas have the
+//! records below its high watermark, and followers serve them too (KIP-392). A follower that skips
+//! checksum validation rarely fetches corrupt data in a simulation.
 
 mod poison;
 
@@ -16,9 +16,9 @@ use std::cell::Cell;
 
 pub use poison::Unpoisoned;
 
-/// Whether something holds that must hold whatever clients, disks and other nodes do. Tests and the
-/// simulator panic where it does not. A release goes on: the caller logs the bug, and takes the one
-/// connection or partition that it affects out of service.
+/// Checks a condition that must hold regardless of clients, disks and other nodes. A violation
+/// panics in tests and in the simulator. In release builds it returns `false`: the caller logs the
+/// bug and takes the affected connection or partition out of service.
 #[macro_export]
 macro_rules! invariant {
     ($holds:expr, $($message:tt)+) => {{
@@ -33,25 +33,25 @@ macro_rules! invariant {
 pub enum Bug {
     /// A leader aborts an open transaction as soon as coordinators do not list it.
     AbortOnEmptyList,
-    /// A marker that comes once more ends the next transaction of its producer.
+    /// A duplicate marker ends the producer's next transaction.
     AcceptRepeatedMarkers,
-    /// acks=all is answered before the high watermark has passed the batch.
+    /// acks=all is acknowledged before the high watermark passes the batch.
     AckWithoutReplicas,
-    /// A wait for replicas that failed is answered as one that succeeded.
+    /// A failed wait for replication is reported as a success.
     AcknowledgeFailures,
-    /// A member of a share group has its answer before the coordinator has kept what it said.
+    /// A share group member gets its response before its acknowledgements are persisted.
     AcknowledgeSharesEarly,
     /// A change of the voters is acknowledged before it is committed.
     AcknowledgeVotersEarly,
-    /// Produce answers offset 0.
+    /// Produce responses report offset 0.
     AnswerOffsetZero,
-    /// A record that a member of a share group gives back is delivered no more.
+    /// A record released by a share group member is never redelivered.
     ArchiveReleased,
-    /// A member of a consumer group gets partitions that others still have.
+    /// A consumer group member is assigned partitions that other members still own.
     AssignTaken,
     /// Compaction removes tombstones and markers that an assigned replica does not have.
     CleanMarkersEarly,
-    /// The offsets of a transaction count although it is aborted.
+    /// The offsets of an aborted transaction are committed.
     CommitAbortedOffsets,
     /// A committed offset is acknowledged before it is replicated.
     CommitWithoutReplicas,
@@ -61,58 +61,57 @@ pub enum Bug {
     CompleteWithoutMarkers,
     /// A late WriteTxnMarkers response completes a later transaction of the producer.
     CreditLateMarkers,
-    /// A replica that is to follow cuts its log to its high watermark, not to where the logs
-    /// diverge.
+    /// A new follower truncates its log to the high watermark instead of the divergence point.
     CutToHighWatermark,
     /// The controller elects replicas that are not in sync.
     ElectAnybody,
     /// An EndTxn of an earlier epoch ends the transaction that is open now.
     EndLaterTransaction,
-    /// Records of a member of a share group are free as soon as somebody looks.
+    /// Acquisition locks of a share group expire on the first check.
     EndLocksEarly,
     /// A leader adds replicas to the ISR that are behind.
     ExpandBehind,
     /// A quorum follower has two Fetch requests in flight and applies both responses.
     FetchMetadataTwice,
-    /// A follower keeps no state of producers.
+    /// A follower does not track producer state.
     FollowWithoutProducers,
-    /// A log that is recovered forgets which transactions were aborted.
+    /// Log recovery loses the list of aborted transactions.
     ForgetAbortedTransactions,
-    /// A new coordinator sends no markers for what the last one has decided.
+    /// A new coordinator sends no markers for transactions prepared by its predecessor.
     ForgetDecisions,
-    /// A new leader counts the deliveries of a share group anew.
+    /// A new leader resets the delivery counts of a share group.
     ForgetDeliveryCounts,
-    /// A replica counts no longer once its leader wants it out of the ISR.
+    /// A leader ignores a replica whose removal from the ISR is still pending.
     ForgetPendingShrink,
-    /// A log that is recovered forgets its producers.
+    /// Log recovery loses producer state.
     ForgetProducers,
-    /// A share coordinator that loads its log takes over nothing but snapshots.
+    /// A share coordinator loads only the snapshots from its log.
     ForgetShareUpdates,
     /// A leader does not report to a follower that their logs diverge.
     HideDivergence,
-    /// A member of a consumer group is not asked to give up its revoked partitions.
+    /// A consumer group member is not notified of revoked partitions.
     HideRevocations,
     /// The high watermark is the end of the leader's log.
     HighWatermarkAlone,
-    /// A replica may join the ISR after it was started anew.
+    /// A restarted replica may join the ISR with a stale broker epoch.
     IgnoreBrokerEpochs,
-    /// A broker goes on to allow what a new ACL denies.
+    /// A broker keeps allowing an operation that a new ACL denies.
     IgnoreDenials,
     /// A batch that is sent again is appended again.
     IgnoreDuplicates,
-    /// A member of a consumer group commits offsets in an epoch that is over.
+    /// A consumer group member commits offsets with a stale epoch.
     IgnoreEpochsOfCommits,
-    /// A member of a share group acknowledges records that others have.
+    /// A share group member acknowledges records acquired by other members.
     IgnoreHolders,
-    /// A member of a consumer group is served in an epoch that is over.
+    /// A consumer group member with a stale epoch is not fenced.
     IgnoreMemberEpochs,
     /// A node that cannot append to its metadata log keeps running with stale metadata.
     IgnoreMetadataWriteErrors,
-    /// A leader goes on with fewer replicas in sync than `min.insync.replicas`.
+    /// A leader accepts writes while the ISR is smaller than `min.insync.replicas`.
     IgnoreMinIsr,
-    /// The controller accepts an ISR that is based on an older one.
+    /// The controller accepts an ISR change with a stale partition epoch.
     IgnorePartitionEpochs,
-    /// A member of a share group renews a lock, which ends as if it had not.
+    /// Renewing an acquisition lock does not extend it.
     IgnoreRenewals,
     /// Batches of an idempotent producer are accepted out of order.
     IgnoreSequences,
@@ -120,13 +119,13 @@ pub enum Bug {
     JoinWithOldEpoch,
     /// A credential is valid after it was deleted.
     KeepCredentials,
-    /// A member of a share group has its records until its session ends.
+    /// Acquisition locks do not expire until the share session ends.
     KeepLocks,
     /// A replica whose log directory was removed stays in the ELR.
     KeepLostReplicaEligible,
     /// A transaction has no timeout.
     KeepOpenTransactions,
-    /// A member of a group stays when its session ends.
+    /// A group member is not removed when its session expires.
     KeepSilentMembers,
     /// A fixed timeout covers the whole transfer of a replica Fetch response.
     LimitWholeFetch,
@@ -138,9 +137,9 @@ pub enum Bug {
     LoseRecordOfImage,
     /// A node leaves out the last record of a metadata snapshot that it reads.
     LoseRecordOfSnapshot,
-    /// Who asks to delete fewer records than before gets them back.
+    /// DeleteRecords with a lower offset moves the log start offset backwards.
     LowerLogStart,
-    /// A marker counts before it is replicated.
+    /// A marker is acknowledged before it is replicated.
     MarkWithoutReplicas,
     /// Consumers read up to the end of the log.
     ReadUncommitted,
@@ -150,17 +149,17 @@ pub enum Bug {
     RejectMarkersWhenFull,
     /// A node replays a metadata log whose start no snapshot covers.
     ReplayWithoutSnapshot,
-    /// InitProducerId gives out the epoch that the last producer had.
+    /// InitProducerId reuses the previous producer's epoch.
     ReuseEpochs,
-    /// The controller gives out the same block of producer ids again.
+    /// The controller allocates the same producer id block twice.
     ReuseProducerIds,
-    /// A controller that is active again gives out the same topic ids again.
+    /// A re-elected controller reuses topic ids.
     ReuseTopicIds,
-    /// A broker that starts acts on metadata of the past.
+    /// A starting broker acts on stale metadata.
     ShowPastMetadata,
-    /// A consumer goes on from an offset that a transaction is about to replace.
+    /// A consumer resumes from an offset that a pending transaction will replace.
     ShowUnstableOffsets,
-    /// A new leader takes the records for done that members of a share group had.
+    /// A new share partition leader treats acquired records as completed.
     SkipHeldRecords,
     /// Metadata is committed before it is synced.
     SkipMetadataSync,
@@ -168,15 +167,15 @@ pub enum Bug {
     SkipStoppedBrokers,
     /// A log is not synced where it should be.
     SkipSync,
-    /// An append is acknowledged before the sync that the topic asks for.
+    /// An append is acknowledged before the sync that the topic config requires.
     SkipSyncBeforeAck,
-    /// Records are appended without a look whether their transaction is open.
+    /// Records are appended without verifying that their transaction is open.
     SkipVerification,
     /// A broker appends to partitions that it no longer leads.
     StaleLeaderAppends,
-    /// Partitions of a consumer group are free before their member has given them up.
+    /// Consumer group partitions are reassigned before their owner has revoked them.
     TakeWithoutWaiting,
-    /// A controller votes for whoever asks.
+    /// A controller grants its vote to every candidate.
     VoteTwice,
 }
 
@@ -261,25 +260,25 @@ impl Bug {
 
 #[cfg(feature = "seeded")]
 thread_local! {
-    /// Of one thread: a simulation has only one, and others may run beside it.
+    /// Thread-local, because simulations are single-threaded and may run concurrently.
     static SEEDED: Cell<Option<Bug>> = const { Cell::new(None) };
 }
 
-/// Whether this thread has this bug.
+/// Whether `bug` is enabled on this thread.
 #[cfg(feature = "seeded")]
 #[must_use]
 pub fn is_seeded(bug: Bug) -> bool {
     SEEDED.get() == Some(bug)
 }
 
-/// Whether this thread has this bug: it has none.
+/// Always `false` without the `seeded` feature.
 #[cfg(not(feature = "seeded"))]
 #[must_use]
 pub const fn is_seeded(_: Bug) -> bool {
     false
 }
 
-/// Gives this thread a bug in place of the one that it had.
+/// Enables `bug` on this thread, replacing the previous bug.
 #[cfg(feature = "seeded")]
 pub fn seed(bug: Option<Bug>) {
     SEEDED.set(bug);

@@ -31,7 +31,7 @@ pub struct JaasEntry {
 pub struct JaasFileError {
     /// Line of the error, from 1.
     pub line: usize,
-    /// What is wrong.
+    /// Description of the error.
     pub reason: &'static str,
 }
 

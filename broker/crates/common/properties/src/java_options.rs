@@ -1,4 +1,4 @@
-//! JVM options, as `KAFKA_OPTS` has them.
+//! JVM options in the format of `KAFKA_OPTS`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,7 +12,7 @@ pub struct JavaOptions {
 }
 
 impl JavaOptions {
-    /// Parses options that are separated by whitespace. The last value of a property counts.
+    /// Parses options that are separated by whitespace. The last value of a property wins.
     ///
     /// Quotes group words and are removed: list-style `environment` entries in Compose files pass
     /// them on, as in `KAFKA_OPTS="-Da=b -Dc=d"`.
@@ -61,7 +61,7 @@ fn words(text: &str) -> Vec<String> {
     for (at, character) in text.char_indices() {
         match (quote, character) {
             (Some(open), _) if open == character => quote = None,
-            // A quote without a partner is part of a value.
+            // An unmatched quote is part of the value.
             (None, '"' | '\'') if text[at + 1..].contains(character) => quote = Some(character),
             (None, _) if character.is_whitespace() => words.push(std::mem::take(&mut word)),
             _ => word.push(character),

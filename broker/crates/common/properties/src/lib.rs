@@ -32,12 +32,13 @@ pub struct SyntaxError {
     pub line: usize,
 }
 
-/// Parses a properties file: `#` and `!` comments, `=`, `:` or blanks between name and value, a
-/// backslash at the end of a line that goes on, and Java's escapes. Lines end with LF, CRLF or CR.
-/// Byte order marks are skipped.
+/// Parses a properties file: `#` and `!` comments, `=`, `:` or whitespace as the separator,
+/// backslash line continuations, and Java escapes. Lines end with LF, CRLF or CR. Byte order marks
+/// are skipped.
 ///
 /// # Errors
-/// [`SyntaxError`] for a malformed `\u` escape, the only thing that is not allowed.
+///
+/// Fails only on a malformed `\u` escape.
 pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
     let mut properties = Vec::new();
     let mut lines = encoding::lines(text).zip(1..);
@@ -47,7 +48,7 @@ pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
             continue;
         }
         let mut logical = first.to_owned();
-        while goes_on(&logical) {
+        while is_continued(&logical) {
             logical.pop();
             let Some((next, _)) = lines.next() else { break };
             logical.push_str(next.trim_start_matches(is_blank));
@@ -64,7 +65,7 @@ pub fn broken_continuation(text: &str) -> Option<usize> {
     let is_broken = |line: &str| {
         let trimmed = line.trim_end_matches(is_blank);
         let is_comment = line.trim_start_matches(is_blank).starts_with(['#', '!']);
-        trimmed.len() < line.len() && goes_on(trimmed) && !is_comment
+        trimmed.len() < line.len() && is_continued(trimmed) && !is_comment
     };
     encoding::lines(text).position(is_broken).map(|index| index + 1)
 }
@@ -80,8 +81,8 @@ impl Pair {
     }
 }
 
-/// A line goes on when it ends in an odd number of backslashes.
-fn goes_on(line: &str) -> bool {
+/// A line is continued if it ends in an odd number of backslashes.
+fn is_continued(line: &str) -> bool {
     let backslashes = line.len() - line.trim_end_matches('\\').len();
     backslashes % 2 == 1
 }
@@ -160,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn separators_and_blanks_are_java_s() {
+    fn separators_and_whitespace_match_java() {
         for line in ["a=b", " a = b", "a:b", "a b", "a\t:  b", "a   =b"] {
             assert_eq!(pairs(line), pair("a", "b"), "{line}");
         }
@@ -172,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_go_on_after_an_odd_number_of_backslashes() {
+    fn odd_number_of_backslashes_continues_line() {
         assert_eq!(pairs("a=1,\\\n   2,\\\n\t3"), pair("a", "1,2,3"));
         assert_eq!(pairs("a=1\\\\\nb=2").len(), 2);
         assert_eq!(pairs("a=1\\\n# not a comment"), pair("a", "1# not a comment"));
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn escapes_are_java_s() {
+    fn escapes_match_java() {
         assert_eq!(pairs("a\\ b\\=c=d\\te\\\\"), pair("a b=c", "d\te\\"));
         assert_eq!(pairs("a=\\u00e9\\uD83D\\uDE00\\q"), pair("a", "\u{e9}\u{1f600}q"));
     }
@@ -199,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_those_of_the_file() {
+    fn reports_physical_line_numbers() {
         let properties = parse("a=1\n\nb=\\\n2\r\nc=3\n").expect("well formed");
         let lines: Vec<_> = properties.iter().map(|p| (p.name.as_str(), p.line)).collect();
         assert_eq!(lines, [("a", 1), ("b", 3), ("c", 5)]);

@@ -1,4 +1,4 @@
-//! A client for one small document at a time, from or for a service that the configuration names.
+//! Minimal HTTP client for single, small requests to configured endpoints.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -15,10 +15,10 @@ use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// Largest head of an answer, bytes.
+/// Maximum size of the response head, in bytes.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
-/// Where a document is.
+/// An HTTP or HTTPS URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Url {
     /// Whether the connection is encrypted, as for `https`.
@@ -33,24 +33,24 @@ pub struct Url {
     target: Uri,
 }
 
-/// Why a document does not come.
+/// Error from [`get`] or [`submit`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum GetError {
-    /// The connection broke, or the peer does not speak HTTP.
-    #[error("the connection broke: {0}")]
+    /// The connection failed, or the peer does not speak HTTP.
+    #[error("connection failed: {0}")]
     Connection(String),
-    /// An answer without the document.
-    #[error("the response is {0}")]
+    /// The status is not 200.
+    #[error("unexpected HTTP status {0}")]
     Status(StatusCode),
     /// A redirect. The caller decides whether to repeat the request there.
     #[error("the response redirects to {0}")]
     Redirect(Box<Url>),
-    /// More than was asked for.
-    #[error("the answer is longer than {0} bytes")]
+    /// The body exceeds the size limit.
+    #[error("the response is longer than {0} bytes")]
     Size(usize),
-    /// A token with characters that no header can have.
-    #[error("the token for it is malformed")]
+    /// The token is not a valid header value.
+    #[error("the authorization token is malformed")]
     Token,
 }
 
@@ -60,20 +60,20 @@ impl From<hyper::Error> for GetError {
     }
 }
 
-/// Why a document is not taken.
+/// Error from [`post`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PostError {
-    /// The connection broke, or the peer does not speak HTTP.
-    #[error("the connection broke: {0}")]
+    /// The connection failed, or the peer does not speak HTTP.
+    #[error("connection failed: {0}")]
     Connection(String),
-    /// An answer that does not say that it was taken.
-    #[error("the answer is {0}{hint}", hint = hint(.0))]
+    /// The status is not 2xx.
+    #[error("unexpected HTTP status {0}{hint}", hint = hint(.0))]
     Status(StatusCode),
 }
 
 impl PostError {
-    /// Whether it is the document that the service refuses, so that another one may be taken.
+    /// Whether the server rejected this particular body, so that other requests may succeed.
     #[must_use]
     pub fn is_about_content(&self) -> bool {
         let codes = [StatusCode::BAD_REQUEST, StatusCode::PAYLOAD_TOO_LARGE];
@@ -92,7 +92,8 @@ fn hint(status: &StatusCode) -> &'static str {
 }
 
 impl Url {
-    /// Reads an address of `http` or `https`; none if it is of another kind, or has a user.
+    /// Parses an `http` or `https` URL. Returns `None` for other schemes and for URLs with
+    /// userinfo.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let uri: Uri = text.parse().ok()?;
@@ -111,7 +112,7 @@ impl Url {
         (!host.is_empty()).then_some(Self { is_encrypted, host, port, authority, target })
     }
 
-    /// Whether the document is on this machine.
+    /// Whether the host is `localhost` or a loopback address.
     #[must_use]
     pub fn is_local(&self) -> bool {
         let address: Option<IpAddr> = self.host.parse().ok();
@@ -172,18 +173,19 @@ fn remove_dot_segments(path: &str) -> String {
     format!("/{}", kept.join("/"))
 }
 
-/// Without the query.
+/// Omits the query.
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}://{}{}", self.scheme(), self.authority, self.target.path())
     }
 }
 
-/// Gets a document of at most `max_bytes` over an open connection to its host. `token` is shown to
-/// the service. Whoever calls bounds the time.
+/// Sends a GET over an open connection and returns a body of at most `max_bytes`. `token` is sent
+/// as a bearer token. The caller applies the timeout.
 ///
 /// # Errors
-/// [`GetError`].
+///
+/// See [`GetError`].
 pub async fn get<S>(
     stream: S,
     url: &Url,
@@ -193,19 +195,20 @@ pub async fn get<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = head(Method::GET, url, Full::new(Bytes::new()));
+    let request = build_request(Method::GET, url, Full::new(Bytes::new()));
     let mut request = request.map_err(|error| GetError::Connection(error.to_string()))?;
     if let Some(token) = token {
-        request.headers_mut().insert(AUTHORIZATION, hidden(&format!("Bearer {token}"))?);
+        request.headers_mut().insert(AUTHORIZATION, sensitive_header(&format!("Bearer {token}"))?);
     }
     receive(stream, url, request, max_bytes).await
 }
 
-/// Sends a form, and gets a document of at most `max_bytes` in JSON for it. `authorization` says
-/// who asks. Whoever calls bounds the time.
+/// Posts a form with the given `authorization` header and returns a JSON body of at most
+/// `max_bytes`. The caller applies the timeout.
 ///
 /// # Errors
-/// [`GetError`].
+///
+/// See [`GetError`].
 pub async fn submit<S>(
     stream: S,
     url: &Url,
@@ -216,23 +219,23 @@ pub async fn submit<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = head(Method::POST, url, Full::new(Bytes::from(form)));
+    let request = build_request(Method::POST, url, Full::new(Bytes::from(form)));
     let mut request = request.map_err(|error| GetError::Connection(error.to_string()))?;
     let headers = request.headers_mut();
     headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
-    headers.insert(AUTHORIZATION, hidden(authorization)?);
+    headers.insert(AUTHORIZATION, sensitive_header(authorization)?);
     receive(stream, url, request, max_bytes).await
 }
 
-/// A header that the peer reads, but whose value is hidden in printed requests.
-fn hidden(value: &str) -> Result<HeaderValue, GetError> {
+/// Creates a header value that is redacted in `Debug` output.
+fn sensitive_header(value: &str) -> Result<HeaderValue, GetError> {
     let mut value = HeaderValue::from_str(value).map_err(|_| GetError::Token)?;
     value.set_sensitive(true);
     Ok(value)
 }
 
-/// Sends a request, and gets the document that answers it.
+/// Sends a request and returns the response body.
 async fn receive<S>(
     stream: S,
     url: &Url,
@@ -268,16 +271,16 @@ where
     tokio::select! {
         biased;
         document = &mut exchange => document,
-        // What came before the end of the connection is still to be read.
+        // Data received before the connection closed must still be read.
         _ = connection => exchange.await,
     }
 }
 
-/// Sends a document over an open connection to the host that is to take it. Whoever calls bounds
-/// the time.
+/// Posts `document` over an open connection. The caller applies the timeout.
 ///
 /// # Errors
-/// [`PostError`].
+///
+/// See [`PostError`].
 pub async fn post<S>(
     stream: S,
     url: &Url,
@@ -287,7 +290,7 @@ pub async fn post<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = head(Method::POST, url, Full::new(document));
+    let request = build_request(Method::POST, url, Full::new(document));
     let mut request = request.map_err(|error| PostError::Connection(error.to_string()))?;
     request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     let mut builder = http1::Builder::new();
@@ -299,14 +302,14 @@ where
     });
     tokio::select! {
         biased;
-        taken = &mut exchange => taken,
-        // What came before the end of the connection is still to be read.
+        result = &mut exchange => result,
+        // Data received before the connection closed must still be read.
         _ = connection => exchange.await,
     }
 }
 
-/// A request with the headers that all have.
-fn head<B>(method: Method, url: &Url, body: B) -> Result<Request<B>, InvalidHeaderValue> {
+/// Builds a request with the common headers.
+fn build_request<B>(method: Method, url: &Url, body: B) -> Result<Request<B>, InvalidHeaderValue> {
     let mut request = Request::new(body);
     *request.method_mut() = method;
     *request.uri_mut() = url.target.clone();
@@ -323,98 +326,98 @@ mod tests {
 
     use super::*;
 
-    /// Gets a document of at most 10 bytes from somebody who answers like that; returns the
-    /// request, too.
-    async fn ask(answer: &str) -> (Result<Bytes, GetError>, String) {
+    /// Runs a GET with a 10-byte limit against a mock server. Also returns the request.
+    async fn mock_get(response: &str) -> (Result<Bytes, GetError>, String) {
         let url = Url::parse("http://[::1]:81/keys?a=b").expect("well formed");
-        let (near, mut far) = tokio::io::duplex(1 << 10);
+        let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"\r\n\r\n") {
-                request.push(far.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("a request"));
             }
-            // The client may have seen enough before the end.
-            let _ = far.write_all(answer.as_bytes()).await;
-            drop(far);
+            // The client may close the connection early.
+            let _ = server.write_all(response.as_bytes()).await;
+            drop(server);
             String::from_utf8(request).expect("a text")
         };
-        tokio::join!(get(near, &url, Some("secret"), 10), serve)
+        tokio::join!(get(client, &url, Some("secret"), 10), serve)
     }
 
     #[tokio::test]
-    async fn a_document_comes_whole_or_not_at_all() {
-        let (document, request) = ask("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").await;
-        assert_eq!(document.expect("whole"), "{}");
+    async fn get_returns_complete_body_or_error() {
+        let (document, request) = mock_get("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").await;
+        assert_eq!(document.expect("complete body"), "{}");
         assert!(request.starts_with("GET /keys?a=b HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("host: [::1]:81\r\n"), "{request}");
         assert!(request.contains("authorization: Bearer secret\r\n"), "{request}");
-        let (document, _) = ask("HTTP/1.1 200 OK\r\n\r\n{}").await;
-        assert_eq!(document.expect("whole"), "{}");
+        let (document, _) = mock_get("HTTP/1.1 200 OK\r\n\r\n{}").await;
+        assert_eq!(document.expect("complete body"), "{}");
         let cases = [
-            ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", "broke"),
+            ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", "connection failed"),
             ("HTTP/1.1 200 OK\r\n\r\n12345678901", "longer than 10 bytes"),
             ("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", "404"),
             ("HTTP/1.1 302 Found\r\nLocation: http://[::1]:82/\r\n\r\n", "to http://[::1]:82/"),
             ("HTTP/1.1 302 Found\r\nLocation: file:///keys\r\n\r\n", "302"),
-            ("SSH-2.0\r\n\r\n", "broke"),
-            ("", "broke"),
+            ("SSH-2.0\r\n\r\n", "connection failed"),
+            ("", "connection failed"),
         ];
-        for (answer, expected) in cases {
-            let error = ask(answer).await.0.expect_err(answer).to_string();
-            assert!(error.contains(expected), "{answer}: {error}");
+        for (response, expected) in cases {
+            let error = mock_get(response).await.0.expect_err(response).to_string();
+            assert!(error.contains(expected), "{response}: {error}");
         }
     }
 
-    /// Sends a document to somebody who answers like that; returns the request, too.
-    async fn send(answer: &str) -> (Result<(), PostError>, String) {
+    /// Runs a POST against a mock server. Also returns the request.
+    async fn mock_post(response: &str) -> (Result<(), PostError>, String) {
         let url = Url::parse("http://[::1]:81/v1/metrics").expect("well formed");
-        let (near, mut far) = tokio::io::duplex(1 << 10);
+        let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"document") {
-                request.push(far.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("a request"));
             }
-            let _ = far.write_all(answer.as_bytes()).await;
-            drop(far);
+            let _ = server.write_all(response.as_bytes()).await;
+            drop(server);
             String::from_utf8(request).expect("a text")
         };
-        tokio::join!(post(near, &url, "text/plain", Bytes::from_static(b"document")), serve)
+        tokio::join!(post(client, &url, "text/plain", Bytes::from_static(b"document")), serve)
     }
 
     #[tokio::test]
-    async fn a_document_is_taken_or_refused_for_a_reason() {
-        let (taken, request) = send("HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n").await;
-        taken.expect("taken");
+    async fn post_succeeds_or_reports_cause() {
+        let (result, request) =
+            mock_post("HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n").await;
+        result.expect("accepted");
         assert!(request.starts_with("POST /v1/metrics HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("content-type: text/plain\r\n"), "{request}");
         assert!(request.contains("content-length: 8\r\n"), "{request}");
-        for (answer, expected, is_about_content) in [
+        for (response, expected, is_about_content) in [
             ("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n", "400", true),
             ("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", "503", false),
-            ("", "broke", false),
+            ("", "connection failed", false),
         ] {
-            let error = send(answer).await.0.expect_err(answer);
-            assert!(error.to_string().contains(expected), "{answer}: {error}");
-            assert_eq!(error.is_about_content(), is_about_content, "{answer}");
+            let error = mock_post(response).await.0.expect_err(response);
+            assert!(error.to_string().contains(expected), "{response}: {error}");
+            assert_eq!(error.is_about_content(), is_about_content, "{response}");
         }
     }
 
     #[tokio::test]
-    async fn a_form_is_answered_with_a_document() {
+    async fn form_submission_returns_body() {
         let url = Url::parse("http://[::1]:81/token").expect("well formed");
-        let (near, mut far) = tokio::io::duplex(1 << 10);
+        let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"a=b") {
-                request.push(far.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("a request"));
             }
-            let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
-            far.write_all(answer).await.expect("the client reads");
+            let response = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
+            server.write_all(response).await.expect("the client reads");
             String::from_utf8(request).expect("a text")
         };
-        let submitted = submit(near, &url, "Basic secret", "a=b".to_owned(), 10);
+        let submitted = submit(client, &url, "Basic secret", "a=b".to_owned(), 10);
         let (document, request) = tokio::join!(submitted, serve);
-        assert_eq!(document.expect("whole"), "{}");
+        assert_eq!(document.expect("complete body"), "{}");
         assert!(request.starts_with("POST /token HTTP/1.1\r\n"), "{request}");
         for header in [
             "authorization: Basic secret",
@@ -445,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_of_the_web_and_without_users() {
+    fn parses_only_http_urls_without_userinfo() {
         let url = Url::parse("https://issuer.example.com/keys?key=secret").expect("well formed");
         assert_eq!((url.is_encrypted, url.port, url.is_local()), (true, 443, false));
         assert_eq!(url.to_string(), "https://issuer.example.com/keys");

@@ -1,8 +1,7 @@
-//! An HTTP server for probes, metrics and a developer's page. Everybody in the network may reach
-//! the first two, so whoever connects and stays takes little, and is the first to go when others
-//! come.
+//! HTTP server for probes, metrics and the developer page. Probes and metrics are open to the
+//! network, so connections use little memory and the oldest is evicted when the limit is reached.
 //!
-//! [`client`] gets small documents from other servers, and [`proxy`] opens tunnels to them.
+//! [`client`] sends small requests to other servers, and [`proxy`] opens tunnels to them.
 
 pub mod client;
 pub mod proxy;
@@ -20,19 +19,20 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 use warp::{Filter, Rejection, Reply};
 
-/// Connections at a time. One more ends the oldest, so that probes always get through.
+/// Maximum number of connections. Beyond it the oldest is closed, so that probes always succeed.
 const CONNECTIONS_MAX: usize = 16;
-/// How long the head of a request may take to come, and a connection may be idle.
-const HEAD_MAX: Duration = Duration::from_secs(30);
-/// Largest head of a request, bytes.
+/// Timeout for reading a request head, and for idle connections.
+const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum size of the request head, in bytes.
 const HEAD_BYTES_MAX: usize = 16 << 10;
-/// Pause when the process has no more files to open.
-const NO_FILES_PAUSE: Duration = Duration::from_millis(100);
+/// Backoff when the process runs out of file descriptors.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Takes an address. `[::]` takes IPv4 clients, too, and on a machine without IPv6 only those.
+/// Binds a listener. `[::]` is dual-stack, and falls back to IPv4 on hosts without IPv6.
 ///
 /// # Errors
-/// Those of the operating system, mostly that the port is taken.
+///
+/// Fails if the address cannot be bound, usually because the port is in use.
 pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     match TcpListener::bind(address).await {
         Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && error.kind() != AddrInUse => {
@@ -42,7 +42,7 @@ pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     }
 }
 
-/// Serves until `stop` is done. Dropped or done, it leaves no connection behind.
+/// Serves until `stop` completes. All connections are closed on return or drop.
 pub async fn serve<F, R>(listener: TcpListener, routes: F, stop: impl Future<Output = ()>)
 where
     F: Filter<Extract = (R,), Error = Rejection> + Clone + Send + Sync + 'static,
@@ -53,28 +53,30 @@ where
     loop {
         tokio::select! {
             () = &mut stop => return,
-            () = connections.ended() => {}
+            () = connections.reap_closed() => {}
             accepted = listener.accept() => match accepted {
-                Ok((stream, _)) => connections.add(answer(stream, routes.clone())),
+                Ok((stream, _)) => connections.add(serve_connection(stream, routes.clone())),
                 Err(error) => {
-                    tracing::warn!(%error, "cannot take an HTTP connection");
-                    tokio::time::sleep(NO_FILES_PAUSE).await;
+                    tracing::warn!(%error, "failed to accept an HTTP connection");
+                    tokio::time::sleep(ACCEPT_BACKOFF).await;
                 }
             },
         }
     }
 }
 
-async fn answer<F, R>(stream: TcpStream, routes: F)
+async fn serve_connection<F, R>(stream: TcpStream, routes: F)
 where
     F: Filter<Extract = (R,), Error = Rejection> + Clone + Send + Sync + 'static,
     R: Reply + 'static,
 {
     let service = TowerToHyperService::new(warp::service(routes));
     let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(HEAD_MAX).max_buf_size(HEAD_BYTES_MAX);
+    http.timer(TokioTimer::new())
+        .header_read_timeout(HEADER_READ_TIMEOUT)
+        .max_buf_size(HEAD_BYTES_MAX);
     if let Err(error) = http.serve_connection(TokioIo::new(stream), service).await {
-        tracing::debug!(%error, "an HTTP connection broke");
+        tracing::debug!(%error, "HTTP connection failed");
     }
 }
 
@@ -95,8 +97,8 @@ impl Connections {
         self.open.push_back(self.tasks.spawn(connection));
     }
 
-    /// Returns when one has ended, and never while there is none.
-    async fn ended(&mut self) {
+    /// Waits for a connection to close. Stays pending if there are no connections.
+    async fn reap_closed(&mut self) {
         if self.tasks.join_next().await.is_none() {
             std::future::pending::<()>().await;
         }

@@ -29,13 +29,13 @@ struct Rules {
 /// An HTTP proxy.
 #[derive(Debug)]
 pub struct Proxy {
-    /// Its address, without credentials.
+    /// Proxy address, without credentials.
     pub url: Url,
     /// Marked as sensitive, so that `Debug` hides it.
     authorization: Option<HeaderValue>,
 }
 
-/// Why there is no tunnel; the proxy is at fault, or its configuration.
+/// Failure to open a tunnel, caused by the proxy or its configuration.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProxyError {
@@ -48,7 +48,7 @@ pub enum ProxyError {
     /// The proxy cannot be reached, or the connection broke.
     #[error("the connection to the proxy in HTTPS_PROXY failed: {0}")]
     Io(#[from] io::Error),
-    /// The proxy opens no tunnel.
+    /// The proxy rejected the `CONNECT` request.
     #[error(
         "the proxy responded with {0}: check HTTPS_PROXY and its credentials, or add the host to \
          NO_PROXY"

@@ -7,7 +7,7 @@
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
-use crate::limits::AddressPlace;
+use crate::limits::AddressPermit;
 use crate::{Connections, Refusal};
 
 /// The per-address limits that were not applied when a connection was accepted. The default has
@@ -19,13 +19,13 @@ pub struct AddressLimits(Option<Arc<Deferred>>);
 struct Deferred {
     connections: Arc<Connections>,
     address: IpAddr,
-    place: OnceLock<Result<AddressPlace, Refusal>>,
+    permit: OnceLock<Result<AddressPermit, Refusal>>,
 }
 
 impl AddressLimits {
     pub(super) fn deferred(connections: &Arc<Connections>, address: IpAddr) -> Self {
         let connections = Arc::clone(connections);
-        Self(Some(Arc::new(Deferred { connections, address, place: OnceLock::new() })))
+        Self(Some(Arc::new(Deferred { connections, address, permit: OnceLock::new() })))
     }
 
     /// Counts the connection as a client's. Later calls repeat the first result.
@@ -34,16 +34,18 @@ impl AddressLimits {
     /// [`Refusal`]: the address is over a limit, and the caller must close the connection.
     pub fn admit_client(&self) -> Result<(), Refusal> {
         let Some(deferred) = &self.0 else { return Ok(()) };
-        let place = deferred.place.get_or_init(|| {
+        let permit = deferred.permit.get_or_init(|| {
             let address = deferred.address;
-            let place = if deferred.connections.arrivals.admits_address(address) {
+            let permit = if deferred.connections.arrivals.admits_address(address) {
                 deferred.connections.admission.enter_address(address)
             } else {
                 Err(Refusal::Rate)
             };
-            place.inspect_err(|refusal| tracing::info!(%address, %refusal, "connection refused"))
+            permit.inspect_err(
+                |rejection| tracing::info!(%address, %rejection, "connection rejected"),
+            )
         });
-        place.as_ref().map(|_| ()).map_err(|refusal| *refusal)
+        permit.as_ref().map(|_| ()).map_err(|rejection| *rejection)
     }
 }
 

@@ -1,4 +1,4 @@
-//! How fast connections may come.
+//! Connection creation rate limits.
 
 use std::net::IpAddr;
 use std::sync::Mutex;
@@ -7,7 +7,7 @@ use barnabas_quotas::{Arrival, ConnectionRates, Window};
 use barnabas_runtime::Unpoisoned;
 use tokio::time::Instant;
 
-/// Measures the connections of all listeners, and holds the limits on their rate, which can change.
+/// Tracks the connection rate of all listeners against dynamically configurable limits.
 #[derive(Debug)]
 pub struct Arrivals {
     start: Instant,
@@ -25,8 +25,7 @@ impl Arrivals {
         self.measured.lock().unpoisoned().set_rates(rates);
     }
 
-    /// A connection has come to a listener. `client` is its address, none if the listener is
-    /// internal.
+    /// Records a new connection. `client` is the peer address, or `None` on an internal listener.
     pub(super) fn add(&self, listener: &str, client: Option<IpAddr>) -> Arrival {
         let now_ms = self.now_ms();
         self.measured.lock().unpoisoned().add(&listener.to_ascii_lowercase(), client, now_ms)

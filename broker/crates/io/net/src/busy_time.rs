@@ -1,7 +1,7 @@
-//! How long threads work for a connection, which `request_percentage` limits.
+//! Thread time spent on a connection, which `request_percentage` limits.
 //!
-//! Reading, TLS, encoding and writing count, as the time of network threads does in Apache Kafka:
-//! for a small request they take many times as long as its handler. Waiting does not count.
+//! Reading, TLS, encoding and writing are included, like network thread time in Apache Kafka: for a
+//! small request they take far longer than the handler. Waiting is excluded.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -9,20 +9,20 @@ use std::time::Duration;
 use barnabas_runtime::Unpoisoned;
 use tokio::time::Instant;
 
-/// The time of a connection that no request was charged for yet. Clones share it.
+/// Thread time of a connection that has not been charged to a request yet. Shared by clones.
 #[derive(Clone, Debug, Default)]
 pub struct BusyTime(Arc<Mutex<Uncharged>>);
 
 #[derive(Debug, Default)]
 struct Uncharged {
-    /// Of work that has ended.
+    /// Duration of completed work.
     time: Duration,
-    /// Of the work that goes on now, if there is any.
+    /// Start of the work in progress, if any.
     since: Option<Instant>,
 }
 
 impl BusyTime {
-    /// Counts the time that `work` takes.
+    /// Runs `work` and records its duration.
     pub fn measure<T>(&self, work: impl FnOnce() -> T) -> T {
         self.0.lock().unpoisoned().since = Some(Instant::now());
         let result = work();
@@ -32,8 +32,8 @@ impl BusyTime {
         result
     }
 
-    /// The time since the last call. A request takes it before its answer is encoded and written:
-    /// that work counts for the next request.
+    /// Returns the time accumulated since the last call. A request calls this before its response
+    /// is encoded and written, so that work is charged to the next request.
     #[must_use]
     pub fn take(&self) -> Duration {
         let mut uncharged = self.0.lock().unpoisoned();

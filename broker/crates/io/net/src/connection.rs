@@ -1,4 +1,4 @@
-//! One connection: requests are processed side by side and answered in the order they came.
+//! Connection state machine. Requests run concurrently, and responses are sent in request order.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -14,9 +14,9 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 
-use crate::memory::{FREE_MAX, Grant};
+use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
-use crate::pace::{Pace, patience_if_wanted};
+use crate::pace::{ReadProgress, contended_timeout};
 use crate::{
     Answered, BadRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory, Service,
     Session,
@@ -26,21 +26,20 @@ use crate::{
 /// broker retries a forwarded request.
 const ORPHANS_MAX: Duration = Duration::from_secs(60);
 
-/// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
-enum End {
+enum CloseReason {
     #[error("closed by the client")]
     Closed,
-    #[error("nothing was sent for too long")]
+    #[error("idle timeout expired")]
     Idle,
     #[error("a request made no progress for too long")]
     Stalled,
-    #[error("a request arrives too slowly")]
+    #[error("a request arrived too slowly")]
     Slow,
     #[error("the broker is shutting down")]
     Stopped,
-    #[error("a request failed after which nothing can be answered")]
-    Unanswerable,
+    #[error("a request that expects no response failed")]
+    FatalRequest,
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error(transparent)]
@@ -49,12 +48,12 @@ enum End {
     Io(#[from] io::Error),
 }
 
-/// Serves a connection until either side ends it.
+/// Serves a connection until either side closes it.
 ///
-/// When `stop` turns true, requests that were read are still answered, and no more are read.
+/// When `stop` becomes true, reading stops and in-flight requests still get their responses.
 ///
-/// As in Kafka, a disconnect does not cancel a request that has begun. This returns when such
-/// requests have ended, so the connection limits also bound their number.
+/// As in Kafka, a disconnect does not cancel a running request. This returns once such requests
+/// have completed, so the connection limits also bound their number.
 pub(super) async fn serve<S: Stream>(
     stream: S,
     context: ConnectionContext,
@@ -73,14 +72,18 @@ pub(super) async fn serve<S: Stream>(
         }
     };
     match end {
-        End::Closed | End::Idle | End::Stopped | End::Io(_) => {
+        CloseReason::Closed | CloseReason::Idle | CloseReason::Stopped | CloseReason::Io(_) => {
             tracing::debug!(%peer, reason = %end, "connection closed");
         }
-        End::Stalled | End::Slow | End::Unanswerable | End::Frame(_) | End::Request(_) => {
+        CloseReason::Stalled
+        | CloseReason::Slow
+        | CloseReason::FatalRequest
+        | CloseReason::Frame(_)
+        | CloseReason::Request(_) => {
             tracing::info!(%peer, reason = %end, "connection closed");
         }
     }
-    // The session ends last: that releases what its requests may still need.
+    // Drop the session last: its requests may still need its resources.
     let (_session, mut orphans) = connection.close();
     tokio::select! {
         biased;
@@ -98,7 +101,7 @@ fn poll_orphans(orphans: &mut Vec<Pending>, cx: &mut Context<'_>) -> Poll<()> {
     if orphans.is_empty() { Poll::Ready(()) } else { Poll::Pending }
 }
 
-/// Returns when the broker begins to stop, or has forgotten how to.
+/// Returns when shutdown starts or the sender is dropped.
 pub(super) async fn stopped(stop: &mut watch::Receiver<bool>) {
     let _ = stop.wait_for(|stop| *stop).await;
 }
@@ -109,55 +112,55 @@ struct Connection<S> {
     limits: Limits,
     input: FrameBuffer,
     /// Memory for the request that is arriving.
-    grant: Grant,
-    /// Where its memory comes from once the client has authenticated; none if it has.
-    memory_when_known: Option<Arc<RequestMemory>>,
-    /// Of the request that is arriving, as long as the peer delays it.
-    pace: Option<Pace>,
-    /// Requests in the order they came; the responses leave in this order.
-    requests: VecDeque<Slot>,
-    /// Requests that have begun and will get no response.
+    grant: MemoryGrant,
+    /// The pool to switch to after authentication. `None` once authenticated.
+    authenticated_memory: Option<Arc<RequestMemory>>,
+    /// Progress of the partial request while waiting for the peer.
+    progress: Option<ReadProgress>,
+    /// Requests in arrival order, which is also the response order.
+    requests: VecDeque<RequestSlot>,
+    /// Running requests whose responses will be discarded.
     orphans: Vec<Pending>,
     outbox: Outbox,
     timer: Pin<Box<Sleep>>,
-    /// When bytes last came in or went out, or a mute ended.
+    /// Time of the last read, write or unmute.
     active: Instant,
     /// When [`Connection::timer`] fires.
     armed: Instant,
-    /// Until when nothing is read, because a quota was exceeded.
+    /// Reading is suspended until this time because of a quota violation.
     muted_until: Option<Instant>,
     end_of_input: bool,
     draining: bool,
-    /// A request failed that expects no response: what came after it is not answered.
-    hangs_up: bool,
+    /// A request that expects no response has failed, so later requests get no response.
+    is_closing: bool,
 }
 
-enum Slot {
-    /// Not begun before it is the first in line. It holds its frame of so many bytes.
+enum RequestSlot {
+    /// Starts on reaching the head of the queue. The second field is the frame size in bytes.
     Deferred(Pending, usize),
-    /// With whether it [outlives the connection](Session::outlives_connection).
+    /// The flag is the result of [`Session::outlives_connection`].
     Running(Pending, bool),
     Done(Answered),
 }
 
-impl Slot {
-    fn begin(
+impl RequestSlot {
+    fn start(
         mut pending: Pending,
         outlives: bool,
         cx: &mut Context<'_>,
     ) -> Result<Self, BadRequest> {
         Ok(match pending.as_mut().poll(cx) {
-            Poll::Ready(answered) => Self::Done(answered?),
+            Poll::Ready(completed) => Self::Done(completed?),
             Poll::Pending => Self::Running(pending, outlives),
         })
     }
 
-    /// Bytes that it holds.
+    /// Memory held, in bytes.
     fn memory(&self) -> usize {
         match self {
             Self::Deferred(_, frame_bytes) => *frame_bytes,
             Self::Running(..) => 0,
-            Self::Done(answered) => answered.memory(),
+            Self::Done(completed) => completed.memory(),
         }
     }
 }
@@ -176,8 +179,8 @@ impl<S: Stream> Connection<S> {
         let session = service.connect(context);
         let mut input = FrameBuffer::of_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
-        let (memory, memory_when_known) = if session.is_stranger() {
-            (&connections.stranger_memory, Some(Arc::clone(memory)))
+        let (memory, authenticated_memory) = if session.is_stranger() {
+            (&connections.unauthenticated_memory, Some(Arc::clone(memory)))
         } else {
             (memory, None)
         };
@@ -186,9 +189,9 @@ impl<S: Stream> Connection<S> {
             session,
             limits,
             input,
-            grant: Grant::new(Arc::clone(memory)),
-            memory_when_known,
-            pace: None,
+            grant: MemoryGrant::new(Arc::clone(memory)),
+            authenticated_memory,
+            progress: None,
             requests: VecDeque::new(),
             orphans: Vec::new(),
             outbox: Outbox::default(),
@@ -198,7 +201,7 @@ impl<S: Stream> Connection<S> {
             muted_until: None,
             end_of_input: false,
             draining: false,
-            hangs_up: false,
+            is_closing: false,
         }
     }
 
@@ -208,28 +211,28 @@ impl<S: Stream> Connection<S> {
         (self.session, self.orphans)
     }
 
-    /// Gives up all responses, and cancels the requests that have no other effect.
+    /// Discards all responses and cancels requests without side effects.
     fn abandon_requests(&mut self) {
         for slot in self.requests.drain(..) {
-            if let Slot::Running(pending, true) = slot {
+            if let RequestSlot::Running(pending, true) = slot {
                 self.orphans.push(pending);
             }
         }
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
         match self.advance(cx) {
             Err(end) => Poll::Ready(end),
             Ok(()) => self.poll_timer(cx),
         }
     }
 
-    /// Does everything that can be done now.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+    /// Makes as much progress as possible without waiting.
+    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         self.poll_requests(cx)?;
         loop {
             self.start_requests(cx)?;
-            self.collect_answers(cx)?;
+            self.collect_responses(cx)?;
             let before = self.outbox.sent();
             if let Poll::Ready(result) = self.outbox.poll_write(cx, &mut self.stream) {
                 result?;
@@ -237,34 +240,35 @@ impl<S: Stream> Connection<S> {
             if before != self.outbox.sent() {
                 self.active = Instant::now();
             }
-            let is_due = matches!(self.requests.front(), Some(Slot::Deferred(..)));
-            if (is_due && self.may_answer()) || (self.may_start() && self.input.has_frame()) {
-                // What was written has made room for more of what is buffered.
+            let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred(..)));
+            if (is_due && self.may_start_deferred()) || (self.may_start() && self.input.has_frame())
+            {
+                // The write freed capacity for more buffered requests.
                 continue;
             }
-            if self.hangs_up && self.outbox.is_empty() {
-                return Err(End::Unanswerable);
+            if self.is_closing && self.outbox.is_empty() {
+                return Err(CloseReason::FatalRequest);
             }
             if self.finished() {
-                return Err(if self.draining { End::Stopped } else { End::Closed });
+                return Err(if self.draining { CloseReason::Stopped } else { CloseReason::Closed });
             }
             if !self.may_read() {
-                self.grant.stand_back();
-                self.note_pace();
+                self.grant.cancel_wait();
+                self.track_progress();
                 return Ok(());
             }
             if self.poll_memory(cx).is_pending() {
-                self.note_pace();
+                self.track_progress();
                 return Ok(());
             }
             match self.poll_read(cx) {
                 Poll::Pending => {
-                    self.note_pace();
+                    self.track_progress();
                     return Ok(());
                 }
                 Poll::Ready(Ok(0)) => {
-                    // What is there of another request will never be whole.
-                    self.grant.give_back();
+                    // A partial request can no longer be completed.
+                    self.grant.release();
                     self.end_of_input = true;
                 }
                 Poll::Ready(Ok(_)) => self.active = Instant::now(),
@@ -279,53 +283,53 @@ impl<S: Stream> Connection<S> {
         let waited = self.grant.is_waiting();
         ready!(self.grant.poll_take(cx, size));
         if waited {
-            // From now on the peer is waited for.
+            // Restart the stall timer: the delay was not caused by the peer.
             self.active = Instant::now();
         }
         Poll::Ready(())
     }
 
-    /// Reads what there is. `Ready(0)` means that the peer will send no more.
+    /// Reads the available bytes. `Ready(0)` means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let mut room = self.input.room();
         let read = pin!(self.stream.read_buf(&mut room));
         read.poll(cx)
     }
 
-    /// Remembers since when the peer delays its request: it does not send the rest.
-    fn note_pace(&mut self) {
+    /// Records when the connection started waiting for the rest of a request.
+    fn track_progress(&mut self) {
         let delays = self.may_read() && !self.grant.is_waiting();
         if !delays || !self.input.is_partial() {
-            self.pace = None;
-        } else if self.pace.is_none() {
-            self.pace = Some(Pace { since: self.active, before: self.input.arrived() });
+            self.progress = None;
+        } else if self.progress.is_none() {
+            self.progress = Some(ReadProgress { since: self.active, before: self.input.arrived() });
         }
     }
 
-    fn poll_requests(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+    fn poll_requests(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         let _ = poll_orphans(&mut self.orphans, cx);
         for slot in &mut self.requests {
-            if let Slot::Running(pending, outlives) = slot
-                && let Poll::Ready(answered) = pending.as_mut().poll(cx)
+            if let RequestSlot::Running(pending, outlives) = slot
+                && let Poll::Ready(completed) = pending.as_mut().poll(cx)
             {
                 // A future that has failed must not be polled again.
                 *outlives = false;
-                *slot = Slot::Done(answered?);
+                *slot = RequestSlot::Done(completed?);
             }
         }
         Ok(())
     }
 
-    /// Starts the requests that arrived whole. Each runs until it has to wait, before the next
-    /// one is looked at: what a client sends first also happens first. Only a request that
-    /// [waits for earlier ones](Session::waits_for_earlier) is passed by later ones.
-    fn start_requests(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+    /// Starts all fully received requests. Each is polled once before the next starts, which
+    /// preserves the client's order. Only a [deferred request](Session::waits_for_earlier) can be
+    /// overtaken.
+    fn start_requests(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         while self.may_start() {
             let Some(frame) = self.input.next_frame()? else { break };
-            self.grant.give_back();
-            self.pace = None;
-            if frame.len() > FREE_MAX {
-                // The connection would keep as much for its next request.
+            self.grant.release();
+            self.progress = None;
+            if frame.len() > UNRESERVED_MAX {
+                // Do not retain a large buffer for the next request.
                 self.input.release();
             }
             let frame_bytes = frame.len();
@@ -334,18 +338,18 @@ impl<S: Stream> Connection<S> {
             let pending = self.session.start(frame)?;
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
-            let memory = self.memory_when_known.take_if(|_| !self.session.is_stranger());
+            let memory = self.authenticated_memory.take_if(|_| !self.session.is_stranger());
             if let Some(memory) = memory {
-                self.grant = Grant::new(memory);
+                self.grant = MemoryGrant::new(memory);
             }
             let slot = if is_deferred {
-                Slot::Deferred(pending, frame_bytes)
+                RequestSlot::Deferred(pending, frame_bytes)
             } else {
-                Slot::begin(pending, outlives, cx)?
+                RequestSlot::start(pending, outlives, cx)?
             };
-            if let Slot::Done(answered) = &slot {
-                // Otherwise a client would get many requests for one wait by sending them at once.
-                self.mute(answered.throttle);
+            if let RequestSlot::Done(completed) = &slot {
+                // Mute now, or a client could bypass throttling by pipelining requests.
+                self.mute(completed.throttle);
             }
             self.requests.push_back(slot);
         }
@@ -353,18 +357,19 @@ impl<S: Stream> Connection<S> {
     }
 
     fn is_busy(&self) -> bool {
-        self.requests.iter().any(|slot| !matches!(slot, Slot::Done(_)))
+        self.requests.iter().any(|slot| !matches!(slot, RequestSlot::Done(_)))
     }
 
-    /// Moves the responses whose turn it is to the outbox, and begins what has waited for them.
-    fn collect_answers(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+    /// Moves completed responses to the outbox in order, and starts the requests deferred behind
+    /// them.
+    fn collect_responses(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         while let Some(slot) = self.requests.pop_front() {
             match slot {
-                Slot::Done(answered) => self.send(answered)?,
-                Slot::Deferred(pending, _) if self.may_answer() => {
-                    self.requests.push_front(Slot::begin(pending, false, cx)?);
+                RequestSlot::Done(completed) => self.send(completed)?,
+                RequestSlot::Deferred(pending, _) if self.may_start_deferred() => {
+                    self.requests.push_front(RequestSlot::start(pending, false, cx)?);
                 }
-                Slot::Deferred(..) | Slot::Running(..) => {
+                RequestSlot::Deferred(..) | RequestSlot::Running(..) => {
                     self.requests.push_front(slot);
                     break;
                 }
@@ -373,13 +378,13 @@ impl<S: Stream> Connection<S> {
         Ok(())
     }
 
-    fn send(&mut self, answered: Answered) -> io::Result<()> {
-        if let Some(outgoing) = answered.outgoing {
+    fn send(&mut self, completed: Answered) -> io::Result<()> {
+        if let Some(outgoing) = completed.outgoing {
             self.outbox.push(outgoing)?;
         }
-        self.mute(answered.throttle);
-        if answered.hang_up {
-            self.hangs_up = true;
+        self.mute(completed.throttle);
+        if completed.hang_up {
+            self.is_closing = true;
             self.abandon_requests();
         }
         Ok(())
@@ -391,43 +396,42 @@ impl<S: Stream> Connection<S> {
         }
     }
 
-    /// Whether a deferred request may begin: its answer can be many times as large as it is.
-    fn may_answer(&self) -> bool {
+    /// Whether a deferred request may start. Its response can be far larger than the request.
+    fn may_start_deferred(&self) -> bool {
         self.outbox.memory() < self.limits.max_unsent_bytes
     }
 
     fn is_open(&self) -> bool {
-        !self.draining && !self.hangs_up && self.muted_until.is_none()
+        !self.draining && !self.is_closing && self.muted_until.is_none()
     }
 
     fn may_start(&self) -> bool {
-        // A request that has its memory comes whole and is begun, whatever the peer has not taken
-        // meanwhile: others may wait for that memory.
+        // A request that holds memory is read and started regardless of unsent responses, because
+        // other connections may be waiting for that memory.
         self.is_open()
             && self.requests.len() < self.limits.max_in_flight
             && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())
     }
 
-    /// Bytes in memory that the peer has not taken: responses, also those whose turn has not come,
-    /// and deferred requests.
+    /// Bytes held by unsent responses, including queued ones, and by deferred requests.
     fn unsent(&self) -> usize {
-        self.outbox.memory() + self.requests.iter().map(Slot::memory).sum::<usize>()
+        self.outbox.memory() + self.requests.iter().map(RequestSlot::memory).sum::<usize>()
     }
 
     fn may_read(&self) -> bool {
         !self.end_of_input && self.may_start()
     }
 
-    /// Whether there is nothing left to do: the broker stops and all is answered, or the client
-    /// has hung up (as in Kafka, one that closes its half does not wait for answers) and all that
-    /// it sent was begun, deferred requests apart.
+    /// Whether the connection can close: either the broker is draining and all responses are sent,
+    /// or the client has disconnected and all its non-deferred requests have started. As in Kafka,
+    /// a half-close is treated as a disconnect.
     fn finished(&self) -> bool {
-        let answered = self.requests.is_empty() && self.outbox.is_empty();
+        let completed = self.requests.is_empty() && self.outbox.is_empty();
         let hung_up = self.end_of_input && !self.input.has_frame();
-        (self.draining && answered) || (hung_up && self.outbox.is_empty())
+        (self.draining && completed) || (hung_up && self.outbox.is_empty())
     }
 
-    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
         let due = self.next_check();
         if due < self.armed {
             self.arm(due);
@@ -441,53 +445,54 @@ impl<S: Stream> Connection<S> {
                 cx.waker().wake_by_ref();
             }
             let limits = &self.limits;
-            let still = now.duration_since(self.active);
-            if self.is_sending() && still >= limits.max_stall {
-                return Poll::Ready(End::Stalled);
+            let inactive = now.duration_since(self.active);
+            if self.is_sending() && inactive >= limits.max_stall {
+                return Poll::Ready(CloseReason::Stalled);
             }
             if self.is_too_slow(now) {
-                return Poll::Ready(End::Slow);
+                return Poll::Ready(CloseReason::Slow);
             }
-            // Whether the peer is still there is noticed only while it is read.
-            if (self.requests.is_empty() || !self.may_read()) && still >= limits.max_idle {
-                return Poll::Ready(End::Idle);
+            // A disconnect is detected only while reading.
+            if (self.requests.is_empty() || !self.may_read()) && inactive >= limits.max_idle {
+                return Poll::Ready(CloseReason::Idle);
             }
             self.input.release();
             let mut next = self.next_check();
             if next <= now {
-                next = now + self.patience().max(Duration::from_millis(1));
+                next = now + self.check_interval().max(Duration::from_millis(1));
             }
             self.arm(next);
         }
         Poll::Pending
     }
 
-    /// Whether the peer has to finish its request. With a response it may take its time, as long as
-    /// the connection may be idle: a consumer reads on when it has processed what it has.
+    /// Whether the connection is waiting for the rest of a request. Responses are subject only to
+    /// the idle timeout, since a consumer may pause reading while it processes records.
     fn is_sending(&self) -> bool {
         self.input.is_partial() && self.may_read() && !self.grant.is_waiting()
     }
 
     fn is_too_slow(&self, now: Instant) -> bool {
-        let (arrived, wanted) = (self.input.arrived(), self.grant.wanted());
+        let (arrived, contended_size) = (self.input.arrived(), self.grant.contended_size());
         let max_stall = self.limits.max_stall;
-        self.pace.is_some_and(|pace| pace.is_too_slow(now, arrived, wanted, max_stall))
+        self.progress
+            .is_some_and(|progress| progress.is_too_slow(now, arrived, contended_size, max_stall))
     }
 
     fn next_check(&self) -> Instant {
-        let due = self.active + self.patience();
+        let due = self.active + self.check_interval();
         self.muted_until.map_or(due, |until| until.min(due))
     }
 
-    /// How long nothing may happen until it is looked at why.
-    fn patience(&self) -> Duration {
+    /// Inactivity period after which the timeouts are checked.
+    fn check_interval(&self) -> Duration {
         let limits = &self.limits;
-        let patience = match self.is_sending() {
-            true if self.grant.is_held() => patience_if_wanted(limits.max_stall),
+        let check_interval = match self.is_sending() {
+            true if self.grant.is_held() => contended_timeout(limits.max_stall),
             true => limits.max_stall,
             false => limits.max_idle,
         };
-        patience.min(limits.max_idle)
+        check_interval.min(limits.max_idle)
     }
 
     fn arm(&mut self, at: Instant) {

@@ -1,33 +1,33 @@
-//! What the connections of a node share.
+//! State shared by all connections of a node.
 
 use std::sync::Arc;
 
 use crate::handshake_budget::HandshakeBudget;
 use crate::{Admission, Arrivals, ConnectionLimits, Limits, RequestMemory};
 
-/// The limits of a node's connections, and what counts against them.
+/// A node's connection limits and their current usage.
 #[derive(Debug)]
 pub struct Connections {
     /// Limits that never change.
     pub limits: Limits,
     /// Open connections, and their limits.
     pub admission: Arc<Admission>,
-    /// Connections that come, and limits on how fast they may.
+    /// Connection creation rates and their limits.
     pub arrivals: Arrivals,
     /// Memory for the unfinished requests of clients.
     pub client_memory: Arc<RequestMemory>,
-    /// The same for those of other nodes.
+    /// Memory for partial requests from other nodes.
     pub internal_memory: Arc<RequestMemory>,
-    /// The same for whoever did not authenticate yet.
-    pub(super) stranger_memory: Arc<RequestMemory>,
+    /// Memory for partial requests from unauthenticated clients.
+    pub(super) unauthenticated_memory: Arc<RequestMemory>,
     /// CPU time for the handshakes of clients.
     client_handshakes: HandshakeBudget,
-    /// The same for those of other nodes.
+    /// CPU time for the handshakes of other nodes.
     internal_handshakes: HandshakeBudget,
 }
 
 impl Connections {
-    /// No connections yet.
+    /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: Limits, admitted: ConnectionLimits) -> Self {
         Self {
@@ -36,7 +36,7 @@ impl Connections {
             arrivals: Arrivals::new(limits.rate_window),
             client_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
             internal_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
-            stranger_memory: Arc::new(RequestMemory::of_strangers()),
+            unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),
             client_handshakes: HandshakeBudget::default(),
             internal_handshakes: HandshakeBudget::default(),
         }

@@ -1,4 +1,4 @@
-//! What is known about a connection.
+//! Per-connection metadata.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -7,7 +7,7 @@ use barnabas_security::Principal;
 
 use crate::{AddressLimits, BusyTime};
 
-/// What a listener is for: decides which APIs it serves.
+/// The role of a listener, which determines the APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListenerRole {
     /// Clients and other brokers.
@@ -16,30 +16,30 @@ pub enum ListenerRole {
     Controller,
 }
 
-/// What is known about a connection for as long as it lives.
+/// Metadata that lasts for the lifetime of a connection.
 #[derive(Clone, Debug)]
 pub struct ConnectionContext {
-    /// Name of the listener that accepted it.
+    /// Name of the accepting listener.
     pub listener: Arc<str>,
-    /// What that listener is for.
+    /// Role of the listener.
     pub role: ListenerRole,
     /// Whether that listener is dedicated to nodes. Clients may still connect to it.
     pub is_internal: bool,
     /// The limits that apply once the peer turns out to be a client.
     pub address_limits: AddressLimits,
-    /// The other side.
+    /// Remote address.
     pub peer: SocketAddr,
-    /// Whether it has TLS.
+    /// Whether the connection uses TLS.
     pub is_encrypted: bool,
-    /// Who the other side is by its certificate; anonymous without one.
+    /// Principal from the client certificate; anonymous without a certificate.
     pub principal: Principal,
-    /// The library that it uses, once it has named it.
+    /// Client library, once reported in ApiVersions.
     pub software: OnceLock<Software>,
-    /// How long threads have worked for it.
+    /// Thread time spent on the connection.
     pub busy: BusyTime,
 }
 
-/// A client's library, by its own account (KIP-511).
+/// A client's self-reported library name and version (KIP-511).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Software {
     /// The `client_software_name` of the client's ApiVersions request.

@@ -1,4 +1,4 @@
-//! Whether a connection is encrypted, where its client decides.
+//! Listener encryption, including detection of optional TLS.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -13,25 +13,24 @@ use tokio::time::timeout;
 use crate::handshake::handshake;
 use crate::{ConnectionContext, Connections, Service};
 
-/// The first byte of a client that begins with TLS. A request that begins with it is longer than
-/// 350 MiB.
+/// First byte of a TLS handshake. A Kafka request starting with it would exceed 350 MiB.
 const TLS_HANDSHAKE: u8 = 22;
 
 /// How the connections of a listener are encrypted.
 #[derive(Clone, Debug)]
 pub struct Encryption {
-    /// What they are accepted with.
+    /// TLS acceptor of the listener.
     pub tls: Arc<TlsListener>,
-    /// Whether clients may do without.
+    /// Whether plaintext connections are also accepted.
     pub is_optional: bool,
 }
 
-/// A connection that is ready for requests, and what is known about it.
+/// A connection that is ready for requests, with its context.
 pub(super) type Ready = (Box<dyn Stream>, ConnectionContext);
 
 impl Encryption {
-    /// Encrypts a connection, if its client has to or wants to; none if that comes to nothing. The
-    /// service is notified of clients that are refused.
+    /// Performs the TLS handshake if TLS is required or the client starts one. Returns `None` on
+    /// failure. The service is notified of rejected clients.
     pub(super) async fn apply(
         &self,
         (stream, context): Ready,
@@ -41,8 +40,8 @@ impl Encryption {
         if !self.is_optional {
             return handshake(&self.tls, (stream, context), connections, service).await;
         }
-        let begun = timeout(connections.limits.max_handshake, Begun::read(stream)).await;
-        let stream = begun.ok()?.ok()?;
+        let peeked = timeout(connections.limits.max_handshake, PeekedStream::read(stream)).await;
+        let stream = peeked.ok()?.ok()?;
         if stream.first == Some(TLS_HANDSHAKE) {
             let ready: Ready = (Box::new(stream), context);
             return handshake(&self.tls, ready, connections, service).await;
@@ -51,20 +50,20 @@ impl Encryption {
     }
 }
 
-/// A stream of which the first byte was looked at.
-struct Begun {
+/// A stream whose first byte has been peeked.
+struct PeekedStream {
     first: Option<u8>,
     stream: Box<dyn Stream>,
 }
 
-impl Begun {
+impl PeekedStream {
     async fn read(mut stream: Box<dyn Stream>) -> io::Result<Self> {
         let first = Some(stream.read_u8().await?);
         Ok(Self { first, stream })
     }
 }
 
-impl AsyncRead for Begun {
+impl AsyncRead for PeekedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -80,7 +79,7 @@ impl AsyncRead for Begun {
     }
 }
 
-impl AsyncWrite for Begun {
+impl AsyncWrite for PeekedStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -110,7 +109,7 @@ impl AsyncWrite for Begun {
     }
 }
 
-impl Stream for Begun {
+impl Stream for PeekedStream {
     fn poll_send_file(
         &mut self,
         cx: &mut Context<'_>,
@@ -136,13 +135,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_was_looked_at_is_read_first() {
+    async fn peeked_byte_is_read_first() {
         let (mut client, server) = tokio::io::duplex(16);
         client.write_all(&[0, 1, 2]).await.unwrap();
-        let mut begun = Begun::read(Box::new(server)).await.unwrap();
-        assert_eq!(begun.first, Some(0));
+        let mut peeked = PeekedStream::read(Box::new(server)).await.unwrap();
+        assert_eq!(peeked.first, Some(0));
         let mut all = [9; 3];
-        begun.read_exact(&mut all).await.unwrap();
+        peeked.read_exact(&mut all).await.unwrap();
         assert_eq!(all, [0, 1, 2]);
     }
 }

@@ -27,12 +27,12 @@ pub(super) async fn handshake(
             return Some((stream, context));
         }
         Ok(Err(HandshakeError::Io(error))) if error.kind() != io::ErrorKind::InvalidData => {
-            // Nobody was refused. Probes of load balancers do that all the time.
+            // Not an authentication failure. Load balancer health checks do this routinely.
             let (peer, listener) = (context.peer, &context.listener);
-            tracing::debug!(%peer, %listener, %error, "connection broken in its TLS handshake");
+            tracing::debug!(%peer, %listener, %error, "connection closed during TLS handshake");
         }
         Ok(Err(error)) => service.turned_away(&context, &error),
-        Err(_) => service.turned_away(&context, &"a TLS handshake took too long"),
+        Err(_) => service.turned_away(&context, &"TLS handshake timed out"),
     }
     None
 }

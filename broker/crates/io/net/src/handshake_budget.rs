@@ -8,8 +8,8 @@ use std::thread::available_parallelism;
 
 use tokio::sync::Semaphore;
 
-/// Limits the handshakes that compute at the same time to half of the cores. A client makes the
-/// broker compute for a millisecond at no cost of its own: requests must not wait behind that.
+/// Limits concurrent handshake computation to half of the cores. A handshake costs the broker a
+/// millisecond of CPU and the client nothing, so it must not starve requests.
 #[derive(Debug)]
 pub(super) struct HandshakeBudget(Semaphore);
 
@@ -57,10 +57,10 @@ mod tests {
     #[tokio::test]
     async fn a_handshake_that_waits_for_its_peer_has_no_permit() {
         let budget = Arc::new(HandshakeBudget(Semaphore::new(1)));
-        let (peer, answer) = oneshot::channel::<u8>();
+        let (peer, response) = oneshot::channel::<u8>();
         let waiting = tokio::spawn({
             let budget = Arc::clone(&budget);
-            async move { budget.run(answer).await }
+            async move { budget.run(response).await }
         });
         tokio::task::yield_now().await;
         assert_eq!(budget.run(async { 1 }).await, 1);
@@ -69,18 +69,18 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_handshake_does_not_begin_to_compute_while_another_one_does() {
+    async fn handshake_waits_for_permit() {
         let budget = HandshakeBudget(Semaphore::new(1));
-        let has_begun = Cell::new(false);
-        let mut second = pin!(budget.run(async { has_begun.set(true) }));
-        // The first one has the thread until its closure ends. The second one is polled meanwhile,
-        // as another thread would do it.
+        let has_started = Cell::new(false);
+        let mut second = pin!(budget.run(async { has_started.set(true) }));
+        // The first future occupies the thread until its closure returns. Poll the second from
+        // inside it, as another thread would.
         let first = budget.run(poll_fn(|cx| {
             assert!(second.as_mut().poll(cx).is_pending());
-            Poll::Ready(has_begun.get())
+            Poll::Ready(has_started.get())
         }));
-        assert!(!first.await, "both compute");
+        assert!(!first.await, "both handshakes ran concurrently");
         second.await;
-        assert!(has_begun.get());
+        assert!(has_started.get());
     }
 }

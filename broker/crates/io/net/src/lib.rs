@@ -1,6 +1,6 @@
-//! Listeners and connections. A [`Service`] answers what travels over them.
+//! Listeners and connections. A [`Service`] handles their requests.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
 mod address_limits;
 mod arrivals;

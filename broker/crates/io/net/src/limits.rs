@@ -1,4 +1,4 @@
-//! How many connections there may be, in all and from one address.
+//! Connection limits: total, per listener and per address.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -14,26 +14,24 @@ use rustix::process::{Resource, getrlimit};
 pub struct Limits {
     /// `socket.request.max.bytes`.
     pub max_frame_bytes: usize,
-    /// `queued.max.request.bytes`: what unfinished requests of all clients may hold; `None` is
-    /// without limit. Connections among nodes have as much for themselves.
+    /// `queued.max.request.bytes`: memory for partial requests of all clients; `None` is unlimited.
+    /// Inter-node connections have a separate pool of the same size.
     pub max_queued_bytes: Option<usize>,
     /// `max.connections` of the broker.
     pub max_connections: usize,
     /// `max.connections.per.ip`.
     pub max_connections_per_ip: usize,
-    /// What the rate of new connections is averaged over (`quota.window.num`,
-    /// `quota.window.size.seconds`).
+    /// Sampling window for the connection rate (`quota.window.num`, `quota.window.size.seconds`).
     pub rate_window: Window,
     /// `connections.max.idle.ms`.
     pub max_idle: Duration,
-    /// Longest time without another byte of a request that is arriving: no config of Kafka, which
-    /// has only the idle time for that.
+    /// Maximum time between bytes of a partial request. Kafka applies only the idle timeout here.
     pub max_stall: Duration,
-    /// Longest time for a TLS handshake. Kafka has only the idle time for that, too.
+    /// TLS handshake timeout. Kafka applies only the idle timeout here.
     pub max_handshake: Duration,
     /// Requests of one connection processed at a time. Further ones stay in the socket.
     pub max_in_flight: usize,
-    /// Bytes of responses in memory that a connection may owe before it is not read from.
+    /// Unsent response bytes in memory at which a connection stops reading.
     pub max_unsent_bytes: usize,
 }
 
@@ -61,80 +59,80 @@ pub struct ConnectionLimits {
     pub total: usize,
     /// `max.connections.per.ip`.
     pub per_address: usize,
-    /// `max.connections.per.ip.overrides`: what counts instead for single addresses.
+    /// `max.connections.per.ip.overrides`.
     pub by_address: BTreeMap<IpAddr, usize>,
     /// `listener.name.<listener>.max.connections`, by listener in lower case.
     pub by_listener: BTreeMap<String, usize>,
 }
 
-/// Why a connection is closed as soon as it was accepted.
+/// Reason for closing a connection right after accepting it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
     /// `max.connections` is reached.
-    #[error("the broker has as many connections as it may have")]
+    #[error("the broker's connection limit is reached")]
     Total,
-    /// The rest of the files that the process may open is for the logs.
+    /// The remaining file descriptors are reserved for logs.
     #[error(
-        "connections have three quarters of the files that the broker may open; raise its limit \
+        "connections use three quarters of the broker's file descriptors; raise the limit \
          (ulimit -n)"
     )]
     Files,
     /// `listener.name.<listener>.max.connections` is reached.
-    #[error("the listener has as many connections as it may have")]
+    #[error("the listener's connection limit is reached")]
     PerListener,
     /// `max.connections.per.ip` is reached, or the address's own limit.
-    #[error("the address has as many connections as it may have")]
+    #[error("the per-IP connection limit is reached")]
     PerAddress,
     /// The address exceeds its quota `connection_creation_rate`.
     #[error("the address exceeds its quota connection_creation_rate")]
     Rate,
 }
 
-/// Counts the open connections of all listeners, and holds the limits that can change.
+/// Counts the open connections of all listeners and enforces the dynamic limits.
 ///
-/// Limits are for clients: what nodes use among themselves is let in unless that very listener has
-/// a limit, else a broker whose connection breaks could not come back, and would be fenced.
+/// Inter-node connections are subject only to their listener's own limit. Otherwise a broker that
+/// loses its connection might be unable to reconnect, and would be fenced.
 #[derive(Debug)]
 pub struct Admission {
-    open: Mutex<Open>,
+    open: Mutex<OpenConnections>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenConnections {
     limits: ConnectionLimits,
-    /// What clients may have whatever `max.connections` says: a broker that has no file left to
-    /// open cannot write its logs.
+    /// Cap on client connections regardless of `max.connections`: a broker that runs out of file
+    /// descriptors cannot write its logs.
     files: usize,
     by_listener: BTreeMap<Arc<str>, usize>,
     /// Connections of clients.
     clients: usize,
-    /// Those of clients, by address.
+    /// Client connections by address.
     by_address: HashMap<IpAddr, usize>,
 }
 
-/// A counted connection; dropping it frees the place.
+/// A connection slot, released on drop.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct ConnectionPermit {
     admission: Arc<Admission>,
     listener: Arc<str>,
-    /// None for a connection among nodes.
+    /// `None` for an inter-node connection.
     client: Option<IpAddr>,
 }
 
-/// A connection that counts against the limit of its address only; dropping it frees the place.
+/// A slot in the per-address limit only, released on drop.
 #[derive(Debug)]
-pub(super) struct AddressPlace {
+pub(super) struct AddressPermit {
     admission: Arc<Admission>,
     address: IpAddr,
 }
 
 impl Admission {
-    /// No connections yet.
+    /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: ConnectionLimits) -> Self {
         Self {
-            open: Mutex::new(Open {
+            open: Mutex::new(OpenConnections {
                 limits,
                 files: files_for_clients(),
                 by_listener: BTreeMap::new(),
@@ -144,7 +142,7 @@ impl Admission {
         }
     }
 
-    /// Changes the limits. Connections above them stay.
+    /// Updates the limits. Existing connections stay open.
     pub fn set_limits(&self, limits: ConnectionLimits) {
         self.lock().limits = limits;
     }
@@ -161,20 +159,20 @@ impl Admission {
         self.lock().by_listener.clone()
     }
 
-    /// Counts a connection to a listener, if there is place. `client` is its address, none if the
-    /// listener is internal.
+    /// Admits a connection if the limits allow it. `client` is the peer address, or `None` on an
+    /// internal listener.
     pub(super) fn enter(
         self: &Arc<Self>,
         listener: &Arc<str>,
         client: Option<IpAddr>,
-    ) -> Result<Place, Refusal> {
+    ) -> Result<ConnectionPermit, Refusal> {
         let mut open = self.lock();
         open.check_listener(listener)?;
         if let Some(address) = client {
             open.add_client(address)?;
         }
         *open.by_listener.entry(Arc::clone(listener)).or_default() += 1;
-        Ok(Place { admission: Arc::clone(self), listener: Arc::clone(listener), client })
+        Ok(ConnectionPermit { admission: Arc::clone(self), listener: Arc::clone(listener), client })
     }
 
     /// Counts a client on the inter-broker listener. As in Apache Kafka, the limits for the whole
@@ -182,12 +180,12 @@ impl Admission {
     pub(super) fn enter_address(
         self: &Arc<Self>,
         address: IpAddr,
-    ) -> Result<AddressPlace, Refusal> {
+    ) -> Result<AddressPermit, Refusal> {
         self.lock().add_address(address)?;
-        Ok(AddressPlace { admission: Arc::clone(self), address })
+        Ok(AddressPermit { admission: Arc::clone(self), address })
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Open> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, OpenConnections> {
         self.open.lock().unpoisoned()
     }
 }
@@ -198,11 +196,11 @@ fn files_for_clients() -> usize {
     usize::try_from(limit / 4 * 3).unwrap_or(usize::MAX)
 }
 
-impl Open {
+impl OpenConnections {
     fn check_listener(&self, listener: &str) -> Result<(), Refusal> {
         let max = self.limits.by_listener.get(&listener.to_ascii_lowercase());
-        let here = self.by_listener.get(listener).copied().unwrap_or(0);
-        if max.is_some_and(|max| here >= *max) { Err(Refusal::PerListener) } else { Ok(()) }
+        let current = self.by_listener.get(listener).copied().unwrap_or(0);
+        if max.is_some_and(|max| current >= *max) { Err(Refusal::PerListener) } else { Ok(()) }
     }
 
     fn add_client(&mut self, address: IpAddr) -> Result<(), Refusal> {
@@ -218,12 +216,12 @@ impl Open {
     }
 
     fn add_address(&mut self, address: IpAddr) -> Result<(), Refusal> {
-        let here = self.by_address.get(&address).copied().unwrap_or(0);
+        let current = self.by_address.get(&address).copied().unwrap_or(0);
         let max = self.limits.by_address.get(&address).unwrap_or(&self.limits.per_address);
-        if here >= *max {
+        if current >= *max {
             return Err(Refusal::PerAddress);
         }
-        self.by_address.insert(address, here + 1);
+        self.by_address.insert(address, current + 1);
         Ok(())
     }
 
@@ -242,7 +240,7 @@ impl Open {
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut open = self.admission.lock();
         if let Some(count) = open.by_listener.get_mut(&self.listener) {
@@ -254,7 +252,7 @@ impl Drop for Place {
     }
 }
 
-impl Drop for AddressPlace {
+impl Drop for AddressPermit {
     fn drop(&mut self) {
         self.admission.lock().remove_address(self.address);
     }
@@ -265,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_counted_and_given_back() {
+    fn permits_are_counted_and_released() {
         let limits = ConnectionLimits { total: 3, per_address: 2, ..Default::default() };
         let admission = Arc::new(Admission::new(limits));
         let (a, b) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
@@ -290,14 +288,14 @@ mod tests {
     }
 
     #[test]
-    fn an_address_may_have_a_limit_of_its_own() {
+    fn per_address_override_applies() {
         let (a, b) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
         let by_address = BTreeMap::from([(a, 2)]);
         let limits =
             ConnectionLimits { total: 9, per_address: 1, by_address, ..Default::default() };
         let admission = Arc::new(Admission::new(limits));
         let enter = |address| admission.enter(&Arc::from("CLIENTS"), Some(address));
-        let _places = [enter(a).unwrap(), enter(a).unwrap(), enter(b).unwrap()];
+        let _permits = [enter(a).unwrap(), enter(a).unwrap(), enter(b).unwrap()];
         assert_eq!(enter(a).unwrap_err(), Refusal::PerAddress);
         assert_eq!(enter(b).unwrap_err(), Refusal::PerAddress);
     }

@@ -25,26 +25,25 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub struct ListenerConfig {
     /// Name, as in `listeners`.
     pub name: Arc<str>,
-    /// Address to bind; port 0 takes a free one.
+    /// Address to bind; port 0 selects a free port.
     pub address: SocketAddr,
-    /// What it is for.
+    /// Broker or controller.
     pub role: ListenerRole,
-    /// Whether nodes use it among themselves, and clients do not: what clients do must not keep
-    /// nodes from talking.
+    /// Whether the listener is dedicated to inter-node traffic, which client load must not block.
     pub is_internal: bool,
-    /// What the kernel may hold for each of its connections.
+    /// Socket buffer sizes of each connection.
     pub buffers: SocketBuffers,
 }
 
-/// A listener that has its address: nobody else can take it, and nobody can connect.
+/// A bound listener. The address is reserved, but connections are refused.
 #[derive(Debug)]
 pub struct Bound {
     config: ListenerConfig,
-    claim: Box<dyn Claim>,
+    socket: Box<dyn Claim>,
     encryption: Option<Encryption>,
 }
 
-/// A listener that does not accept yet: clients may connect and wait.
+/// A listening socket that is not accepting yet. Connections wait in the backlog.
 #[derive(Debug)]
 pub struct Listening {
     config: ListenerConfig,
@@ -55,23 +54,24 @@ pub struct Listening {
 /// Binds a listener.
 ///
 /// # Errors
-/// Those of the network, mostly that the port is taken.
+///
+/// Fails if the address cannot be bound, usually because the port is in use.
 pub fn bind(network: &dyn Network, config: ListenerConfig) -> io::Result<Bound> {
-    let claim = network.bind(config.address, config.buffers)?;
-    Ok(Bound { config, claim, encryption: None })
+    let socket = network.bind(config.address, config.buffers)?;
+    Ok(Bound { config, socket, encryption: None })
 }
 
 impl Bound {
-    /// The listener, with its connections encrypted.
+    /// Enables TLS on the listener.
     #[must_use]
     pub fn with_encryption(self, encryption: Encryption) -> Self {
         Self { encryption: Some(encryption), ..self }
     }
 
-    /// The bound address, with the port that was taken.
+    /// The bound address, with the actual port.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
-        self.claim.address()
+        self.socket.address()
     }
 
     /// The listener's name.
@@ -80,18 +80,19 @@ impl Bound {
         &self.config.name
     }
 
-    /// Lets clients connect.
+    /// Starts listening.
     ///
     /// # Errors
-    /// Those of the network.
+    ///
+    /// Fails on a socket error.
     pub fn listen(self) -> io::Result<Listening> {
-        let Self { config, claim, encryption } = self;
-        Ok(Listening { config, acceptor: claim.listen()?, encryption })
+        let Self { config, socket, encryption } = self;
+        Ok(Listening { config, acceptor: socket.listen()?, encryption })
     }
 }
 
 impl Listening {
-    /// Accepts connections, which `service` answers, until `stop` turns true.
+    /// Accepts connections for `service` until `stop` becomes true.
     pub async fn run(
         self,
         connections: Arc<Connections>,
@@ -110,17 +111,18 @@ impl Listening {
                         Arrival::Admitted(wait) if wait.is_zero() => {}
                         Arrival::Admitted(wait) => tokio::time::sleep(wait).await,
                         Arrival::Refused(wait) => {
-                            self.turn_away(&connections, (stream, peer), wait);
+                            self.close_after(&connections, (stream, peer), wait);
                             continue;
                         }
                     }
-                    if let Err(refusal) = self.admit(&connections, &service, (stream, peer), &stop)
+                    if let Err(rejection) =
+                        self.admit(&connections, &service, (stream, peer), &stop)
                     {
-                        self.refused(peer, refusal).await;
+                        self.log_rejection(peer, rejection).await;
                     }
                 }
                 Err(error) => {
-                    tracing::warn!(listener = %self.config.name, %error, "cannot accept");
+                    tracing::warn!(listener = %self.config.name, %error, "failed to accept");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             }
@@ -132,30 +134,30 @@ impl Listening {
         (!self.config.is_internal).then(|| peer.ip().to_canonical())
     }
 
-    /// Closes a connection after a while. It has a place until then, or is closed at once.
-    fn turn_away(
+    /// Closes a connection after `wait`, or immediately if no permit is available.
+    fn close_after(
         &self,
         connections: &Connections,
         (stream, peer): (Box<dyn Stream>, SocketAddr),
         wait: Duration,
     ) {
         let listener = &self.config.name;
-        tracing::debug!(%listener, %peer, ?wait, "the address connects too often");
-        if let Ok(place) = connections.admission.enter(listener, self.client(peer)) {
+        tracing::debug!(%listener, %peer, ?wait, "per-IP connection rate exceeded");
+        if let Ok(permit) = connections.admission.enter(listener, self.client(peer)) {
             machine::spawn(async move {
                 tokio::time::sleep(wait).await;
-                drop((stream, place));
+                drop((stream, permit));
             });
         }
     }
 
-    async fn refused(&self, peer: SocketAddr, refusal: Refusal) {
+    async fn log_rejection(&self, peer: SocketAddr, rejection: Refusal) {
         let listener = &self.config.name;
-        if refusal != Refusal::Files {
-            return tracing::info!(%listener, %peer, %refusal, "connection refused");
+        if rejection != Refusal::Files {
+            return tracing::info!(%listener, %peer, %rejection, "connection rejected");
         }
-        // No setting of the cluster says so, and who runs the broker has to know.
-        tracing::warn!(%listener, %peer, %refusal, "connection refused");
+        // Warn, because this limit does not appear in any cluster config.
+        tracing::warn!(%listener, %peer, %rejection, "connection rejected");
         tokio::time::sleep(ACCEPT_PAUSE).await;
     }
 
@@ -166,7 +168,7 @@ impl Listening {
         (stream, peer): (Box<dyn Stream>, SocketAddr),
         stop: &watch::Receiver<bool>,
     ) -> Result<(), Refusal> {
-        let place = connections.admission.enter(&self.config.name, self.client(peer))?;
+        let permit = connections.admission.enter(&self.config.name, self.client(peer))?;
         let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker
         {
             AddressLimits::deferred(connections, peer.ip().to_canonical())
@@ -198,7 +200,7 @@ impl Listening {
             if let Some((stream, context)) = ready {
                 serve(stream, context, &connections, service.as_ref(), stop).await;
             }
-            drop(place);
+            drop(permit);
         });
         Ok(())
     }

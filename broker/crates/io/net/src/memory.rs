@@ -1,7 +1,6 @@
-//! Memory for requests that are arriving, bounded over all connections
-//! (`queued.max.request.bytes`).
+//! Memory for partial requests, bounded across connections (`queued.max.request.bytes`).
 //!
-//! A request has its memory before it is read on, so that no two wait for what the other holds.
+//! A request reserves its full size before the rest is read, so requests cannot deadlock.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,57 +8,58 @@ use std::task::{Context, Poll, ready};
 
 use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 
-/// Largest request that is read without asking, bytes: heartbeats, metadata, fetches and small
-/// batches get through whatever else arrives.
-pub(super) const FREE_MAX: usize = barnabas_wire::LARGE_FRAME;
-/// The same of a client that did not authenticate yet: names and passwords, and most tokens.
-const STRANGER_FREE_MAX: usize = 16 << 10;
-/// What larger requests of such clients may hold together, bytes. They take nothing from clients
-/// who are known.
-const STRANGERS_MAX: usize = 16 << 20;
-/// Largest ordinary request, bytes; producers send 1 MiB at most by default. Larger ones
-/// have a share of their own: one that stalls stops no producer.
+/// Largest request that needs no reservation, in bytes. Heartbeats, metadata requests, fetches and
+/// small batches are therefore never blocked.
+pub(super) const UNRESERVED_MAX: usize = barnabas_wire::LARGE_FRAME;
+/// [`UNRESERVED_MAX`] for unauthenticated clients. Fits usernames, passwords and most tokens.
+const UNAUTHENTICATED_UNRESERVED_MAX: usize = 16 << 10;
+/// Size of the separate pool for larger unauthenticated requests, in bytes.
+const UNAUTHENTICATED_POOL_BYTES: usize = 16 << 20;
+/// Largest ordinary request, in bytes; producers send at most 1 MiB by default. Larger requests use
+/// a separate pool, so they cannot block producers by stalling.
 const ORDINARY_MAX: usize = 2 << 20;
-/// What a permit stands for, bytes.
+/// Bytes per permit.
 const UNIT: usize = 1 << 10;
 
-/// What the unfinished requests of many connections may hold together.
+/// Memory budget shared by the partial requests of many connections.
 #[derive(Debug)]
 pub struct RequestMemory {
-    /// A quarter of all, and at least one ordinary request.
-    ordinary: Share,
-    large: Share,
-    /// Largest request that needs none of it.
-    free_max: usize,
+    /// A quarter of the budget. Admits at least one ordinary request.
+    ordinary: Pool,
+    large: Pool,
+    /// Largest request that needs no reservation.
+    unreserved_max: usize,
     is_bounded: bool,
 }
 
 #[derive(Debug)]
-struct Share {
+struct Pool {
     free: Arc<Semaphore>,
     all: u32,
 }
 
 impl RequestMemory {
-    /// Memory of `max` bytes; `None` is without limit.
+    /// Creates a budget of `max` bytes; `None` is unlimited.
     #[must_use]
     pub fn new(max: Option<usize>) -> Self {
         let ordinary = max.map(|max| max / 4);
         let large = max.zip(ordinary).map(|(max, ordinary)| max - ordinary);
         Self {
-            ordinary: Share::new(ordinary),
-            large: Share::new(large),
-            free_max: FREE_MAX,
+            ordinary: Pool::new(ordinary),
+            large: Pool::new(large),
+            unreserved_max: UNRESERVED_MAX,
             is_bounded: max.is_some(),
         }
     }
 
-    /// For clients that did not authenticate yet.
-    pub(super) fn of_strangers() -> Self {
-        Self { free_max: STRANGER_FREE_MAX, ..Self::new(Some(STRANGERS_MAX)) }
+    pub(super) fn for_unauthenticated() -> Self {
+        Self {
+            unreserved_max: UNAUTHENTICATED_UNRESERVED_MAX,
+            ..Self::new(Some(UNAUTHENTICATED_POOL_BYTES))
+        }
     }
 
-    /// Bytes that are taken. What waits for more counts with what it was given already.
+    /// Reserved bytes, including partial reservations of waiting requests.
     #[must_use]
     pub fn used(&self) -> usize {
         self.ordinary.used() + self.large.used()
@@ -69,12 +69,12 @@ impl RequestMemory {
         self.is_bounded
     }
 
-    fn share(&self, size: usize) -> &Share {
+    fn pool(&self, size: usize) -> &Pool {
         if size <= ORDINARY_MAX { &self.ordinary } else { &self.large }
     }
 }
 
-impl Share {
+impl Pool {
     fn new(max: Option<usize>) -> Self {
         let units = max.map_or(u32::MAX, units);
         Self { free: Arc::new(Semaphore::new(units as usize)), all: units }
@@ -85,23 +85,22 @@ impl Share {
     }
 }
 
-/// At least one.
+/// Converts bytes to permits, with a minimum of one.
 fn units(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(UNIT)).unwrap_or(u32::MAX).max(1)
 }
 
 type Acquire = Pin<Box<dyn Future<Output = Result<OwnedSemaphorePermit, AcquireError>> + Send>>;
 
-/// What one connection has for the request that it is sending.
-pub(super) struct Grant {
+/// A connection's reservation for its partial request.
+pub(super) struct MemoryGrant {
     memory: Arc<RequestMemory>,
     state: Reservation,
 }
 
 enum Reservation {
-    /// It needs none.
     None,
-    /// It is not read on until it has some; who came first is served first.
+    /// Reading is suspended until memory is granted, in FIFO order.
     Waiting(Acquire),
     Held {
         _permit: OwnedSemaphorePermit,
@@ -109,25 +108,25 @@ enum Reservation {
     },
 }
 
-impl Grant {
+impl MemoryGrant {
     pub(super) fn new(memory: Arc<RequestMemory>) -> Self {
         Self { memory, state: Reservation::None }
     }
 
-    /// Takes memory for a request of `size` bytes, once, however often it is asked. One that is
-    /// larger than its share takes all of it.
+    /// Reserves memory for a request of `size` bytes. Idempotent. A request larger than its pool
+    /// reserves the whole pool.
     pub(super) fn poll_take(&mut self, cx: &mut Context<'_>, size: usize) -> Poll<()> {
-        if size <= self.memory.free_max || self.is_held() {
+        if size <= self.memory.unreserved_max || self.is_held() {
             return Poll::Ready(());
         }
         if !self.is_waiting() {
-            let share = self.memory.share(size);
-            let free = Arc::clone(&share.free);
-            let wanted = units(size).min(share.all);
-            self.state = Reservation::Waiting(Box::pin(free.acquire_many_owned(wanted)));
+            let pool = self.memory.pool(size);
+            let free = Arc::clone(&pool.free);
+            let permits = units(size).min(pool.all);
+            self.state = Reservation::Waiting(Box::pin(free.acquire_many_owned(permits)));
         }
         if let Reservation::Waiting(acquire) = &mut self.state {
-            // It fails only for a semaphore that was closed, which none is.
+            // Fails only if the semaphore is closed, which never happens.
             let taken = ready!(acquire.as_mut().poll(cx));
             self.state = taken
                 .map_or(Reservation::None, |permit| Reservation::Held { _permit: permit, size });
@@ -135,13 +134,13 @@ impl Grant {
         Poll::Ready(())
     }
 
-    /// Gives back what the request had: it has arrived.
-    pub(super) fn give_back(&mut self) {
+    /// Releases the reservation once the request has arrived.
+    pub(super) fn release(&mut self) {
         self.state = Reservation::None;
     }
 
-    /// Leaves the queue: nothing would be read if its turn came. It is asked for again then.
-    pub(super) fn stand_back(&mut self) {
+    /// Leaves the wait queue while the connection is not reading. The next read queues again.
+    pub(super) fn cancel_wait(&mut self) {
         if self.is_waiting() {
             self.state = Reservation::None;
         }
@@ -155,12 +154,12 @@ impl Grant {
         matches!(self.state, Reservation::Held { .. })
     }
 
-    /// Size of the request if others wait for what this connection holds.
-    pub(super) fn wanted(&self) -> Option<usize> {
+    /// The size of the request, if other connections are waiting for its memory.
+    pub(super) fn contended_size(&self) -> Option<usize> {
         match &self.state {
-            // A semaphore gives whoever waits all that it has.
+            // The semaphore assigns all free permits to waiters.
             Reservation::Held { size, .. }
-                if self.memory.share(*size).free.available_permits() == 0 =>
+                if self.memory.pool(*size).free.available_permits() == 0 =>
             {
                 Some(*size)
             }
@@ -177,25 +176,25 @@ mod tests {
 
     const MIB: usize = 1 << 20;
 
-    fn take(grant: &mut Grant, size: usize) -> bool {
+    fn take(grant: &mut MemoryGrant, size: usize) -> bool {
         grant.poll_take(&mut Context::from_waker(Waker::noop()), size).is_ready()
     }
 
     #[test]
-    fn a_large_request_waits_for_large_ones_only_and_is_next() {
+    fn large_requests_queue_separately_in_fifo_order() {
         let memory = Arc::new(RequestMemory::new(Some(100 * MIB)));
-        let grant = || Grant::new(Arc::clone(&memory));
+        let grant = || MemoryGrant::new(Arc::clone(&memory));
         let (mut first, mut second, mut third) = (grant(), grant(), grant());
         assert!(take(&mut first, 50 * MIB));
-        assert_eq!(first.wanted(), None);
+        assert_eq!(first.contended_size(), None);
         assert!(!take(&mut second, 100 * MIB), "25 MiB are left");
-        assert!(!take(&mut third, 3 * MIB), "it came later");
-        assert_eq!(first.wanted(), Some(50 * MIB));
-        for size in [FREE_MAX, MIB] {
+        assert!(!take(&mut third, 3 * MIB), "queued behind the second request");
+        assert_eq!(first.contended_size(), Some(50 * MIB));
+        for size in [UNRESERVED_MAX, MIB] {
             assert!(take(&mut grant(), size), "{size}");
         }
-        first.give_back();
-        assert!(take(&mut second, 100 * MIB), "larger than the share, it has all of it");
+        first.release();
+        assert!(take(&mut second, 100 * MIB), "an oversized request gets the whole pool");
         assert!(!take(&mut third, 3 * MIB));
         drop(second);
         assert!(take(&mut third, 3 * MIB));
@@ -205,37 +204,38 @@ mod tests {
     }
 
     #[test]
-    fn who_stands_back_keeps_nobody_waiting() {
+    fn cancelled_wait_does_not_block_others() {
         let memory = Arc::new(RequestMemory::new(Some(100 * MIB)));
-        let grant = || Grant::new(Arc::clone(&memory));
+        let grant = || MemoryGrant::new(Arc::clone(&memory));
         let (mut first, mut second, mut third) = (grant(), grant(), grant());
         assert!(take(&mut first, 75 * MIB));
         assert!(!take(&mut second, 75 * MIB) && !take(&mut third, 75 * MIB));
-        second.stand_back();
-        first.stand_back();
-        assert!(!take(&mut third, 75 * MIB), "the first one has what it needs");
-        first.give_back();
+        second.cancel_wait();
+        first.cancel_wait();
+        assert!(!take(&mut third, 75 * MIB), "the first request keeps its reservation");
+        first.release();
         assert!(take(&mut third, 75 * MIB));
     }
 
     #[test]
-    fn strangers_wait_for_each_other_only() {
-        let (known, strangers) =
-            (RequestMemory::new(Some(100 * MIB)), RequestMemory::of_strangers());
-        let (known, strangers) = (Arc::new(known), Arc::new(strangers));
-        let stranger = || Grant::new(Arc::clone(&strangers));
-        let mut held: Vec<Grant> = (0..1000).map(|_| stranger()).collect();
+    fn unauthenticated_clients_use_separate_pool() {
+        let (authenticated, unauthenticated) =
+            (RequestMemory::new(Some(100 * MIB)), RequestMemory::for_unauthenticated());
+        let (authenticated, unauthenticated) = (Arc::new(authenticated), Arc::new(unauthenticated));
+        let new_grant = || MemoryGrant::new(Arc::clone(&unauthenticated));
+        let mut held: Vec<MemoryGrant> = (0..1000).map(|_| new_grant()).collect();
         let served = held.iter_mut().filter_map(|grant| take(grant, MIB / 2).then_some(())).count();
         assert_eq!(served, 8);
-        assert!(take(&mut stranger(), STRANGER_FREE_MAX));
-        assert!(!take(&mut stranger(), FREE_MAX));
-        assert!(take(&mut Grant::new(known), MIB));
+        assert!(take(&mut new_grant(), UNAUTHENTICATED_UNRESERVED_MAX));
+        assert!(!take(&mut new_grant(), UNRESERVED_MAX));
+        assert!(take(&mut MemoryGrant::new(authenticated), MIB));
     }
 
     #[test]
     fn without_a_limit_nothing_waits() {
         let memory = Arc::new(RequestMemory::new(None));
-        let mut grants: Vec<Grant> = (0..100).map(|_| Grant::new(Arc::clone(&memory))).collect();
+        let mut grants: Vec<MemoryGrant> =
+            (0..100).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();
         assert!(grants.iter_mut().all(|grant| take(grant, 2000 * MIB)));
     }
 }

@@ -1,4 +1,4 @@
-//! Responses on their way out: bytes in memory and ranges of files, in order.
+//! Ordered queue of outgoing responses, made of in-memory bytes and file ranges.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
@@ -10,25 +10,25 @@ use barnabas_runtime::network::{FileSlice, Stream};
 use barnabas_wire::{Frame, Part};
 use bytes::{Buf, Bytes};
 
-/// What an item occupies beyond its bytes: its place in the queue, and the room that its encoder
-/// made ahead. Thousands of tiny responses count for what they take.
+/// Per-item overhead: the queue slot and the encoder's spare capacity. Keeps the accounting
+/// accurate for many tiny responses.
 const ITEM_OVERHEAD: usize = 512;
 /// Pieces given to one vectored write.
 const MAX_SLICES: usize = 32;
 /// Bytes read at a time from a file that cannot be sent directly.
 const COPY_CHUNK: usize = 64 << 10;
 
-/// An encoded response and the file ranges that fill the cuts in it, in order.
+/// An encoded response and the file ranges to splice into it, in order.
 #[derive(Debug)]
 pub struct Outgoing {
     /// The encoded response, without the bytes that come from files.
     pub frame: Frame,
-    /// As many as the frame has cuts, with the same lengths.
+    /// One range per external part of the frame, with matching lengths.
     pub files: Vec<FileSlice>,
 }
 
 impl Outgoing {
-    /// Bytes that it holds in memory, as [`Outbox::memory`] counts them.
+    /// Memory held in bytes, measured as in [`Outbox::memory`].
     pub(crate) fn memory(&self) -> usize {
         self.frame.bytes.len() + (1 + 2 * self.files.len()) * ITEM_OVERHEAD
     }
@@ -45,7 +45,7 @@ pub(super) struct Outbox {
     items: VecDeque<Item>,
     /// Bytes of the items in memory.
     memory: usize,
-    /// Bytes that left since the connection began.
+    /// Total bytes sent on the connection.
     sent: u64,
     /// Whether the stream may still hold bytes that were written to it, as TLS does.
     is_flushing: bool,
@@ -66,9 +66,15 @@ impl Outbox {
                 Part::Bytes(bytes) => self.push_bytes(bytes),
                 Part::External(len) => {
                     let slice = files.next().filter(|slice| slice.len == len);
-                    let is_whole = invariant!(slice.is_some(), "no records for a cut of {len}");
+                    let is_whole = invariant!(
+                        slice.is_some(),
+                        "no records for an external part of {len} bytes"
+                    );
                     let Some(slice) = slice.filter(|_| is_whole) else {
-                        tracing::error!(len, "a bug: a response lacks records; closing");
+                        tracing::error!(
+                            len,
+                            "bug: response is missing records; closing the connection"
+                        );
                         return Err(io::Error::other("a response lacks records"));
                     };
                     self.items.push_back(Item::File { slice, sent: 0 });
@@ -82,18 +88,17 @@ impl Outbox {
         self.items.is_empty() && !self.is_flushing
     }
 
-    /// Bytes held in memory until the peer takes them, with what a small response costs besides
-    /// its bytes.
+    /// Memory held by unsent responses in bytes, including per-item overhead.
     pub(super) fn memory(&self) -> usize {
         self.memory + self.items.len() * ITEM_OVERHEAD
     }
 
-    /// Bytes that left since the connection began.
+    /// Total bytes sent on the connection.
     pub(super) fn sent(&self) -> u64 {
         self.sent
     }
 
-    /// Writes until everything is out, or the peer takes no more.
+    /// Writes until the queue is empty or the stream would block.
     pub(super) fn poll_write<S: Stream>(
         &mut self,
         cx: &mut Context<'_>,
@@ -167,7 +172,7 @@ impl Outbox {
         }
     }
 
-    /// Reads a piece of the file range at the front into memory, before what is left of it.
+    /// Reads a chunk of the first file range into memory and queues it ahead of the remainder.
     fn load_chunk(&mut self) -> io::Result<()> {
         let Some(Item::File { slice, sent }) = self.items.front_mut() else { return Ok(()) };
         let chunk = slice.read(*sent, COPY_CHUNK)?;

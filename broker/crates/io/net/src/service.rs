@@ -1,4 +1,4 @@
-//! What answers the requests of connections.
+//! Interface between connections and request handlers.
 
 use std::error::Error;
 use std::fmt::{Debug, Display};
@@ -10,41 +10,42 @@ use bytes::Bytes;
 
 use crate::{ConnectionContext, Outgoing};
 
-/// Answers whoever connects.
+/// Creates a [`Session`] for each connection.
 pub trait Service: Debug + Send + Sync {
-    /// A connection was accepted; returns what answers its requests.
+    /// Returns the session for a newly accepted connection.
     fn connect(&self, connection: ConnectionContext) -> Box<dyn Session>;
 
-    /// A connection was accepted, and its TLS handshake refused.
+    /// Called when the TLS handshake of a connection is rejected.
     fn turned_away(&self, connection: &ConnectionContext, reason: &dyn Display);
 }
 
-/// Answers the requests of one connection.
+/// Handles the requests of one connection.
 pub trait Session: Debug + Send + Sync {
-    /// Takes the next request. Its processing begins when the answer is first polled.
+    /// Accepts the next request. Processing starts when the future is first polled.
     ///
     /// # Errors
-    /// [`BadRequest`].
+    ///
+    /// See [`BadRequest`].
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest>;
 
-    /// Whether a request begins only when all earlier ones are answered.
+    /// Whether the request is deferred until all earlier requests have completed.
     fn waits_for_earlier(&self, frame: &[u8]) -> bool;
 
-    /// Whether a request that has begun runs to its end although the connection closes.
+    /// Whether a running request completes even if the connection closes.
     fn outlives_connection(&self, frame: &[u8]) -> bool;
 
-    /// The largest request that it takes next, bytes, where that is less than the listener's limit.
+    /// Maximum size of the next request in bytes, if below the listener's limit.
     fn max_frame_bytes(&self) -> usize {
         usize::MAX
     }
 
-    /// Whether the client has yet to say who it is: only then are its requests limited.
+    /// Whether the client has yet to authenticate. Only then does the session limit request sizes.
     fn is_stranger(&self) -> bool {
         self.max_frame_bytes() != usize::MAX
     }
 }
 
-/// Why a request cannot be answered: its connection is closed, as Kafka does.
+/// A request error that has no response. The connection is closed, as in Kafka.
 pub type BadRequest = Box<dyn Error + Send + Sync>;
 
 /// A request being processed.
@@ -57,12 +58,12 @@ pub struct Answered {
     pub outgoing: Option<Outgoing>,
     /// For how long the connection is to be muted (KIP-219).
     pub throttle: Duration,
-    /// Whether the connection ends when the answers before are out.
+    /// Whether to close the connection after earlier responses are sent.
     pub hang_up: bool,
 }
 
 impl Answered {
-    /// Bytes that its response holds in memory.
+    /// Memory held by the response, in bytes.
     pub(super) fn memory(&self) -> usize {
         self.outgoing.as_ref().map_or(0, Outgoing::memory)
     }

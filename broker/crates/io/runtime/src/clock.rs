@@ -1,14 +1,14 @@
-//! The seam to time.
+//! Clock abstraction.
 
 use std::fmt::Debug;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-/// Where the shell gets the time from. Waiting is tokio's, which a test can pause.
+/// Time source for I/O code. Sleeping uses tokio's timer, which tests can pause.
 pub trait Clock: Debug + Send + Sync {
-    /// Milliseconds since the epoch: what records and files carry. May jump.
+    /// Milliseconds since the Unix epoch, for record and file timestamps. May jump.
     fn wall_ms(&self) -> i64;
 
-    /// Milliseconds since some start: for durations and deadlines. Never goes back.
+    /// Monotonic milliseconds since an arbitrary origin, for durations and deadlines.
     fn monotonic_ms(&self) -> i64;
 }
 

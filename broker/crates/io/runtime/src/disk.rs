@@ -1,7 +1,7 @@
-//! Threads that block on disks, so that no connection waits behind them.
+//! Thread pool for blocking disk I/O, which must not delay connections.
 //!
-//! Syncs, retention, recovery and deletion run here. Appends and reads do not: both end in the
-//! page cache, and handing a small append to another thread costs more than the append
+//! Syncs, retention, recovery and deletion run here. Appends and reads do not: both hit the page
+//! cache, and handing a small append to another thread costs more than the append
 //! (`docs/performance.md`).
 
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
@@ -15,7 +15,7 @@ use crate::machine;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Jobs that may wait for a thread; more are refused.
+/// Queue capacity. Further jobs are rejected.
 const QUEUE: usize = 4096;
 
 /// The threads of one log directory. They end when this is dropped and the queue is empty.
@@ -31,16 +31,17 @@ enum Jobs {
     Task(mpsc::Sender<Job>),
 }
 
-/// The threads are gone or have more to do than they may.
+/// The threads have exited or their queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the disk threads take no more work")]
+#[error("the disk I/O queue is full or closed")]
 pub struct Overloaded;
 
 impl DiskThreads {
     /// Starts `count` threads.
     ///
     /// # Errors
-    /// If the operating system has no thread to give.
+    ///
+    /// Fails if a thread cannot be spawned.
     pub fn start(name: &str, count: usize) -> std::io::Result<Self> {
         if machine::disk_latency().is_some() {
             let (jobs, queue) = mpsc::channel(QUEUE);
@@ -74,10 +75,11 @@ impl DiskThreads {
         done.await.map_err(|_| Overloaded)
     }
 
-    /// Runs `job` on one of the threads, sooner or later.
+    /// Queues `job` without waiting for it.
     ///
     /// # Errors
-    /// [`Overloaded`]; the job will not run.
+    ///
+    /// Fails with [`Overloaded`], in which case the job will not run.
     pub fn submit<F: FnOnce() + Send + 'static>(&self, job: F) -> Result<(), Overloaded> {
         match &self.jobs {
             Jobs::Threads(jobs) => match jobs.try_send(Box::new(job)) {
@@ -89,7 +91,7 @@ impl DiskThreads {
     }
 }
 
-/// What a thread is in a simulated node.
+/// Replaces the threads in a simulated node.
 async fn simulate(mut queue: mpsc::Receiver<Job>) {
     while let Some(job) = queue.recv().await {
         tokio::time::sleep(machine::disk_latency().unwrap_or_default()).await;
@@ -112,19 +114,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn results_come_back() {
+    async fn returns_job_results() {
         let threads = DiskThreads::start("test", 2).unwrap();
         let (a, b) = tokio::join!(threads.run(|| 1), threads.run(|| 2));
         assert_eq!((a, b), (Ok(1), Ok(2)));
     }
 
     #[tokio::test]
-    async fn work_beyond_the_queue_is_refused() {
+    async fn rejects_jobs_when_queue_is_full() {
         let threads = DiskThreads::start("test", 1).unwrap();
         let (release, wait) = std::sync::mpsc::channel::<()>();
         threads.submit(move || wait.recv().unwrap()).unwrap();
-        let refused = (0..QUEUE + 2).find(|_| threads.submit(|| ()).is_err());
-        assert!(refused.is_some());
+        let rejected = (0..QUEUE + 2).find(|_| threads.submit(|| ()).is_err());
+        assert!(rejected.is_some());
         release.send(()).unwrap();
     }
 }

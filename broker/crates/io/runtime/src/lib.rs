@@ -1,10 +1,10 @@
-//! What a node runs on: clock, tasks, threads, randomness, disk threads, network and log levels.
+//! Node runtime: clock, tasks, threads, randomness, disk threads, network and log levels.
 //!
-//! Each is a seam. A real node has those of the operating system, a simulated one those of its
-//! [`machine::Sandbox`]. Whoever starts a task, reads the time or opens a connection does it
-//! through this crate, so that the simulator controls it.
+//! A real node uses the operating system, and a simulated node uses its [`machine::Sandbox`]. All
+//! code spawns tasks, reads the time and opens connections through this crate, so that the
+//! simulator can control it.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
 pub mod clock;
 pub mod disk;

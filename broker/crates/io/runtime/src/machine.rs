@@ -1,8 +1,8 @@
-//! The machine under a node: its clock, disk and network, and what runs code.
+//! A node's environment: clock, disk, network and task execution.
 //!
-//! Tasks, threads and randomness are tokio's and the operating system's. A simulated node lives in
-//! a [`Sandbox`]: everything that it starts is a task of the one runtime of the simulation, its
-//! random numbers come from a seed, and all of it ends at once when the node crashes.
+//! A real node gets tasks, threads and randomness from tokio and the operating system. A simulated
+//! node runs in a [`Sandbox`]: everything it spawns is a task on the simulation's single runtime,
+//! its randomness is seeded, and a crash aborts all its tasks.
 
 use std::fmt::{self, Debug, Formatter};
 use std::future::{Future, poll_fn};
@@ -24,23 +24,23 @@ use crate::clock::{Clock, SystemClock};
 use crate::loggers::Loggers;
 use crate::network::{Dialer, Network, TcpDialer, TcpNetwork};
 
-/// What a node has of the world around it.
+/// A node's interfaces to its environment.
 #[derive(Clone, Debug)]
 pub struct Machine {
     /// The source of the node's time, which a test can replace.
     pub clock: Arc<dyn Clock>,
     /// The node's access to its files, which a test can replace.
     pub disk: Arc<dyn Disk>,
-    /// The network, for those who connect to the node.
+    /// Inbound connections.
     pub network: Arc<dyn Network>,
-    /// The network, for connections of the node.
+    /// Outbound connections.
     pub dialer: Arc<dyn Dialer>,
-    /// What the process logs.
+    /// Log levels of the process.
     pub loggers: Arc<Loggers>,
 }
 
 impl Machine {
-    /// This machine, for a process that logs nothing.
+    /// The real machine, with logging disabled.
     #[must_use]
     pub fn real() -> Self {
         Self {
@@ -58,7 +58,7 @@ tokio::task_local! {
 }
 
 /// Starts a task of this node.
-#[expect(clippy::disallowed_methods, reason = "the one place for tasks of a real node")]
+#[expect(clippy::disallowed_methods, reason = "the only place where a real node spawns tasks")]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future<Output: Send> + Send + 'static,
@@ -69,10 +69,11 @@ where
     }
 }
 
-/// Runs a future that blocks on disks in a thread of its own.
+/// Runs a future that blocks on disk I/O on a dedicated thread.
 ///
 /// # Errors
-/// If the operating system has no thread to give.
+///
+/// Fails if the thread cannot be spawned.
 pub fn spawn_thread<F>(name: &str, future: F) -> io::Result<()>
 where
     F: Future<Output = ()> + Send + 'static,
@@ -87,8 +88,8 @@ where
     Ok(())
 }
 
-/// The future, with what it starts belonging to this node. For tasks that are not started with
-/// [`spawn`], such as those of a `JoinSet`.
+/// Binds a future to the current node's sandbox. Needed for tasks not started with [`spawn`], such
+/// as `JoinSet` tasks.
 pub fn inherit<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let sandbox = current();
     async move {
@@ -99,8 +100,8 @@ pub fn inherit<F: Future>(future: F) -> impl Future<Output = F::Output> {
     }
 }
 
-/// A random number; the simulation's in a simulated node.
-#[expect(clippy::disallowed_methods, reason = "the one place for those of a real node")]
+/// Returns a random value, from the seeded generator in a simulated node.
+#[expect(clippy::disallowed_methods, reason = "the only source of randomness of a real node")]
 pub fn random<T>() -> T
 where
     StandardUniform: Distribution<T>,
@@ -111,16 +112,16 @@ where
     }
 }
 
-/// Runs something that waits for the disk, or computes for long, on this thread. Its other tasks go
-/// on in another one.
+/// Runs blocking I/O or a long computation on this thread, moving its other tasks to another
+/// worker.
 pub fn wait_for_disk<T>(wait: impl FnOnce() -> T) -> T {
     let runtime = Handle::try_current().map(|handle| handle.runtime_flavor());
     let has_others = matches!(runtime, Ok(RuntimeFlavor::MultiThread));
     if has_others && current().is_none() { tokio::task::block_in_place(wait) } else { wait() }
 }
 
-/// Stops this thread, which may block, for a while. Not in a simulated node, where no time would
-/// pass meanwhile: then it returns `false`.
+/// Blocks this thread for `duration`. Returns `false` immediately in a simulated node, where
+/// blocking would not advance time.
 pub fn block_for(duration: Duration) -> bool {
     let is_real = current().is_none();
     if is_real {
@@ -129,8 +130,7 @@ pub fn block_for(duration: Duration) -> bool {
     is_real
 }
 
-/// How long an operation takes that waits for the disk; `None` on a real machine, where it takes
-/// as long as it does.
+/// Simulated latency of a blocking disk operation; `None` on a real machine.
 pub fn disk_latency() -> Option<Duration> {
     current().map(|sandbox| (sandbox.inner.latency)())
 }
@@ -154,32 +154,31 @@ struct Inner {
 #[derive(Default)]
 struct Tasks {
     handles: Vec<AbortHandle>,
-    /// Above this many, those that have ended are forgotten.
+    /// Number of handles above which finished tasks are removed.
     sweep_at: usize,
-    ended: bool,
+    killed: bool,
     paused: bool,
-    /// Those that wanted to run while paused.
+    /// Wakers of tasks polled while paused.
     halted: Vec<Waker>,
 }
 
 impl Sandbox {
-    /// A node that has started nothing. `latency` returns how long each operation takes that has to
-    /// wait for the disk.
+    /// Creates an empty sandbox. `latency` returns the duration of each blocking disk operation.
     #[must_use]
     pub fn new(seed: u64, latency: Box<dyn Fn() -> Duration + Send + Sync>) -> Self {
         let random = Mutex::new(StdRng::seed_from_u64(seed));
         Self { inner: Arc::new(Inner { tasks: Mutex::default(), random, latency }) }
     }
 
-    /// Starts a task inside.
-    #[expect(clippy::disallowed_methods, reason = "the one place for tasks of a simulated node")]
+    /// Spawns a task in the sandbox.
+    #[expect(clippy::disallowed_methods, reason = "the only place where a sandbox spawns tasks")]
     pub fn spawn<F>(&self, future: F) -> JoinHandle<F::Output>
     where
         F: Future<Output: Send> + Send + 'static,
     {
         let handle = tokio::spawn(self.inside(future));
         let mut tasks = self.tasks();
-        if tasks.ended {
+        if tasks.killed {
             handle.abort();
             return handle;
         }
@@ -191,12 +190,12 @@ impl Sandbox {
         handle
     }
 
-    /// Stops everything inside until [`Sandbox::resume`], as SIGSTOP does. Time goes on.
+    /// Suspends all tasks until [`Sandbox::resume`], like SIGSTOP. Time keeps advancing.
     pub fn pause(&self) {
         self.tasks().paused = true;
     }
 
-    /// Lets everything inside go on.
+    /// Resumes all tasks.
     pub fn resume(&self) {
         let mut tasks = self.tasks();
         tasks.paused = false;
@@ -205,10 +204,10 @@ impl Sandbox {
         }
     }
 
-    /// Ends everything inside; none of it runs again.
+    /// Aborts all current and future tasks.
     pub fn kill(&self) {
         let mut tasks = self.tasks();
-        tasks.ended = true;
+        tasks.killed = true;
         for task in tasks.handles.drain(..) {
             task.abort();
         }
@@ -253,8 +252,8 @@ mod tests {
         Sandbox::new(seed, Box::new(|| Duration::from_millis(1)))
     }
 
-    /// Lets every task run until it waits: this is their only thread.
-    async fn all_run() {
+    /// Yields until all tasks on this single-threaded runtime are idle.
+    async fn run_until_idle() {
         for _ in 0..16 {
             tokio::task::yield_now().await;
         }
@@ -266,7 +265,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn everything_inside_ends_with_the_node() {
+    async fn kill_aborts_all_tasks() {
         let sandbox = sandbox(1);
         let mut direct = tokio::task::JoinSet::new();
         sandbox.spawn(async move {
@@ -274,21 +273,21 @@ mod tests {
             spawn_thread("thread", forever()).unwrap();
             forever().await;
         });
-        all_run().await;
+        run_until_idle().await;
         let metrics = tokio::runtime::Handle::current().metrics();
         assert_eq!(metrics.num_alive_tasks(), 6);
         sandbox.kill();
         sandbox.spawn(forever());
-        all_run().await;
+        run_until_idle().await;
         assert_eq!(metrics.num_alive_tasks(), 0);
     }
 
     #[tokio::test]
-    async fn nothing_inside_runs_while_it_is_paused() {
+    async fn pause_suspends_all_tasks() {
         let sandbox = sandbox(1);
         sandbox.pause();
         let task = sandbox.spawn(async { 7 });
-        all_run().await;
+        run_until_idle().await;
         assert!(!task.is_finished());
         sandbox.resume();
         assert_eq!(task.await.unwrap(), 7);

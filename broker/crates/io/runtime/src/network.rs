@@ -1,5 +1,4 @@
-//! The seams to the network: connections to this node ([`Network`]) and those that it opens
-//! ([`Dialer`]).
+//! Network abstractions for inbound ([`Network`]) and outbound ([`Dialer`]) connections.
 
 mod accept;
 mod dial;

@@ -1,4 +1,4 @@
-//! What a certificate says about its owner.
+//! Extracts the subject, SANs and validity of a certificate.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_parser::asn1_rs::{Any, Tag, ToDer};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate, X509Name};
 
-/// Attributes that have a name in RFC 2253; the others are written by their numbers.
+/// Attributes with a keyword in RFC 2253. Others are written as OIDs.
 const KEYWORDS: &[(&str, &str)] = &[
     ("2.5.4.3", "CN"),
     ("2.5.4.6", "C"),
@@ -20,41 +20,41 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("0.9.2342.19200300.100.1.25", "DC"),
 ];
 
-/// Whom a certificate is for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Owner {
+pub(crate) struct CertificateIdentity {
     /// The subject, as `X500Principal.getName()` of Java writes it.
     pub(crate) subject: String,
-    /// The alternative names.
+    /// Subject alternative names.
     pub(crate) names: BTreeSet<String>,
 }
 
-/// The subject of a certificate in DER, as `ssl.principal.mapping.rules` see it; none if it cannot
-/// be read.
+/// Returns the subject of a DER certificate, as input for `ssl.principal.mapping.rules`, or `None`
+/// if the certificate cannot be parsed.
 #[must_use]
 pub fn subject(certificate: &[u8]) -> Option<String> {
-    owner(&certificate.into()).map(|owner| owner.subject)
+    identity(&certificate.into()).map(|identity| identity.subject)
 }
 
-/// Whom a certificate is for; none if it cannot be read.
-pub(crate) fn owner(certificate: &CertificateDer<'_>) -> Option<Owner> {
+/// Returns `None` if the certificate cannot be parsed.
+pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Option<CertificateIdentity> {
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
     let names = certificate.subject_alternative_name().ok()?;
     let names = names.map(|names| names.value.general_names.iter().map(ToString::to_string));
-    Some(Owner {
+    Some(CertificateIdentity {
         subject: distinguished_name(certificate.subject())?,
         names: names.into_iter().flatten().collect(),
     })
 }
 
-/// Whether the time is within those of the certificate.
+/// Whether `now` is within the certificate's validity period.
 pub(crate) fn is_valid_at(certificate: &CertificateDer<'_>, now: UnixTime) -> bool {
     let Ok((_, certificate)) = X509Certificate::from_der(certificate) else { return false };
     let now = i64::try_from(now.as_secs()).ok().and_then(|now| ASN1Time::from_timestamp(now).ok());
     now.is_some_and(|now| certificate.validity().is_valid_at(now))
 }
 
-/// RFC 2253 in the way of Java, which mapping rules and ACLs of existing clusters are written for.
+/// Formats an RFC 2253 name exactly as Java does, because existing mapping rules and ACLs depend on
+/// that format.
 fn distinguished_name(name: &X509Name<'_>) -> Option<String> {
     let mut parts = Vec::new();
     for part in name.iter_rdn() {
@@ -82,7 +82,7 @@ fn distinguished_name(name: &X509Name<'_>) -> Option<String> {
     Some(parts.join(","))
 }
 
-/// The text of a value that is one. Java reads the bytes of every such type as UTF-8.
+/// Decodes a string-typed value. Java reads all these types as UTF-8.
 fn directory_string(value: &Any<'_>) -> Option<String> {
     let is_text = matches!(
         value.tag(),
@@ -127,10 +127,10 @@ mod tests {
             params.distinguished_name.push(attribute.clone(), *value);
         }
         let certificate = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
-        owner(certificate.der()).unwrap().subject
+        identity(certificate.der()).unwrap().subject
     }
 
-    /// Compared with what `X500Principal.getName()` of Java 17 says.
+    /// Expected values are from `X500Principal.getName()` in Java 17.
     #[test]
     fn subjects_are_written_as_java_does() {
         let usual = [

@@ -15,16 +15,16 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
-use crate::live::{Live, Stores};
+use crate::reloadable::{Reloadable, Stores};
 use crate::{TlsError, TlsSettings, parameters, public_roots, verifier};
 
-/// Addresses of which it is remembered that they failed.
+/// Maximum number of addresses whose last failure is remembered.
 const FAILURES_MAX: usize = 1000;
 
-/// What connections to other nodes are opened with.
+/// Reloadable TLS client configuration for outbound connections.
 #[derive(Debug)]
 pub struct TlsConnector {
-    live: Live<ClientConfig>,
+    reloadable: Reloadable<ClientConfig>,
 }
 
 impl TlsConnector {
@@ -33,7 +33,7 @@ impl TlsConnector {
     /// # Errors
     /// [`TlsError`].
     pub fn new(settings: TlsSettings) -> Result<Self, TlsError> {
-        Ok(Self { live: Live::new(settings, client_config)? })
+        Ok(Self { reloadable: Reloadable::new(settings, client_config)? })
     }
 
     /// As [`Self::new`], and also trusts the system's CAs.
@@ -41,39 +41,43 @@ impl TlsConnector {
     /// # Errors
     /// [`TlsError`].
     pub fn with_system_roots(settings: TlsSettings) -> Result<Self, TlsError> {
-        let make = |settings: &TlsSettings, mut stores: Stores| {
+        let build = |settings: &TlsSettings, mut stores: Stores| {
             match public_roots::system() {
                 Ok(roots) => stores.trusted.get_or_insert_default().extend(roots),
-                Err(error) => tracing::warn!(%error, "only the trust store is trusted"),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to load system CAs; using only the trust store");
+                }
             }
             client_config(settings, stores)
         };
-        Ok(Self { live: Live::new(settings, make)? })
+        Ok(Self { reloadable: Reloadable::new(settings, build)? })
     }
 
-    /// Takes over new settings, if there are any, and stores that were written since the last
-    /// call. Returns whether something changed.
+    /// Applies new settings, if given, and reloads stores modified since the last call. Returns
+    /// whether anything changed.
     ///
     /// # Errors
-    /// [`TlsError`], once for each attempt that fails. A store that cannot be used keeps its
-    /// previous content, and does not block other changes.
+    ///
+    /// Each failed attempt is reported once. An unusable store keeps its previous content and does
+    /// not block other changes.
     pub fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
-        self.live.update(settings)
+        self.reloadable.update(settings)
     }
 
     /// Checks new settings without applying them. `changed` names the `ssl.*` configs that are set
     /// or deleted, without a listener prefix.
     ///
     /// # Errors
-    /// What [`Self::update`] would report, except for a store that `changed` does not affect.
+    /// Fails like [`Self::update`], except for a store that `changed` does not affect.
     pub fn validate(&self, settings: &TlsSettings, changed: &[&str]) -> Result<(), TlsError> {
-        self.live.validate(settings, changed)
+        self.reloadable.validate(settings, changed)
     }
 
-    /// Does the handshake with a host. The caller limits its time.
+    /// Performs the handshake with `host`. The caller applies the timeout.
     ///
     /// # Errors
-    /// Those of the connection; `InvalidInput` if the host has no valid name.
+    ///
+    /// Fails on a connection error, or with `InvalidInput` if `host` is not a valid server name.
     pub async fn connect(
         &self,
         host: &str,
@@ -81,21 +85,21 @@ impl TlsConnector {
     ) -> io::Result<Box<dyn PeerStream>> {
         let name = ServerName::try_from(host.to_owned())
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-        let connector = tokio_rustls::TlsConnector::from(self.live.get());
+        let connector = tokio_rustls::TlsConnector::from(self.reloadable.get());
         let stream = connector.connect(name, stream).await.map_err(verifier::readable)?;
-        Ok(Box::new(Outgoing { stream, is_flushed: true }))
+        Ok(Box::new(AutoFlushStream { stream, is_flushed: true }))
     }
 }
 
 fn client_config(settings: &TlsSettings, stores: Stores) -> Result<ClientConfig, TlsError> {
     let Some(trusted) = stores.trusted else {
-        let reason = "ssl.truststore.location is not set: connections to other nodes need to know \
-                      whom to trust";
+        let reason =
+            "ssl.truststore.location is not set: connections to other nodes require a trust store";
         return Err(TlsError::Settings(reason.to_owned()));
     };
     let provider = parameters::provider(settings)?;
     let versions = parameters::versions(settings)?;
-    let verifier = verifier::of_nodes(trusted, &provider, settings.verifies_host)?;
+    let verifier = verifier::server_verifier(trusted, &provider, settings.verifies_host)?;
     let builder =
         ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
@@ -113,7 +117,7 @@ fn client_config(settings: &TlsSettings, stores: Stores) -> Result<ClientConfig,
 pub struct TlsDialer {
     dialer: Arc<dyn Dialer>,
     connector: Arc<TlsConnector>,
-    /// Why handshakes failed, by address: they are tried again and again, and logged once.
+    /// Last handshake failure per address, so that retries log it only once.
     failures: Mutex<BTreeMap<String, Failure>>,
 }
 
@@ -124,13 +128,13 @@ struct Failure {
 }
 
 impl TlsDialer {
-    /// A dialer over another one.
+    /// Wraps `dialer` with TLS.
     #[must_use]
     pub fn new(dialer: Arc<dyn Dialer>, connector: Arc<TlsConnector>) -> Self {
         Self { dialer, connector, failures: Mutex::default() }
     }
 
-    fn note(&self, host: &str, port: u16, failure: Option<&io::Error>) {
+    fn record_result(&self, host: &str, port: u16, failure: Option<&io::Error>) {
         let mut failures = self.failures.lock().unpoisoned();
         let address = format!("{host}:{port}");
         let Some(failure) = failure else {
@@ -142,10 +146,10 @@ impl TlsDialer {
         if known.is_some_and(|known| known.is_logged) {
             return;
         }
-        // A node that stops breaks off one handshake, and does not accept the next.
-        let is_logged = known.is_some() || !is_broken_off(failure);
+        // A stopping node aborts one handshake and accepts no more, so log only repeated aborts.
+        let is_logged = known.is_some() || !is_aborted(failure);
         if is_logged {
-            tracing::warn!(%address, %error, "no TLS with another node");
+            tracing::warn!(%address, %error, "TLS handshake with another node failed");
         }
         if failures.len() >= FAILURES_MAX {
             failures.clear();
@@ -154,7 +158,7 @@ impl TlsDialer {
     }
 }
 
-fn is_broken_off(failure: &io::Error) -> bool {
+fn is_aborted(failure: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
     matches!(failure.kind(), BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof)
 }
@@ -165,22 +169,21 @@ impl Dialer for TlsDialer {
         Box::pin(async move {
             let stream = self.dialer.dial(&host, port).await?;
             let connected = self.connector.connect(&host, stream).await;
-            self.note(&host, port, connected.as_ref().err());
+            self.record_result(&host, port, connected.as_ref().err());
             connected
         })
     }
 }
 
-/// A connection that sends all that was written without a flush, as TCP does: each read sends what
-/// is left.
-struct Outgoing {
+/// A TLS stream that, like TCP, needs no explicit flush: each read flushes pending writes.
+struct AutoFlushStream {
     stream: TlsStream<Box<dyn PeerStream>>,
     is_flushed: bool,
 }
 
-impl PeerStream for Outgoing {}
+impl PeerStream for AutoFlushStream {}
 
-impl AsyncRead for Outgoing {
+impl AsyncRead for AutoFlushStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -195,7 +198,7 @@ impl AsyncRead for Outgoing {
     }
 }
 
-impl AsyncWrite for Outgoing {
+impl AsyncWrite for AutoFlushStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -1,4 +1,4 @@
-//! Keys in PKCS#8 that a password protects.
+//! Password-protected PKCS#8 keys.
 
 use p12_keystore::Pkcs12Archive;
 use p12_keystore::error::Error;
@@ -6,14 +6,15 @@ use pkcs8::EncryptedPrivateKeyInfoRef;
 
 use crate::pkcs12;
 
-/// What to do about a key whose encryption nothing here knows.
+/// Error message for an unsupported encryption scheme.
 pub(crate) const CONVERT: &str =
-    "the key is encrypted in an old way: convert it with `openssl pkcs8 -topk8`";
+    "the key uses legacy encryption: convert it with `openssl pkcs8 -topk8`";
 
-/// Decrypts an `EncryptedPrivateKeyInfo`. Returns a key in PKCS#8.
+/// Decrypts an `EncryptedPrivateKeyInfo` to a PKCS#8 key.
 ///
 /// # Errors
-/// Why there is none.
+///
+/// Fails if the password is wrong, or the key is malformed or unsupported.
 pub(crate) fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, String> {
     let wrong = || "ssl.key.password does not decrypt the key".to_owned();
     if let Ok(encrypted) = EncryptedPrivateKeyInfoRef::try_from(der)

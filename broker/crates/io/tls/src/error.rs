@@ -1,11 +1,11 @@
-//! Why there is no TLS: a configuration that cannot be used, or a peer that is not let in.
+//! TLS configuration and handshake errors.
 
 use std::io;
 use std::path::PathBuf;
 
 use barnabas_security::InvalidRule;
 
-/// `ssl.*` configs, or the files that they name, cannot be used; who wrote them is at fault.
+/// Invalid `ssl.*` configs or unusable store files.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TlsError {
@@ -17,7 +17,7 @@ pub enum TlsError {
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// What the operating system reported.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A store in Java's format for secret keys.
@@ -31,33 +31,33 @@ pub enum TlsError {
         /// The store that has to be converted.
         path: PathBuf,
     },
-    /// A store or a text does not hold what it should.
+    /// A store or inline PEM value has invalid content.
     #[error("{origin}: {reason}")]
     Content {
         /// The file or config.
         origin: String,
-        /// What is wrong.
+        /// Description of the problem.
         reason: String,
     },
     /// A store has a certificate that can be decoded, but not used.
     #[error("{0}")]
     Certificate(String),
-    /// Certificate, key, protocols and cipher suites do not fit each other.
+    /// The certificate, key, protocols and cipher suites are incompatible.
     #[error("the certificate or its key cannot be used: {0}")]
     Unusable(#[from] rustls::Error),
     /// `ssl.principal.mapping.rules` are malformed.
     #[error("ssl.principal.mapping.rules: {0}")]
     Rules(#[from] InvalidRule),
-    /// A new certificate is for somebody else.
+    /// A new certificate changes the subject or drops a SAN.
     #[error("{0}")]
     Changed(String),
 }
 
-/// A connection that does not come about; the peer is at fault.
+/// A handshake failure caused by the peer.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HandshakeError {
-    /// The connection broke, or the peers did not agree.
+    /// The connection or the negotiation failed.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The client resumed a session whose certificates are no longer valid.
@@ -66,7 +66,7 @@ pub enum HandshakeError {
     /// The client's certificate has no subject that can be read.
     #[error("the subject of the client's certificate cannot be read")]
     Subject,
-    /// No rule makes a principal of the client's certificate.
+    /// No principal mapping rule matches the client certificate.
     #[error("no rule of ssl.principal.mapping.rules applies to {0}")]
     Principal(String),
 }

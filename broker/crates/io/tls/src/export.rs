@@ -1,4 +1,4 @@
-//! The content of a trust store, for programs that pass it on.
+//! Exports the contents of a trust store.
 
 use crate::{TlsError, TrustStore, store};
 

@@ -41,7 +41,7 @@ pub enum CertificateFailure {
          alternative names"
     )]
     ServerName,
-    /// The server's certificate is expired, malformed or unsupported. The error itself says which.
+    /// The server's certificate is expired, malformed or unsupported; see the underlying error.
     #[error("the server's certificate cannot be accepted: replace it on the server")]
     ServerInvalid,
 }

@@ -1,10 +1,10 @@
-//! TLS of listeners and of connections to other nodes, by Kafka's `ssl.*` configs
-//! (`SslFactory`, `DefaultSslEngineFactory`, `SslTransportLayer`).
+//! TLS for listeners and outbound connections, configured by Kafka's `ssl.*` configs (`SslFactory`,
+//! `DefaultSslEngineFactory`, `SslTransportLayer`).
 //!
-//! A [`TlsListener`] accepts connections, a [`TlsDialer`] opens them. Both take over changed
-//! settings and files while they are used: connections that exist keep what they began with.
+//! [`TlsListener`] accepts connections and [`TlsDialer`] opens them. Both reload settings and files
+//! at runtime without affecting existing connections.
 
-#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are no node"))]
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
 mod certificate;
 mod connector;
@@ -12,14 +12,14 @@ mod encrypted_key;
 mod error;
 mod export;
 mod failure;
+mod handshake_limit;
 mod jks;
 mod listener;
-mod live;
-mod opening;
 mod parameters;
 mod pem;
 mod pkcs12;
 mod public_roots;
+mod reloadable;
 mod settings;
 mod store;
 mod stream;

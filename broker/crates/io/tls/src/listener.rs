@@ -1,4 +1,4 @@
-//! TLS for those who connect to this node.
+//! TLS for inbound connections.
 
 #[cfg(test)]
 mod tests;
@@ -19,22 +19,22 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-use crate::certificate::{is_valid_at, owner};
-use crate::live::{Live, Stores};
-use crate::opening::Opening;
+use crate::certificate::{identity, is_valid_at};
+use crate::handshake_limit::HandshakeLimit;
+use crate::reloadable::{Reloadable, Stores};
 use crate::stream::{BUFFER_MAX, TlsStream};
 use crate::{ClientAuth, HandshakeError, TlsError, TlsSettings, parameters, verifier};
 
-/// How long a client that is refused may take to hang up, and what it may send until then.
-const FAREWELL: Duration = Duration::from_secs(1);
-const FAREWELL_BYTES_MAX: u64 = 64 << 10;
+/// Time and byte limits for draining a rejected client's connection.
+const LINGER_TIMEOUT: Duration = Duration::from_secs(1);
+const LINGER_BYTES_MAX: u64 = 64 << 10;
 /// Cached sessions of TLS 1.2 clients that use no tickets. The default of rustls.
 const SESSIONS_MAX: usize = 256;
 
-/// What the connections of a listener are accepted with.
+/// Reloadable TLS server configuration of a listener.
 #[derive(Debug)]
 pub struct TlsListener {
-    live: Live<Context>,
+    reloadable: Reloadable<Context>,
 }
 
 struct Context {
@@ -48,7 +48,7 @@ struct Context {
 pub struct Accepted {
     /// The encrypted connection.
     pub stream: Box<dyn Stream>,
-    /// Who the client is by its certificate; none if it showed none.
+    /// Principal from the client certificate, if one was presented.
     pub principal: Option<Principal>,
 }
 
@@ -58,59 +58,62 @@ impl TlsListener {
     /// # Errors
     /// [`TlsError`].
     pub fn new(settings: TlsSettings) -> Result<Self, TlsError> {
-        let live = match Live::new(settings.clone(), context) {
+        let reloadable = match Reloadable::new(settings.clone(), context) {
             Err(TlsError::Certificate(error)) if settings.client_auth == ClientAuth::None => {
-                let live = Live::new(TlsSettings { trust_store: None, ..settings }, context)?;
+                let reloadable =
+                    Reloadable::new(TlsSettings { trust_store: None, ..settings }, context)?;
                 tracing::warn!(%error, "ignoring the trust store, since ssl.client.auth is none");
-                live
+                reloadable
             }
-            live => live?,
+            reloadable => reloadable?,
         };
-        Ok(Self { live })
+        Ok(Self { reloadable })
     }
 
-    /// Takes over new settings, if there are any, and stores that were written since the last
-    /// call. Returns whether something changed.
+    /// Applies new settings, if given, and reloads stores modified since the last call. Returns
+    /// whether anything changed.
     ///
     /// # Errors
-    /// [`TlsError`], once for each attempt that fails. A store that cannot be used keeps its
-    /// previous content, and does not block other changes.
+    ///
+    /// Each failed attempt is reported once. An unusable store keeps its previous content and does
+    /// not block other changes.
     pub fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
-        self.live.update(settings)
+        self.reloadable.update(settings)
     }
 
     /// Checks new settings without applying them. `changed` names the `ssl.*` configs that are set
     /// or deleted, without a listener prefix.
     ///
     /// # Errors
-    /// What [`Self::update`] would report, except for a store that `changed` does not affect.
+    /// Fails like [`Self::update`], except for a store that `changed` does not affect.
     pub fn validate(&self, settings: &TlsSettings, changed: &[&str]) -> Result<(), TlsError> {
-        self.live.validate(settings, changed)
+        self.reloadable.validate(settings, changed)
     }
 
-    /// Does the handshake with a client, which may send 40 KiB until then. The caller limits its
-    /// time.
+    /// Performs the handshake, during which the client may send at most 40 KiB. The caller applies
+    /// the timeout.
     ///
     /// # Errors
-    /// [`HandshakeError`].
+    ///
+    /// See [`HandshakeError`].
     pub async fn accept(&self, stream: Box<dyn Stream>) -> Result<Accepted, HandshakeError> {
-        let context = self.live.get();
+        let context = self.reloadable.get();
         let config = context.config.load_full();
         let acceptor = TlsAcceptor::from(Arc::clone(&config));
-        let accept = acceptor.accept_with(Opening::new(stream), |session| {
+        let accept = acceptor.accept_with(HandshakeLimit::new(stream), |session| {
             session.set_buffer_limit(Some(BUFFER_MAX));
         });
         let mut stream = match accept.into_fallible().await {
             Ok(stream) => stream,
-            Err((error, opening)) => {
+            Err((error, limited)) => {
                 // Anything else means that the connection broke.
                 if error.kind() == io::ErrorKind::InvalidData {
-                    dismiss(opening.into_inner()).await;
+                    lingering_close(limited.into_inner()).await;
                 }
                 return Err(verifier::readable(error).into());
             }
         };
-        stream.get_mut().0.end();
+        stream.get_mut().0.remove_limit();
         let session = stream.get_ref().1;
         let chain = session.peer_certificates().unwrap_or_default();
         if session.handshake_kind() == Some(HandshakeKind::Resumed)
@@ -119,8 +122,8 @@ impl TlsListener {
             context.invalidate_sessions(&config);
             return Err(HandshakeError::Resumption(error));
         }
-        let shown = chain.first();
-        let principal = shown.map(|shown| principal(&context.principals, shown)).transpose()?;
+        let leaf = chain.first();
+        let principal = leaf.map(|leaf| principal(&context.principals, leaf)).transpose()?;
         Ok(Accepted { stream: Box::new(TlsStream::new(stream)), principal })
     }
 }
@@ -159,23 +162,23 @@ impl Context {
     }
 }
 
-/// Ends the connection of a client that was sent the reason why it is refused. With TLS 1.3 the
-/// client has sent its first request by then. If the socket were closed at once, the system would
-/// answer that with a reset, and many clients would report the reset in place of the reason.
-async fn dismiss(mut stream: Box<dyn Stream>) {
-    let hung_up = async {
+/// Drains and closes the connection of a client that was sent an alert. A TLS 1.3 client has
+/// already sent its first request, so closing immediately would cause a TCP reset, which many
+/// clients would report instead of the alert.
+async fn lingering_close(mut stream: Box<dyn Stream>) {
+    let drain = async {
         stream.shutdown().await?;
-        tokio::io::copy(&mut stream.take(FAREWELL_BYTES_MAX), &mut tokio::io::sink()).await
+        tokio::io::copy(&mut stream.take(LINGER_BYTES_MAX), &mut tokio::io::sink()).await
     };
     // The client may be gone already.
-    let _ = timeout(FAREWELL, hung_up).await;
+    let _ = timeout(LINGER_TIMEOUT, drain).await;
 }
 
 fn principal(
     principals: &SslPrincipalMapper,
     certificate: &CertificateDer<'_>,
 ) -> Result<Principal, HandshakeError> {
-    let subject = owner(certificate).ok_or(HandshakeError::Subject)?.subject;
+    let subject = identity(certificate).ok_or(HandshakeError::Subject)?.subject;
     match principals.name(&subject) {
         Some(name) => Ok(Principal::user(&name)),
         None => Err(HandshakeError::Principal(subject)),
@@ -194,10 +197,10 @@ fn context(settings: &TlsSettings, stores: Stores) -> Result<Context, TlsError> 
     let builder = builder.with_protocol_versions(&versions)?;
     let verifier = match (settings.client_auth, stores.trusted) {
         (ClientAuth::None, _) => None,
-        (auth, Some(trusted)) => Some(verifier::of_clients(trusted, &provider, auth)?),
+        (auth, Some(trusted)) => Some(verifier::client_verifier(trusted, &provider, auth)?),
         (_, None) => {
-            let reason = "ssl.truststore.location is not set: ssl.client.auth needs to know which \
-                          clients to trust";
+            let reason =
+                "ssl.truststore.location is not set: ssl.client.auth requires a trust store";
             return Err(TlsError::Settings(reason.to_owned()));
         }
     };
@@ -206,8 +209,8 @@ fn context(settings: &TlsSettings, stores: Stores) -> Result<Context, TlsError> 
         None => builder.with_no_client_auth(),
     };
     let mut config = builder.with_single_cert(key_pair.chain, key_pair.key)?;
-    // Clients that come back spare both sides most of the handshake. The keys of the tickets are
-    // new with each configuration: whoever is no longer trusted does not get in by an old ticket.
+    // Resumption skips most of the handshake. Each configuration gets new ticket keys, so a client
+    // that is no longer trusted cannot resume with an old ticket.
     config.ticketer = Ticketer::new()?;
     let principals = SslPrincipalMapper::parse(&settings.principal_rules)?;
     Ok(Context { config: ArcSwap::from_pointee(config), verifier, principals })

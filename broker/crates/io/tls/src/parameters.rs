@@ -13,34 +13,34 @@ pub(crate) fn versions(
     settings: &TlsSettings,
 ) -> Result<Vec<&'static SupportedProtocolVersion>, TlsError> {
     let known = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)];
-    let wanted = &settings.protocols;
-    let is_wanted = |name: &str| wanted.is_empty() || is_listed(wanted, name);
+    let configured = &settings.protocols;
+    let is_enabled = |name: &str| configured.is_empty() || is_listed(configured, name);
     let offered: Vec<_> =
-        known.iter().filter(|(name, _)| is_wanted(name)).map(|(_, version)| *version).collect();
+        known.iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| *version).collect();
     if offered.is_empty() {
         let reason = format!(
             "ssl.enabled.protocols: {} is not supported: add TLSv1.3 or TLSv1.2",
-            wanted.join(", ")
+            configured.join(", ")
         );
         return Err(TlsError::Settings(reason));
     }
     Ok(offered)
 }
 
-/// The cryptography, with the cipher suites that are offered. As everywhere, what is safe of the
-/// configured ones is taken: lists of existing clusters name many that no longer are.
+/// Returns a crypto provider with the configured cipher suites. Insecure suites are ignored,
+/// because existing cluster configs list many of them.
 pub(crate) fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, TlsError> {
     let mut provider = aws_lc_rs::default_provider();
-    let wanted = &settings.cipher_suites;
-    if wanted.is_empty() {
+    let configured = &settings.cipher_suites;
+    if configured.is_empty() {
         return Ok(Arc::new(provider));
     }
-    provider.cipher_suites.retain(|suite| is_listed(wanted, &java_name(suite)));
+    provider.cipher_suites.retain(|suite| is_listed(configured, &java_name(suite)));
     if provider.cipher_suites.is_empty() {
         let known: Vec<String> = aws_lc_rs::DEFAULT_CIPHER_SUITES.iter().map(java_name).collect();
         let reason = format!(
             "ssl.cipher.suites: {} is not supported: expected some of {}",
-            wanted.join(", "),
+            configured.join(", "),
             known.join(", ")
         );
         return Err(TlsError::Settings(reason));
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn java_s_names_choose_what_is_offered() {
+    fn java_names_select_protocols_and_suites() {
         let suites = "TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,\
             TLS_RSA_WITH_AES_128_CBC_SHA";
         let settings = settings("TLSv1.1,TLSv1.2", suites);
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_is_safe_is_an_error_that_says_what_is() {
+    fn error_lists_supported_values() {
         let settings = settings("TLSv1.1", "TLS_RSA_WITH_AES_128_CBC_SHA");
         assert!(versions(&settings).unwrap_err().to_string().contains("add TLSv1.3"));
         let error = provider(&settings).unwrap_err().to_string();

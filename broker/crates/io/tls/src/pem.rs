@@ -1,5 +1,5 @@
-//! PEM as it comes in properties files: also on one line, with spaces where line breaks were
-//! (`DefaultSslEngineFactory.PemParser`).
+//! PEM parser that also accepts the single-line form used in properties files, with spaces instead
+//! of line breaks (`DefaultSslEngineFactory.PemParser`).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -11,22 +11,23 @@ const DASHES: &str = "-----";
 /// One object of a PEM text.
 #[derive(Debug)]
 pub(crate) struct Block<'a> {
-    /// What it is, as `CERTIFICATE`.
+    /// Object type, such as `CERTIFICATE`.
     pub(crate) label: &'a str,
     pub(crate) der: Vec<u8>,
-    /// Whether it is encrypted in the way of OpenSSL before PKCS#8.
+    /// Whether the object uses OpenSSL's legacy, pre-PKCS#8 encryption.
     pub(crate) is_encrypted: bool,
 }
 
-/// Takes a text apart. What is between the objects does not count.
+/// Parses all PEM objects, ignoring the text between them.
 ///
 /// # Errors
-/// What is malformed.
+///
+/// Fails if an object is malformed.
 pub(crate) fn blocks(text: &str) -> Result<Vec<Block<'_>>, String> {
     let mut blocks = Vec::new();
     let mut rest = text;
     while let Some((_, after)) = rest.split_once(BEGIN) {
-        let (label, body) = after.split_once(DASHES).ok_or("a BEGIN line does not end")?;
+        let (label, body) = after.split_once(DASHES).ok_or("a BEGIN line is not terminated")?;
         let end = format!("-----END {label}-----");
         let (body, after) = body.split_once(&end).ok_or_else(|| format!("{end} is missing"))?;
         let is_header = |line: &&str| line.contains(':');
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn line_breaks_and_what_is_between_do_not_matter() {
+    fn ignores_line_breaks_and_surrounding_text() {
         let text = "subject=CN = a\n-----BEGIN A-----\nAQ\nID\n-----END A-----\n\
             Bag Attributes\n-----BEGIN B C----- BA UG -----END B C-----";
         let blocks: Vec<_> =
@@ -54,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_is_an_error() {
+    fn rejects_malformed_pem() {
         for text in ["-----BEGIN A", "-----BEGIN A-----\nAQID", "-----BEGIN A-----?-----END A-----"]
         {
             assert!(blocks(text).is_err(), "{text}");

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 use crate::TlsError;
 
-/// A text that nobody may see.
+/// A string that is redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Hides a text.
+    /// Wraps a sensitive string.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
@@ -27,7 +27,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Where the own key and its certificates are.
+/// Source of the private key and certificate chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyStore {
     /// PEM in the configuration (KIP-651).
@@ -50,7 +50,7 @@ pub enum KeyStore {
     },
 }
 
-/// Where the certificates are that others are trusted by.
+/// Source of the trusted certificates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TrustStore {
     /// `ssl.truststore.certificates`: PEM in the configuration.
@@ -62,37 +62,36 @@ pub enum TrustStore {
         /// `ssl.truststore.password`.
         password: Option<Secret>,
     },
-    /// The authorities that this machine trusts; no config says so by itself.
+    /// The system CAs. No config selects this directly.
     System,
 }
 
-/// `ssl.client.auth`: whether clients show a certificate.
+/// `ssl.client.auth`: whether clients present a certificate (mTLS).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ClientAuth {
-    /// They are not asked.
+    /// No client certificate is requested.
     #[default]
     None,
-    /// They may. One that is shown has to be valid.
+    /// A client certificate is optional, but must be valid if presented.
     Requested,
-    /// They must.
+    /// A client certificate is required.
     Required,
 }
 
 /// The `ssl.*` configs of a listener, or of connections to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsSettings {
-    /// The own key; a listener needs one.
+    /// Private key and certificate chain. Required for a listener.
     pub key_store: Option<KeyStore>,
-    /// Whom to trust.
+    /// Trusted certificates.
     pub trust_store: Option<TrustStore>,
     /// `ssl.client.auth`.
     pub client_auth: ClientAuth,
-    /// `ssl.enabled.protocols`; empty for those that are safe.
+    /// `ssl.enabled.protocols`; empty for the secure defaults.
     pub protocols: Vec<String>,
-    /// `ssl.cipher.suites`; empty for those that are safe.
+    /// `ssl.cipher.suites`; empty for the secure defaults.
     pub cipher_suites: Vec<String>,
-    /// `ssl.endpoint.identification.algorithm`: whether the certificate of a node that is
-    /// connected to must be for its host.
+    /// `ssl.endpoint.identification.algorithm`: whether to verify the server's hostname.
     pub verifies_host: bool,
     /// `ssl.principal.mapping.rules`.
     pub principal_rules: String,
@@ -176,7 +175,7 @@ fn key_store(get: &dyn Fn(&str) -> Option<String>) -> Result<Option<KeyStore>, T
         }
         (Some(_), _) => Err(contradiction(
             "ssl.keystore.location and ssl.keystore.key or ssl.keystore.certificate.chain are \
-             set: keep either the file or the texts",
+             set: keep either the file or the inline PEM",
         )),
         (None, (Some(_), None)) => Err(contradiction(
             "ssl.keystore.key is set without ssl.keystore.certificate.chain: set both",
@@ -217,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_that_contradict_each_other_are_refused_by_name() {
+    fn rejects_conflicting_configs_by_name() {
         let cases: [(&[(&str, &str)], &str); 4] = [
             (&[("ssl.keystore.key", "k")], "ssl.keystore.certificate.chain: set both"),
             (&[("ssl.keystore.certificate.chain", "c")], "ssl.keystore.key: set both"),

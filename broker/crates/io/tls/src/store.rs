@@ -1,4 +1,4 @@
-//! Keys and certificates out of PEM texts, PKCS#12 stores and JKS stores.
+//! Loads keys and certificates from PEM, PKCS#12 and JKS.
 
 use std::fs::File;
 use std::io::Read;
@@ -19,12 +19,12 @@ use crate::{TlsError, certificate, encrypted_key, pkcs12, unsupported};
 
 /// Largest store file. A bundle of all public CAs has about 200 KiB.
 const FILE_BYTES_MAX: usize = 16 << 20;
-/// How a JCEKS store begins.
+/// Magic bytes of a JCEKS store.
 const JCEKS: [u8; 4] = [0xCE, 0xCE, 0xCE, 0xCE];
-/// How an ASN.1 sequence begins, such as a PKCS#12 store.
+/// ASN.1 SEQUENCE tag, the first byte of a PKCS#12 store.
 const SEQUENCE: u8 = 0x30;
 
-/// A key and the certificates that vouch for it, its own first.
+/// A private key and its certificate chain, leaf first.
 #[derive(Debug)]
 pub(crate) struct KeyPair {
     pub(crate) chain: Vec<CertificateDer<'static>>,
@@ -37,14 +37,14 @@ impl Clone for KeyPair {
     }
 }
 
-/// What a file holds, whatever its name and `ssl.keystore.type` say.
+/// File format, detected from the content regardless of the name and `ssl.keystore.type`.
 enum Content {
     Pem(String),
     Pkcs12(Vec<u8>),
     Jks(Vec<u8>),
 }
 
-/// Reads the own key.
+/// Loads the private key and certificate chain.
 pub(crate) fn key_pair(store: &KeyStore) -> Result<KeyPair, TlsError> {
     let (origin, pair) = match store {
         KeyStore::Inline { chain, key, key_password } => {
@@ -74,14 +74,14 @@ pub(crate) fn key_pair(store: &KeyStore) -> Result<KeyPair, TlsError> {
 
 /// Checks that rustls can sign with the key, and that the key belongs to the certificate.
 fn check_key_pair(pair: &KeyPair) -> Result<(), String> {
-    let own = pair.chain.first().ok_or("has no certificate for its key")?;
-    unsupported::check_version(own).map_err(|reason| reason.to_string())?;
+    let leaf = pair.chain.first().ok_or("has no certificate for its key")?;
+    unsupported::check_version(leaf).map_err(|reason| reason.to_string())?;
     let provider = aws_lc_rs::default_provider();
     let Err(error) = CertifiedKey::from_der(pair.chain.clone(), pair.key.clone_key(), &provider)
     else {
         return Ok(());
     };
-    Err(match (unsupported::key(own), error) {
+    Err(match (unsupported::key(leaf), error) {
         (Some(reason), _) => reason.to_string(),
         (None, rustls::Error::InconsistentKeys(_)) => {
             "the key does not belong to the first certificate: put its certificate first".to_owned()
@@ -90,7 +90,7 @@ fn check_key_pair(pair: &KeyPair) -> Result<(), String> {
     })
 }
 
-/// Reads whom to trust.
+/// Loads the trusted certificates.
 pub(crate) fn trusted(store: &TrustStore) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     match store {
         TrustStore::System => crate::public_roots::system(),
@@ -126,7 +126,7 @@ fn read(path: &Path) -> Result<Content, TlsError> {
     if text.contains(pem::BEGIN) {
         return Ok(Content::Pem(text));
     }
-    if certificate::owner(&CertificateDer::from(bytes.as_slice())).is_some() {
+    if certificate::identity(&CertificateDer::from(bytes.as_slice())).is_some() {
         return Err(invalid(
             "is a certificate in DER: convert it to PEM with `openssl x509 -inform DER`",
         ));
@@ -148,7 +148,7 @@ fn read(path: &Path) -> Result<Content, TlsError> {
 
 fn certificates(origin: &str, text: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let blocks = pem::blocks(text).map_err(|reason| content(origin, reason))?;
-    // They follow the certificate and can restrict its use, so they must not be ignored.
+    // Trust settings follow the certificate and can restrict its use, so they must not be ignored.
     let has_trust_settings = |block: &Block<'_>| {
         block.label == "TRUSTED CERTIFICATE" && AnyRef::from_der(&block.der).is_err()
     };
@@ -192,7 +192,7 @@ fn private_key(
         "RSA PRIVATE KEY" => Ok(PrivatePkcs1KeyDer::from(key.der).into()),
         "EC PRIVATE KEY" => Ok(PrivateSec1KeyDer::from(key.der).into()),
         "ENCRYPTED PRIVATE KEY" => decrypt(origin, &key.der, password),
-        other => Err(content(origin, format!("{other} is a kind of key that is not supported"))),
+        other => Err(content(origin, format!("unsupported key type {other}"))),
     }
 }
 
@@ -216,7 +216,7 @@ fn pkcs12_key_pair(
 ) -> Result<KeyPair, TlsError> {
     let password = password.map_or("", Secret::expose);
     let store = p12_keystore::KeyStore::from_pkcs12(store, password, Pkcs12ImportPolicy::Strict)
-        .map_err(|error| locked(origin, "keystore", &error))?;
+        .map_err(|error| open_error(origin, "keystore", &error))?;
     let Some((_, pair)) = store.private_key_chain() else {
         return Err(content(origin, "has no key with a certificate"));
     };
@@ -224,8 +224,8 @@ fn pkcs12_key_pair(
     Ok(KeyPair { chain, key: PrivatePkcs8KeyDer::from(pair.key().as_der().to_vec()).into() })
 }
 
-/// As in Java, a certificate counts when it was imported as trusted, or belongs to a key. OpenSSL
-/// marks neither in a store without keys: there, all of them are meant.
+/// As in Java, a certificate is trusted if it was imported as trusted or belongs to a key. OpenSSL
+/// sets neither marker in a store without keys, so then all certificates are trusted.
 fn pkcs12_trusted(
     origin: &str,
     store: &[u8],
@@ -235,12 +235,12 @@ fn pkcs12_trusted(
     let unverified = password.is_none().then(|| pkcs12::of_plain_certificates(store)).flatten();
     let password = password.map_or("", Secret::expose);
     let archive = Pkcs12Archive::from_pkcs12(unverified.as_deref().unwrap_or(store), password)
-        .map_err(|error| locked(origin, "truststore", &error))?;
+        .map_err(|error| open_error(origin, "truststore", &error))?;
     let is_marked = |it: &p12_keystore::CertificateBag| it.trusted || it.local_key_id.is_some();
     let any_marked = archive.certs.iter().any(is_marked);
-    let meant = archive.certs.iter().filter(|it| !any_marked || is_marked(it));
+    let selected = archive.certs.iter().filter(|it| !any_marked || is_marked(it));
     let found: Vec<CertificateDer<'static>> =
-        meant.map(|it| it.cert.as_der().to_vec().into()).collect();
+        selected.map(|it| it.cert.as_der().to_vec().into()).collect();
     if found.is_empty() {
         return Err(content(origin, "has no certificate"));
     }
@@ -299,7 +299,7 @@ fn open_jks<'a>(
     Ok(store)
 }
 
-fn locked(origin: &str, store: &str, error: &p12_keystore::error::Error) -> TlsError {
+fn open_error(origin: &str, store: &str, error: &p12_keystore::error::Error) -> TlsError {
     content(origin, format!("cannot be opened with ssl.{store}.password: {error}"))
 }
 

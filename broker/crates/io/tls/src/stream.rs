@@ -9,28 +9,28 @@ use barnabas_runtime::network::{FileSlice, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server;
 
-use crate::opening::Opening;
+use crate::handshake_limit::HandshakeLimit;
 
-/// Bytes of a file that are read and encrypted at a time: four records of the greatest size.
+/// File bytes read and encrypted at a time: four maximum-size TLS records.
 const CHUNK: usize = 64 << 10;
-/// What may wait encrypted for the peer to take it: a chunk, and what goes before it.
+/// Maximum buffered ciphertext: one chunk and the bytes that precede it.
 pub(crate) const BUFFER_MAX: usize = CHUNK + (16 << 10);
 
 thread_local! {
-    /// Where bytes of files are on their way from the page cache to encryption. A connection that
-    /// waits for its peer holds none of it.
+    /// Scratch buffer for file data before encryption. A connection does not hold it while waiting
+    /// for its peer.
     static PLAIN: RefCell<Vec<u8>> = RefCell::new(vec![0; CHUNK]);
 }
 
 pub(crate) struct TlsStream {
-    inner: server::TlsStream<Opening>,
-    /// Whether bytes were encrypted that have to leave together with the next ones.
-    holds_back: bool,
+    inner: server::TlsStream<HandshakeLimit>,
+    /// Whether buffered ciphertext should be sent together with the next write.
+    is_corked: bool,
 }
 
 impl TlsStream {
-    pub(crate) fn new(inner: server::TlsStream<Opening>) -> Self {
-        Self { inner, holds_back: false }
+    pub(crate) fn new(inner: server::TlsStream<HandshakeLimit>) -> Self {
+        Self { inner, is_corked: false }
     }
 }
 
@@ -41,8 +41,8 @@ impl Stream for TlsStream {
         slice: &FileSlice,
         skip: usize,
     ) -> Poll<io::Result<Option<usize>>> {
-        if !std::mem::take(&mut self.holds_back) {
-            // Nothing is read that would have to wait.
+        if !std::mem::take(&mut self.is_corked) {
+            // Flush first, to avoid reading data that cannot be sent yet.
             ready!(Pin::new(&mut self.inner).poll_flush(cx))?;
         }
         PLAIN.with_borrow_mut(|plain| {
@@ -59,10 +59,10 @@ impl Stream for TlsStream {
     ) -> Poll<io::Result<usize>> {
         let written = self.inner.get_mut().1.writer().write_vectored(slices)?;
         if written == 0 {
-            // What waits already is as much as may wait.
+            // The send buffer is full.
             return Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
         }
-        self.holds_back = true;
+        self.is_corked = true;
         Poll::Ready(Ok(written))
     }
 }

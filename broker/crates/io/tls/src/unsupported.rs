@@ -107,7 +107,7 @@ pub(crate) fn explain_key(error: Error, certificate: &CertificateDer<'_>) -> Err
     key(certificate).map_or(error, Error::from)
 }
 
-/// What is unsupported about the key of a certificate.
+/// Returns the reason why the certificate's key is unsupported, if any.
 pub(crate) fn key(certificate: &CertificateDer<'_>) -> Option<Unsupported> {
     let certificate = parse(certificate)?;
     let info = certificate.public_key();
@@ -128,7 +128,7 @@ pub(crate) fn key(certificate: &CertificateDer<'_>) -> Option<Unsupported> {
     Some(Unsupported::KeyType(kind))
 }
 
-/// What is unsupported about the issuer's signature on a certificate.
+/// Returns the reason why the issuer's signature is unsupported, if any.
 fn signature(certificate: &X509Certificate<'_>) -> Option<Unsupported> {
     let algorithm = certificate.signature_algorithm.algorithm.to_id_string();
     // An RSA signature is as long as the key that made it.

@@ -1,5 +1,5 @@
-//! Whom to trust: whoever has a certificate of an authority in the trust store, and whoever shows
-//! a certificate that is in it itself, as Java does. Self-signed certificates are of that kind.
+//! Certificate verification. As in Java, a certificate is trusted if it chains to a CA in the trust
+//! store or is itself in the trust store, which covers self-signed certificates.
 
 use std::io;
 use std::sync::Arc;
@@ -25,8 +25,7 @@ const NO_CERTIFICATE: &str = "peer sent no certificates: the client has none, no
 
 type Trusted = Vec<CertificateDer<'static>>;
 
-/// Looks after the certificates of clients.
-pub(crate) fn of_clients(
+pub(crate) fn client_verifier(
     trusted: Trusted,
     provider: &Arc<CryptoProvider>,
     auth: ClientAuth,
@@ -37,20 +36,19 @@ pub(crate) fn of_clients(
         ClientAuth::Required => builder,
         ClientAuth::Requested | ClientAuth::None => builder.allow_unauthenticated(),
     };
-    let authorities = builder.build().map_err(|error| TlsError::Settings(error.to_string()))?;
-    Ok(Arc::new(Clients { authorities, trusted }))
+    let webpki = builder.build().map_err(|error| TlsError::Settings(error.to_string()))?;
+    Ok(Arc::new(ClientVerifier { webpki, trusted }))
 }
 
-/// Looks after the certificates of nodes that are connected to.
-pub(crate) fn of_nodes(
+pub(crate) fn server_verifier(
     trusted: Trusted,
     provider: &Arc<CryptoProvider>,
     verifies_host: bool,
 ) -> Result<Arc<dyn ServerCertVerifier>, TlsError> {
     let roots = Arc::new(roots(&trusted)?);
     let builder = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(provider));
-    let authorities = builder.build().map_err(|error| TlsError::Settings(error.to_string()))?;
-    Ok(Arc::new(Nodes { authorities, trusted, verifies_host }))
+    let webpki = builder.build().map_err(|error| TlsError::Settings(error.to_string()))?;
+    Ok(Arc::new(ServerVerifier { webpki, trusted, verifies_host }))
 }
 
 /// Rewrites a handshake error whose cause is known, without the type names that rustls adds.
@@ -74,7 +72,7 @@ fn roots(trusted: &Trusted) -> Result<RootCertStore, TlsError> {
     Ok(roots)
 }
 
-/// Whether the certificate is one of those that are trusted, and still valid.
+/// Whether the certificate itself is in the trust store. Fails if it is, but has expired.
 fn is_trusted(
     trusted: &Trusted,
     certificate: &CertificateDer<'_>,
@@ -87,18 +85,18 @@ fn is_trusted(
 }
 
 #[derive(Debug)]
-struct Clients {
-    authorities: Arc<dyn ClientCertVerifier>,
+struct ClientVerifier {
+    webpki: Arc<dyn ClientCertVerifier>,
     trusted: Trusted,
 }
 
-impl ClientCertVerifier for Clients {
+impl ClientCertVerifier for ClientVerifier {
     fn client_auth_mandatory(&self) -> bool {
-        self.authorities.client_auth_mandatory()
+        self.webpki.client_auth_mandatory()
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.authorities.root_hint_subjects()
+        self.webpki.root_hint_subjects()
     }
 
     fn verify_client_cert(
@@ -111,7 +109,7 @@ impl ClientCertVerifier for Clients {
         if is_trusted(&self.trusted, certificate, now)? {
             return Ok(ClientCertVerified::assertion());
         }
-        let verified = self.authorities.verify_client_cert(certificate, intermediates, now);
+        let verified = self.webpki.verify_client_cert(certificate, intermediates, now);
         verified.map_err(|error| explain_chain(error, certificate, intermediates))
     }
 
@@ -121,7 +119,7 @@ impl ClientCertVerifier for Clients {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let verified = self.authorities.verify_tls12_signature(message, certificate, signed);
+        let verified = self.webpki.verify_tls12_signature(message, certificate, signed);
         verified.map_err(|error| explain_key(error, certificate))
     }
 
@@ -131,23 +129,23 @@ impl ClientCertVerifier for Clients {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let verified = self.authorities.verify_tls13_signature(message, certificate, signed);
+        let verified = self.webpki.verify_tls13_signature(message, certificate, signed);
         verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.authorities.supported_verify_schemes()
+        self.webpki.supported_verify_schemes()
     }
 }
 
 #[derive(Debug)]
-struct Nodes {
-    authorities: Arc<WebPkiServerVerifier>,
+struct ServerVerifier {
+    webpki: Arc<WebPkiServerVerifier>,
     trusted: Trusted,
     verifies_host: bool,
 }
 
-impl ServerCertVerifier for Nodes {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -161,11 +159,11 @@ impl ServerCertVerifier for Nodes {
             verify_server_name(&ParsedCertificate::try_from(certificate)?, host)
         } else {
             let verified =
-                self.authorities.verify_server_cert(certificate, intermediates, host, ocsp, now);
+                self.webpki.verify_server_cert(certificate, intermediates, host, ocsp, now);
             verified.map(|_| ()).map_err(|error| explain_chain(error, certificate, intermediates))
         };
         match verified {
-            // The name is looked at last: all else is as it should be.
+            // The hostname is checked last, so all other checks have passed.
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) if !self.verifies_host => {}
@@ -180,7 +178,7 @@ impl ServerCertVerifier for Nodes {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let verified = self.authorities.verify_tls12_signature(message, certificate, signed);
+        let verified = self.webpki.verify_tls12_signature(message, certificate, signed);
         verified.map_err(|error| explain_key(error, certificate))
     }
 
@@ -190,11 +188,11 @@ impl ServerCertVerifier for Nodes {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let verified = self.authorities.verify_tls13_signature(message, certificate, signed);
+        let verified = self.webpki.verify_tls13_signature(message, certificate, signed);
         verified.map_err(|error| explain_key(error, certificate))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.authorities.supported_verify_schemes()
+        self.webpki.supported_verify_schemes()
     }
 }

@@ -1,4 +1,4 @@
-//! Who asks, for what, and whether they may: principals, operations, resources and ACLs.
+//! Authentication and authorization: principals, SASL, operations, resources and ACLs.
 
 pub mod acl;
 mod principal;

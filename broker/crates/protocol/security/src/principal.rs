@@ -4,7 +4,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// Who a connection acts for: `User:<name>`. It is the same one whatever it showed.
+/// The identity of a connection: `User:<name>`. Equality ignores the authentication method.
 #[derive(Clone, Debug)]
 pub struct Principal {
     name: Arc<str>,
@@ -24,14 +24,14 @@ impl Principal {
         Self { name: Arc::from(name), is_by_token: false }
     }
 
-    /// The principal of a user for whom somebody shows a delegation token.
+    /// The principal of a delegation token's owner.
     #[must_use]
     pub fn by_token(owner: &str) -> Self {
         Self { is_by_token: true, ..Self::user(owner) }
     }
 
-    /// Whether it showed a delegation token (`tokenAuthenticated`). With that it gets no other
-    /// ones.
+    /// Whether a delegation token was used (`tokenAuthenticated`). Such a principal cannot obtain
+    /// further tokens.
     #[must_use]
     pub fn is_by_token(&self) -> bool {
         self.is_by_token

@@ -1,11 +1,11 @@
-//! How a listener protects its connections.
+//! Listener security protocols.
 
 use std::fmt;
 
 /// The security protocol of a listener (`SecurityProtocol`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SecurityProtocol {
-    /// Nothing is encrypted, nobody authenticates.
+    /// No encryption and no authentication.
     #[default]
     Plaintext,
     /// TLS. Clients authenticate by their certificates, if at all.
@@ -20,13 +20,13 @@ impl SecurityProtocol {
     /// Every protocol, by ascending [`SecurityProtocol::id`].
     pub const ALL: [Self; 4] = [Self::Plaintext, Self::Ssl, Self::SaslPlaintext, Self::SaslSsl];
 
-    /// The protocol of a name in any case.
+    /// Parses a name, ignoring case.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|protocol| protocol.name().eq_ignore_ascii_case(name))
     }
 
-    /// Its name in configs.
+    /// The name used in configs.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -37,7 +37,7 @@ impl SecurityProtocol {
         }
     }
 
-    /// Its number in the registrations of nodes.
+    /// The id used in node registrations.
     #[must_use]
     pub fn id(self) -> i16 {
         match self {

@@ -1,4 +1,4 @@
-//! Who sent a request, as far as access and quotas depend on it.
+//! Request identity for authorization and quotas.
 
 use std::net::IpAddr;
 
@@ -7,10 +7,10 @@ use crate::Principal;
 /// The sender of a request (`AuthorizableRequestContext`).
 #[derive(Clone, Copy, Debug)]
 pub struct Requester<'a> {
-    /// Who the connection acts for.
+    /// Principal of the connection.
     pub principal: &'a Principal,
-    /// Where the connection comes from.
+    /// Client IP address.
     pub address: IpAddr,
-    /// The client's name for itself.
+    /// Client id from the request header.
     pub client_id: Option<&'a str>,
 }

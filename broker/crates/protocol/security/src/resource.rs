@@ -1,33 +1,33 @@
-//! What there is to do, and to what.
+//! ACL operations and resources.
 
-/// What is done to a resource (`AclOperation`).
+/// An operation on a resource (`AclOperation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Operation {
-    /// Change it.
+    /// Alter the resource.
     Alter,
-    /// Change its configuration.
+    /// Alter the resource's configs.
     AlterConfigs,
-    /// What only brokers do.
+    /// Inter-broker operations.
     ClusterAction,
-    /// Make a new one.
+    /// Create the resource.
     Create,
-    /// Make a delegation token for a user.
+    /// Create a delegation token for a user.
     CreateTokens,
-    /// Remove it.
+    /// Delete the resource.
     Delete,
-    /// Look at it.
+    /// Describe the resource.
     Describe,
-    /// Look at its configuration.
+    /// Describe the resource's configs.
     DescribeConfigs,
-    /// Look at the delegation tokens of a user.
+    /// Describe a user's delegation tokens.
     DescribeTokens,
     /// Produce idempotently.
     IdempotentWrite,
-    /// Read it.
+    /// Read from the resource.
     Read,
-    /// Leave the end of a transaction to somebody else (KIP-939).
+    /// Let an external coordinator complete a transaction (KIP-939).
     TwoPhaseCommit,
-    /// Write it.
+    /// Write to the resource.
     Write,
 }
 
@@ -49,7 +49,7 @@ impl Operation {
         Self::TwoPhaseCommit,
     ];
 
-    /// The number in requests and in the bit field of authorized operations.
+    /// The wire code, which is also the bit position in authorized operations.
     #[must_use]
     pub fn code(self) -> u8 {
         match self {
@@ -98,7 +98,7 @@ impl ResourceType {
         Self::User,
     ];
 
-    /// The number in requests and records.
+    /// The wire code.
     #[must_use]
     pub fn code(self) -> u8 {
         match self {
@@ -111,14 +111,14 @@ impl ResourceType {
         }
     }
 
-    /// The type with this number.
+    /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|known| i8::try_from(known.code()) == Ok(code))
     }
 }
 
-/// What something is done to (`ResourcePattern` of type literal).
+/// The target of an operation (a literal `ResourcePattern`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resource<'a> {
     /// The cluster as a whole.
@@ -152,7 +152,7 @@ impl<'a> Resource<'a> {
         }
     }
 
-    /// Its name, which ACLs are compared with.
+    /// The name that ACLs are matched against.
     #[must_use]
     pub fn name(self) -> &'a str {
         match self {

@@ -1,17 +1,17 @@
-//! SASL: who is at the other end of a connection (RFC 4422).
+//! SASL authentication (RFC 4422).
 //!
-//! [`Authenticator`] is the side of a broker, [`Login`] that of a node which connects to another
-//! one. Both are given their randomness and the time.
+//! [`Authenticator`] is the server side and [`Login`] the client side. The caller supplies
+//! randomness and time to both.
 
 mod authenticator;
 mod bearer;
 mod client_credentials;
 mod denied;
 mod jaas;
+mod json_object;
 mod key_refresh;
 mod login;
 mod mechanism;
-mod members;
 mod plain;
 mod scram;
 mod secret;

@@ -1,9 +1,9 @@
-//! From the distinguished name of a client's certificate to the name of its principal
+//! Maps the distinguished name of a client certificate to a principal name
 //! (`ssl.principal.mapping.rules`, `SslPrincipalMapper`, KIP-371).
 
 use regex::{Captures, Regex};
 
-/// Rules, of which the first one that applies decides.
+/// Ordered mapping rules. The first match wins.
 #[derive(Clone, Debug, Default)]
 pub struct SslPrincipalMapper {
     rules: Vec<Rule>,
@@ -31,11 +31,11 @@ enum Case {
     Upper,
 }
 
-/// What is wrong with a rule; the author of the configuration is at fault.
+/// An invalid mapping rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRule {
-    /// It is neither of the two forms.
-    #[error("{0}: expected DEFAULT or RULE:pattern/replacement/, with L or U behind it")]
+    /// The rule is neither `DEFAULT` nor `RULE:...`.
+    #[error("{0}: expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U")]
     Form(String),
     /// The pattern cannot be compiled.
     #[error(
@@ -44,7 +44,7 @@ pub enum InvalidRule {
     Pattern {
         /// The regular expression of the rule.
         pattern: String,
-        /// What is wrong, as the library says it.
+        /// Error from the regex library.
         reason: String,
     },
     /// The replacement refers to a group that the pattern does not have.
@@ -59,10 +59,11 @@ pub enum InvalidRule {
 }
 
 impl SslPrincipalMapper {
-    /// Reads rules that are separated by commas. A comma in a pattern separates nothing.
+    /// Parses comma-separated rules. A comma inside a pattern is not a separator.
     ///
     /// # Errors
-    /// [`InvalidRule`].
+    ///
+    /// See [`InvalidRule`].
     pub fn parse(text: &str) -> Result<Self, InvalidRule> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
@@ -86,14 +87,14 @@ impl SslPrincipalMapper {
         Ok(Self { rules })
     }
 
-    /// The name that the first rule makes which applies; none if none does.
+    /// Applies the first matching rule. Returns `None` if no rule matches.
     #[must_use]
     pub fn name(&self, distinguished_name: &str) -> Option<String> {
         self.rules.iter().find_map(|rule| rule.apply(distinguished_name))
     }
 }
 
-/// `pattern/replacement/[LU]`, and what follows the comma after it.
+/// Parses `pattern/replacement/[LU]`. Also returns the text after the following comma.
 fn replace_rule(body: &str) -> Option<Result<(Option<Rule>, &str), InvalidRule>> {
     let (pattern, rest) = until_slash(body)?;
     let (replacement, rest) = until_slash(rest)?;
@@ -194,7 +195,7 @@ fn parts(replacement: &str, pattern: &Regex) -> Option<Vec<Part>> {
     Some(parts)
 }
 
-/// The group that digits name, and how many of them do.
+/// Parses a group number. Returns the group and the number of digits consumed.
 fn group(text: &str, groups: usize) -> Option<(usize, usize)> {
     let mut known = None;
     let mut number = 0;
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_rule_that_applies_decides() {
+    fn first_matching_rule_wins() {
         let rules = "RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/, \
             RULE:^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$/$1@$2/L, \
             RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/U,DEFAULT";
@@ -235,9 +236,9 @@ mod tests {
     }
 
     #[test]
-    fn without_a_rule_that_applies_there_is_no_name() {
+    fn no_matching_rule_yields_no_name() {
         assert_eq!(name("RULE:^CN=(.*),O=Other$/$1/", DN), None);
-        // A pattern has to match all of it.
+        // A pattern must match the whole name.
         assert_eq!(name("RULE:CN=Duke/$0/", DN), None);
         assert_eq!(name("", DN), None);
     }
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn references_to_groups_that_there_are_not_stand_for_themselves() {
+    fn references_to_missing_groups_are_literal() {
         let rule = |replacement| name(&format!("RULE:^CN=(.*?),(.*)$/{replacement}/"), DN).unwrap();
         assert_eq!(rule("$1@$4"), "Duke@$4");
         assert_eq!(rule("$12"), "Duke2");

@@ -1,4 +1,4 @@
-//! What the requests of a connection are charged for, and how they are throttled.
+//! Tests for request time accounting and throttling.
 
 use std::fmt::Display;
 use std::io::IoSlice;
@@ -16,13 +16,13 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 use super::*;
 use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing};
 
-/// What each read and each write of a [`Slow`] stream takes at least.
+/// Minimum duration of each read and write on a [`SlowStream`] stream.
 const TRANSFER: Duration = Duration::from_millis(10);
 /// How long each request waits for others.
 const WAIT: Duration = Duration::from_millis(30);
 
 /// A stream that keeps the thread busy for its bytes, as TLS does.
-struct Slow(DuplexStream);
+struct SlowStream(DuplexStream);
 
 fn slowly<T>(polled: Poll<T>) -> Poll<T> {
     if polled.is_ready() {
@@ -31,17 +31,17 @@ fn slowly<T>(polled: Poll<T>) -> Poll<T> {
     polled
 }
 
-impl AsyncRead for Slow {
+impl AsyncRead for SlowStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-        room: &mut ReadBuf<'_>,
+        buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        slowly(Pin::new(&mut self.0).poll_read(cx, room))
+        slowly(Pin::new(&mut self.0).poll_read(cx, buf))
     }
 }
 
-impl AsyncWrite for Slow {
+impl AsyncWrite for SlowStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -59,7 +59,7 @@ impl AsyncWrite for Slow {
     }
 }
 
-impl Stream for Slow {
+impl Stream for SlowStream {
     fn poll_send_file(
         &mut self,
         cx: &mut Context<'_>,
@@ -78,11 +78,11 @@ impl Stream for Slow {
     }
 }
 
-/// Answers each request with the nanoseconds that it is charged.
+/// Responds to each request with the nanoseconds charged to it.
 #[derive(Debug, Default)]
-struct Charges(BusyTime);
+struct ChargingService(BusyTime);
 
-impl Service for Charges {
+impl Service for ChargingService {
     fn connect(&self, connection: ConnectionContext) -> Box<dyn Session> {
         Box::new(Self(connection.busy))
     }
@@ -90,7 +90,7 @@ impl Service for Charges {
     fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
-impl Session for Charges {
+impl Session for ChargingService {
     fn start(&self, _: Bytes) -> Result<Pending, BadRequest> {
         let busy = self.0.clone();
         Ok(Box::pin(async move {
@@ -114,9 +114,9 @@ impl Session for Charges {
 
 /// Counts requests that expect no response, and throttles each for half of the idle time.
 #[derive(Clone, Debug, Default)]
-struct Throttles(Arc<AtomicUsize>);
+struct ThrottlingService(Arc<AtomicUsize>);
 
-impl Service for Throttles {
+impl Service for ThrottlingService {
     fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
         Box::new(self.clone())
     }
@@ -124,7 +124,7 @@ impl Service for Throttles {
     fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
-impl Session for Throttles {
+impl Session for ThrottlingService {
     fn start(&self, _: Bytes) -> Result<Pending, BadRequest> {
         self.0.fetch_add(1, Ordering::Relaxed);
         let throttle = Limits::default().max_idle / 2;
@@ -143,13 +143,13 @@ impl Session for Throttles {
 /// Serves requests that wait and then act. A request is three bytes: the seconds that it waits,
 /// whether it outlives its connection, and its outcome.
 #[derive(Clone, Debug, Default)]
-struct Delayed(Arc<AtomicUsize>);
+struct DelayedService(Arc<AtomicUsize>);
 
 const SUCCEEDS: u8 = 0;
 const FAILS: u8 = 1;
 const HANGS_UP: u8 = 2;
 
-impl Service for Delayed {
+impl Service for DelayedService {
     fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
         Box::new(self.clone())
     }
@@ -157,7 +157,7 @@ impl Service for Delayed {
     fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
-impl Session for Delayed {
+impl Session for DelayedService {
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest> {
         let acted = Arc::clone(&self.0);
         Ok(Box::pin(async move {
@@ -195,7 +195,7 @@ fn connect(service: impl Service + 'static) -> DuplexStream {
     tokio::spawn(async move {
         let connections = Connections::new(Limits::default(), ConnectionLimits::default());
         let (_running, stop) = watch::channel(false);
-        serve(Slow(server), context, &connections, &service, stop).await;
+        serve(SlowStream(server), context, &connections, &service, stop).await;
     });
     client
 }
@@ -205,7 +205,7 @@ fn request() -> Vec<u8> {
 }
 
 /// Sends a request; returns what it was charged.
-async fn ask(client: &mut DuplexStream) -> Duration {
+async fn send(client: &mut DuplexStream) -> Duration {
     client.write_all(&request()).await.unwrap();
     Duration::from_nanos(client.read_u64().await.unwrap())
 }
@@ -213,27 +213,27 @@ async fn ask(client: &mut DuplexStream) -> Duration {
 #[tokio::test]
 async fn reading_and_writing_count_as_request_time_and_waiting_does_not() {
     let started = Instant::now();
-    let mut client = connect(Charges::default());
-    let (first, second) = (ask(&mut client).await, ask(&mut client).await);
+    let mut client = connect(ChargingService::default());
+    let (first, second) = (send(&mut client).await, send(&mut client).await);
     assert!(first >= TRANSFER, "{first:?} for reading a request");
-    assert!(second >= TRANSFER * 2, "{second:?} for writing an answer and reading a request");
+    assert!(second >= TRANSFER * 2, "{second:?} for writing a response and reading a request");
     let took = started.elapsed();
     assert!(first + second + WAIT * 2 <= took, "{first:?} and {second:?} of {took:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_connection_whose_requests_are_throttled_is_neither_stalled_nor_idle() {
-    let service = Throttles::default();
+    let service = ThrottlingService::default();
     let mut client = connect(service.clone());
     client.write_all(&request().repeat(5)).await.unwrap();
-    assert!(client.read_u8().await.is_err(), "it is idle in the end");
+    assert!(client.read_u8().await.is_err(), "the idle timeout eventually expires");
     assert_eq!(service.0.load(Ordering::Relaxed), 5);
 }
 
-/// Sends requests to [`Delayed`], and closes the connection or waits until the broker does.
+/// Sends requests to [`DelayedService`], and closes the connection or waits until the broker does.
 /// Returns how many of them took effect.
 async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
-    let service = Delayed::default();
+    let service = DelayedService::default();
     let mut client = connect(service.clone());
     let frame = |request: &[u8; 3]| [&16_u32.to_be_bytes()[..], request, &[0; 13]].concat();
     client.write_all(&requests.iter().flat_map(frame).collect::<Vec<u8>>()).await.unwrap();
@@ -247,14 +247,14 @@ async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_that_has_begun_finishes_after_the_client_hangs_up() {
+async fn running_request_completes_after_client_disconnects() {
     assert_eq!(effects(&[[5, 1, SUCCEEDS], [2, 1, SUCCEEDS]], true).await, 2);
-    assert_eq!(effects(&[[5, 0, SUCCEEDS]], true).await, 0, "one that only reads is cancelled");
+    assert_eq!(effects(&[[5, 0, SUCCEEDS]], true).await, 0, "a read-only request is cancelled");
     assert_eq!(effects(&[[200, 1, SUCCEEDS]], true).await, 0, "the time is limited");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_that_has_begun_finishes_after_another_closes_the_connection() {
+async fn running_request_completes_after_another_closes_connection() {
     assert_eq!(effects(&[[1, 1, FAILS], [5, 1, SUCCEEDS]], false).await, 1);
     assert_eq!(effects(&[[1, 1, HANGS_UP], [5, 1, SUCCEEDS]], false).await, 2);
 }

@@ -1,4 +1,4 @@
-//! The seam to where connections come from.
+//! Inbound connections.
 
 use std::fmt::Debug;
 use std::io;
@@ -10,20 +10,21 @@ use tokio::net::TcpListener;
 
 use super::Stream;
 
-/// Connections that the kernel keeps until they are accepted (`socket.listen.backlog.size` is
-/// smaller by default; a restart makes all clients come at once).
+/// Listen backlog. Larger than the default `socket.listen.backlog.size`, because all clients
+/// reconnect at once after a restart.
 const BACKLOG: i32 = 1024;
 
-/// Where a node's listeners are bound.
+/// Binds a node's listeners.
 pub trait Network: Debug + Send + Sync {
-    /// Takes an address; port 0 takes a free one.
+    /// Binds an address; port 0 selects a free port.
     ///
     /// # Errors
-    /// Those of the operating system, mostly that the port is taken.
+    ///
+    /// Fails on a socket error, usually because the port is in use.
     fn bind(&self, address: SocketAddr, buffers: SocketBuffers) -> io::Result<Box<dyn Claim>>;
 }
 
-/// What the kernel may hold for a connection, bytes; `None` leaves it to the kernel.
+/// Socket buffer sizes in bytes; `None` uses the kernel default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SocketBuffers {
     /// `socket.send.buffer.bytes`.
@@ -32,38 +33,39 @@ pub struct SocketBuffers {
     pub receive: Option<usize>,
 }
 
-/// An address that was taken: whoever connects is refused.
+/// A socket that is bound but not listening, so connections are refused.
 pub trait Claim: Debug + Send + Sync {
-    /// The address, with the port that was taken.
+    /// The bound address, with the actual port.
     fn address(&self) -> SocketAddr;
 
-    /// From now on clients may connect, and wait until they are accepted.
+    /// Starts listening. Connections wait in the backlog until accepted.
     ///
     /// # Errors
-    /// Those of the operating system.
+    ///
+    /// Fails on a socket error.
     fn listen(self: Box<Self>) -> io::Result<Box<dyn Acceptor>>;
 }
 
-/// An address where clients connect.
+/// A listening socket.
 pub trait Acceptor: Debug + Send + Sync {
-    /// Waits for the next connection. A dropped future loses none.
+    /// Waits for the next connection. Cancel safe.
     fn accept(&self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>>;
 }
 
-/// TCP of this machine.
+/// The operating system's TCP stack.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TcpNetwork;
 
 impl Network for TcpNetwork {
     fn bind(&self, address: SocketAddr, buffers: SocketBuffers) -> io::Result<Box<dyn Claim>> {
-        Ok(Box::new(claim(address, buffers)?))
+        Ok(Box::new(bind_tcp(address, buffers)?))
     }
 }
 
-fn claim(address: SocketAddr, buffers: SocketBuffers) -> io::Result<TcpClaim> {
+fn bind_tcp(address: SocketAddr, buffers: SocketBuffers) -> io::Result<BoundTcpSocket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     if address.is_ipv6() {
-        // `[::]` takes IPv4 clients too, as Java's server sockets do.
+        // `[::]` also accepts IPv4 clients, like Java's server sockets.
         socket.set_only_v6(false)?;
     }
     socket.set_reuse_address(true)?;
@@ -78,23 +80,23 @@ fn claim(address: SocketAddr, buffers: SocketBuffers) -> io::Result<TcpClaim> {
     socket.bind(&address.into())?;
     let address = socket.local_addr()?.as_socket();
     let address = address.ok_or_else(|| io::Error::other("bound to no address"))?;
-    Ok(TcpClaim { socket, address })
+    Ok(BoundTcpSocket { socket, address })
 }
 
 #[derive(Debug)]
-struct TcpClaim {
+struct BoundTcpSocket {
     socket: Socket,
     address: SocketAddr,
 }
 
-impl TcpClaim {
+impl BoundTcpSocket {
     fn into_listener(self) -> io::Result<TcpListener> {
         self.socket.listen(BACKLOG)?;
         TcpListener::from_std(self.socket.into())
     }
 }
 
-impl Claim for TcpClaim {
+impl Claim for BoundTcpSocket {
     fn address(&self) -> SocketAddr {
         self.address
     }
@@ -113,7 +115,7 @@ impl Acceptor for TcpAcceptor {
     fn accept(&self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
         Box::pin(async {
             let (stream, peer) = self.listener.accept().await?;
-            // Fails only if the connection is lost already; reading from it will say so.
+            // Fails only if the connection is already lost, which the first read reports.
             let _ = stream.set_nodelay(true);
             Ok((Box::new(stream) as Box<dyn Stream>, peer))
         })
@@ -131,9 +133,9 @@ mod tests {
     async fn connections_get_the_configured_buffers() {
         let any = "127.0.0.1:0".parse().unwrap();
         let buffers = SocketBuffers { send: Some(20_000), receive: Some(30_000) };
-        let claim = claim(any, buffers).unwrap();
-        let address = claim.address();
-        let listener = claim.into_listener().unwrap();
+        let bound = bind_tcp(any, buffers).unwrap();
+        let address = bound.address();
+        let listener = bound.into_listener().unwrap();
         let (accepted, _client) = tokio::join!(listener.accept(), TcpStream::connect(address));
         let (stream, _) = accepted.unwrap();
         let socket = SockRef::from(&stream);

@@ -1,4 +1,4 @@
-//! The seam to sockets that this node opens.
+//! Outbound connections.
 
 use std::fmt::Debug;
 use std::io;
@@ -12,8 +12,8 @@ use tokio::time::Instant;
 
 /// A byte stream in both directions.
 pub trait PeerStream: AsyncRead + AsyncWrite + Send + Unpin {
-    /// The requests by which this node proves again who it is, if the peer wants that. They go
-    /// over this connection, between others, so whoever uses it sends them.
+    /// Returns the re-authentication exchange, if the peer requires one. Its requests are
+    /// interleaved with others, so the owner of the connection must send them.
     fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
         None
     }
@@ -23,17 +23,18 @@ impl PeerStream for TcpStream {}
 
 impl PeerStream for DuplexStream {}
 
-/// A session that a peer ends unless it is renewed (KIP-368).
+/// SASL re-authentication of an expiring session (KIP-368).
 pub trait Renewal: Send {
-    /// When the renewal has to begin; none if this session does not end.
+    /// When re-authentication must start; `None` if the session does not expire.
     fn due(&self) -> Option<Instant>;
 
-    /// Takes the answer to the last request, a frame without its size. Returns the frame of the
-    /// next request; none when the session is renewed.
+    /// Consumes the previous response, a frame without its size prefix. Returns the next request
+    /// frame, or `None` when re-authentication is complete.
     ///
     /// # Errors
-    /// The connection is of no use any more.
-    fn next(&mut self, correlation_id: i32, answer: Option<Bytes>) -> io::Result<Option<Bytes>>;
+    ///
+    /// After an error the connection is unusable.
+    fn next(&mut self, correlation_id: i32, response: Option<Bytes>) -> io::Result<Option<Bytes>>;
 }
 
 /// The timeouts between nodes that are configured explicitly. Each user has its own default.
@@ -49,10 +50,10 @@ pub struct PeerTimeouts {
 
 /// Opens connections to other nodes.
 pub trait Dialer: Debug + Send + Sync {
-    /// Connects; whoever calls bounds the time.
+    /// Connects to a peer. The caller applies the timeout.
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>>;
 
-    /// Connects without a login, to ask what a peer answers to anybody.
+    /// Connects without authenticating, for requests that need no authentication.
     fn dial_unnamed(
         &self,
         host: &str,

@@ -7,22 +7,23 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-/// A stretch of an open file. The bytes in it do not change while it exists.
+/// A range of an open file. Its contents do not change while the slice exists.
 #[derive(Clone, Debug)]
 pub struct FileSlice {
     /// The open file that holds the bytes, shared with its other readers.
     pub file: Arc<File>,
-    /// Its first byte in the file.
+    /// File offset of the first byte.
     pub position: u64,
     /// Number of bytes; not 0.
     pub len: usize,
 }
 
 impl FileSlice {
-    /// Reads up to `max` bytes from `skip` bytes after the beginning.
+    /// Reads up to `max` bytes, starting `skip` bytes into the slice.
     ///
     /// # Errors
-    /// Those of the file; `UnexpectedEof` if it is shorter than it was.
+    ///
+    /// Fails on an I/O error, or with `UnexpectedEof` if the file was truncated.
     pub fn read(&self, skip: usize, max: usize) -> io::Result<Bytes> {
         let mut chunk = vec![0; max.min(self.len - skip)];
         let read = self.read_into(skip, &mut chunk)?;
@@ -30,14 +31,14 @@ impl FileSlice {
         Ok(Bytes::from(chunk))
     }
 
-    /// Reads as much as there is room for, from `skip` bytes after the beginning. Returns how many
-    /// bytes.
+    /// Reads into `buf`, starting `skip` bytes into the slice. Returns the number of bytes read.
     ///
     /// # Errors
-    /// As [`FileSlice::read`].
-    pub fn read_into(&self, skip: usize, room: &mut [u8]) -> io::Result<usize> {
-        let count = room.len().min(self.len - skip);
-        match self.file.read_at(&mut room[..count], self.position + skip as u64)? {
+    ///
+    /// See [`FileSlice::read`].
+    pub fn read_into(&self, skip: usize, buf: &mut [u8]) -> io::Result<usize> {
+        let count = buf.len().min(self.len - skip);
+        match self.file.read_at(&mut buf[..count], self.position + skip as u64)? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
             read => Ok(read),
         }

@@ -1,4 +1,4 @@
-//! The seam to the network: what a connection runs over.
+//! Transport abstraction for accepted connections.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -17,12 +17,12 @@ use super::FileSlice;
 
 /// A byte stream in both directions: TCP, TLS over it, or a connection of the simulator.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
-    /// Sends bytes of a file without taking them through user space, from `skip` bytes after the
-    /// beginning of `slice`. Returns how many; `None` if this stream cannot do that and the bytes
-    /// must be read and written.
+    /// Sends file data with zero copy, starting `skip` bytes into `slice`. Returns the number of
+    /// bytes sent, or `None` if zero copy is unsupported and the caller must copy the data.
     ///
     /// # Errors
-    /// Those of the socket or the file.
+    ///
+    /// Fails on a socket or file error.
     fn poll_send_file(
         &mut self,
         cx: &mut Context<'_>,
@@ -30,11 +30,11 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         skip: usize,
     ) -> Poll<io::Result<Option<usize>>>;
 
-    /// Writes bytes that the rest of a response follows at once: the peer need not be woken for
-    /// them alone.
+    /// Writes with the hint that more data follows (`MSG_MORE`), to avoid waking the peer early.
     ///
     /// # Errors
-    /// Those of the socket.
+    ///
+    /// Fails on a socket error.
     fn poll_write_more(
         &mut self,
         cx: &mut Context<'_>,
@@ -105,7 +105,7 @@ impl Stream for TcpStream {
     }
 }
 
-/// For the command line, which sends no files.
+/// Fallback for the CLI, which sends no files.
 #[cfg(not(target_os = "linux"))]
 impl Stream for TcpStream {
     fn poll_send_file(

@@ -64,7 +64,7 @@ fn peers(
         _ => None,
     });
     let listener = TlsListener::new(settings.unwrap()).unwrap();
-    let context = listener.live.get();
+    let context = listener.reloadable.get();
     let mut config = ServerConfig::clone(&context.config.load_full());
     config.time_provider = clock;
     context.config.store(Arc::new(config));

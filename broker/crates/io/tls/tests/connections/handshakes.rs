@@ -16,13 +16,13 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
-use crate::authority::{Authority, connect};
+use crate::ca::{TestCa, connect};
 
 #[tokio::test]
-async fn a_response_of_bytes_and_file_ranges_arrives_as_it_is() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    let ends = connect(&authority.listener(&[]), &authority.dialer(None, &[])).await;
+async fn sends_bytes_and_file_ranges_intact() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    let ends = connect(&ca.listener(&[]), &ca.dialer(None, &[])).await;
     let (Accepted { mut stream, .. }, mut client) = (ends.0.unwrap(), ends.1.unwrap());
     let content: Vec<u8> = (0..3_000_000_u32).map(|number| (number % 251) as u8).collect();
     let mut file = tempfile::tempfile().unwrap();
@@ -42,7 +42,7 @@ async fn a_response_of_bytes_and_file_ranges_arrives_as_it_is() {
     };
     let mut received = Vec::new();
     let (read, ()) = tokio::join!(client.read_to_end(&mut received), send);
-    // An end without a goodbye would be an error.
+    // EOF without `close_notify` would be an error.
     read.unwrap();
     assert_eq!(received.len(), 4 + 2_500_000 + 4);
     assert!(received[4..2_500_004] == content[7..2_500_007]);
@@ -50,13 +50,13 @@ async fn a_response_of_bytes_and_file_ranges_arrives_as_it_is() {
 }
 
 #[tokio::test]
-async fn a_client_is_who_its_certificate_says() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    authority.sign("client.pem", "Alice", "client");
+async fn principal_comes_from_client_certificate() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    ca.sign("client.pem", "Alice", "client");
     let principal = async |auth, key| {
-        let listener = authority.listener(&[("ssl.client.auth", auth)]);
-        let (accepted, _client) = connect(&listener, &authority.dialer(key, &[])).await;
+        let listener = ca.listener(&[("ssl.client.auth", auth)]);
+        let (accepted, _client) = connect(&listener, &ca.dialer(key, &[])).await;
         accepted.map(|accepted| accepted.principal.map(|principal| principal.to_string()))
     };
     let alice = Some("User:alice".to_owned());
@@ -68,27 +68,27 @@ async fn a_client_is_who_its_certificate_says() {
 }
 
 #[tokio::test]
-async fn a_client_of_another_authority_is_refused() {
-    let (authority, other) = (Authority::new(), Authority::new());
-    authority.sign("server.pem", "server", "localhost");
+async fn rejects_client_from_untrusted_ca() {
+    let (ca, other) = (TestCa::new(), TestCa::new());
+    ca.sign("server.pem", "server", "localhost");
     other.sign("client.pem", "Alice", "client");
-    std::fs::copy(other.path("client.pem"), authority.path("client.pem")).unwrap();
-    let listener = authority.listener(&[("ssl.client.auth", "requested")]);
-    let (accepted, _) = connect(&listener, &authority.dialer(Some("client.pem"), &[])).await;
+    std::fs::copy(other.path("client.pem"), ca.path("client.pem")).unwrap();
+    let listener = ca.listener(&[("ssl.client.auth", "requested")]);
+    let (accepted, _) = connect(&listener, &ca.dialer(Some("client.pem"), &[])).await;
     assert!(accepted.is_err());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refused_client_that_goes_on_sending_learns_why() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    let listener = authority.listener(&[("ssl.client.auth", "required")]);
-    let connector = TlsConnector::new(authority.settings(None, &[])).unwrap();
+async fn rejected_client_that_keeps_sending_receives_alert() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    let listener = ca.listener(&[("ssl.client.auth", "required")]);
+    let connector = TlsConnector::new(ca.settings(None, &[])).unwrap();
     let (near, far) = tokio::io::duplex(1 << 16);
     let accept = async { listener.accept(Box::new(far)).await.is_err() };
-    let ask = async {
+    let request = async {
         let mut client = connector.connect("localhost", Box::new(near)).await.unwrap();
-        // The listener has refused it by now.
+        // Let the listener reject the client first.
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }
@@ -96,16 +96,16 @@ async fn a_refused_client_that_goes_on_sending_learns_why() {
         client.flush().await.unwrap();
         client.read_u8().await.unwrap_err().to_string()
     };
-    let (is_refused, reason) = tokio::join!(accept, ask);
-    assert!(is_refused);
+    let (is_rejected, reason) = tokio::join!(accept, request);
+    assert!(is_rejected);
     assert!(reason.contains("CertificateRequired"), "{reason}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_that_sends_too_much_before_its_handshake_ends_is_refused() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    let listener = authority.listener(&[]);
+async fn rejects_oversized_handshake() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    let listener = ca.listener(&[]);
     let (mut near, far) = tokio::io::duplex(1 << 16);
     let mut accept = pin!(listener.accept(Box::new(far)));
     // Records of 16 KiB with a ClientHello that is announced as 64 KiB.
@@ -114,21 +114,21 @@ async fn a_client_that_sends_too_much_before_its_handshake_ends_is_refused() {
     let (allowed, more) = hello.split_at((40 << 10) - 1);
     near.write_all(allowed).await.unwrap();
     let waited = timeout(Duration::from_secs(9), &mut accept).await;
-    assert!(waited.is_err(), "it was refused too early");
+    assert!(waited.is_err(), "rejected too early");
     near.write_all(&more[..1]).await.unwrap();
-    let refused = accept.await.err().unwrap().to_string();
-    assert!(refused.contains("40 KiB"), "{refused}");
+    let rejected = accept.await.err().unwrap().to_string();
+    assert!(rejected.contains("40 KiB"), "{rejected}");
 }
 
-/// The chain is as long as Java takes them.
+/// The chain has the maximum length that Java accepts.
 #[tokio::test]
 async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    authority.sign("client.pem", "Alice", "client");
-    let path = authority.path("client.pem");
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    ca.sign("client.pem", "Alice", "client");
+    let path = ca.path("client.pem");
     let mut chain = vec![CertificateDer::from_pem_file(&path).unwrap()];
-    let issuer = CertificateDer::from(authority.der().to_vec());
+    let issuer = CertificateDer::from(ca.der().to_vec());
     chain.resize((31 << 10) / issuer.len(), issuer.clone());
     let mut provider = aws_lc_rs::default_provider();
     provider.kx_groups = vec![aws_lc_rs::kx_group::X25519MLKEM768];
@@ -140,7 +140,7 @@ async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
         .with_root_certificates(trusted)
         .with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(&path).unwrap())
         .unwrap();
-    let listener = authority.listener(&[("ssl.client.auth", "required")]);
+    let listener = ca.listener(&[("ssl.client.auth", "required")]);
     let (near, far) = tokio::io::duplex(1 << 20);
     let host = ServerName::try_from("localhost").unwrap();
     let connector = tokio_rustls::TlsConnector::from(Arc::new(client));
@@ -148,7 +148,7 @@ async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
         tokio::join!(listener.accept(Box::new(far)), connector.connect(host, near));
     let Accepted { mut stream, principal } = accepted.unwrap();
     assert_eq!(principal.unwrap().to_string(), "User:alice");
-    // What comes after the handshake has no limit.
+    // Data after the handshake is not limited.
     let (mut client, sent) = (client.unwrap(), vec![7; 100_000]);
     client.write_all(&sent).await.unwrap();
     client.flush().await.unwrap();
@@ -159,61 +159,60 @@ async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
 
 #[tokio::test]
 async fn a_certificate_in_the_trust_store_itself_is_trusted() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    // As `openssl req -x509` makes them: a self-signed certificate that calls itself an authority.
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    // A self-signed certificate marked as a CA, as created by `openssl req -x509`.
     let mut params = CertificateParams::new(vec!["self".to_owned()]).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let key = KeyPair::generate().unwrap();
     let certificate = params.self_signed(&key).unwrap().pem();
-    std::fs::write(authority.path("self.pem"), key.serialize_pem() + &certificate).unwrap();
-    let both = std::fs::read_to_string(authority.path("ca.pem")).unwrap() + &certificate;
+    std::fs::write(ca.path("self.pem"), key.serialize_pem() + &certificate).unwrap();
+    let both = std::fs::read_to_string(ca.path("ca.pem")).unwrap() + &certificate;
     let more = [
         ("ssl.client.auth", "required"),
         ("ssl.truststore.location", ""),
         ("ssl.truststore.certificates", both.as_str()),
     ];
-    let (accepted, _client) =
-        connect(&authority.listener(&more), &authority.dialer(Some("self.pem"), &[])).await;
+    let (accepted, _client) = connect(&ca.listener(&more), &ca.dialer(Some("self.pem"), &[])).await;
     assert!(accepted.unwrap().principal.is_some());
 }
 
 #[tokio::test]
-async fn a_node_must_be_the_host_that_was_asked_for() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "elsewhere");
-    let listener = authority.listener(&[]);
-    let (_, refused) = connect(&listener, &authority.dialer(None, &[])).await;
-    let reason = refused.err().unwrap().to_string();
+async fn verifies_server_hostname() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "elsewhere");
+    let listener = ca.listener(&[]);
+    let (_, rejected) = connect(&listener, &ca.dialer(None, &[])).await;
+    let reason = rejected.err().unwrap().to_string();
     assert!(reason.contains("not valid for name"), "{reason}");
-    let lenient = authority.dialer(None, &[("ssl.endpoint.identification.algorithm", "")]);
+    let lenient = ca.dialer(None, &[("ssl.endpoint.identification.algorithm", "")]);
     assert!(connect(&listener, &lenient).await.1.is_ok());
 }
 
 #[tokio::test]
-async fn a_new_certificate_is_for_new_connections_and_leaves_the_old_alone() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    let (listener, dialer) = (authority.listener(&[]), authority.dialer(None, &[]));
+async fn certificate_reload_affects_only_new_connections() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    let (listener, dialer) = (ca.listener(&[]), ca.dialer(None, &[]));
     let ends = connect(&listener, &dialer).await;
     let (mut old, mut client) = (ends.0.unwrap().stream, ends.1.unwrap());
     assert!(!listener.update(None).unwrap());
 
-    // What cannot be used changes nothing, and is reported once.
-    std::fs::write(authority.path("server.pem"), "-----BEGIN CERTIFICATE-----").unwrap();
+    // An unusable file changes nothing and is reported once.
+    std::fs::write(ca.path("server.pem"), "-----BEGIN CERTIFICATE-----").unwrap();
     listener.update(None).unwrap_err();
     assert!(!listener.update(None).unwrap());
-    authority.sign("server.pem", "somebody else", "localhost");
-    let refused = listener.update(None).unwrap_err().to_string();
-    assert!(refused.contains("ssl.allow.dn.changes"), "{refused}");
-    authority.sign("server.pem", "server", "another.host");
-    let refused = listener.update(None).unwrap_err().to_string();
-    assert!(refused.contains("ssl.allow.san.changes"), "{refused}");
+    ca.sign("server.pem", "other subject", "localhost");
+    let rejected = listener.update(None).unwrap_err().to_string();
+    assert!(rejected.contains("ssl.allow.dn.changes"), "{rejected}");
+    ca.sign("server.pem", "server", "another.host");
+    let rejected = listener.update(None).unwrap_err().to_string();
+    assert!(rejected.contains("ssl.allow.san.changes"), "{rejected}");
     assert!(connect(&listener, &dialer).await.1.is_ok());
 
-    let renewed = Authority::new();
+    let renewed = TestCa::new();
     renewed.sign("server.pem", "server", "localhost");
-    std::fs::copy(renewed.path("server.pem"), authority.path("server.pem")).unwrap();
+    std::fs::copy(renewed.path("server.pem"), ca.path("server.pem")).unwrap();
     assert!(listener.update(None).unwrap());
     assert!(connect(&listener, &renewed.dialer(None, &[])).await.1.is_ok());
     old.write_all(b"still").await.unwrap();

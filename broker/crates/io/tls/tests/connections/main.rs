@@ -1,13 +1,13 @@
-//! TLS between two ends in this process, with certificates made here.
+//! In-process TLS tests with generated certificates.
 
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
     clippy::disallowed_methods,
-    reason = "a test fails by panicking, and is no node"
+    reason = "tests fail by panicking and do not run inside a node"
 )]
 
-mod authority;
+mod ca;
 mod handshakes;
 mod rejections;
 mod reloads;

@@ -1,4 +1,4 @@
-//! What each side reports when a certificate is rejected.
+//! Errors that each side reports for a rejected certificate.
 
 use std::sync::Arc;
 
@@ -11,27 +11,27 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::AsyncReadExt;
 
-use crate::authority::{Authority, connect, foreign};
+use crate::ca::{TestCa, connect, fixture_path};
 
 /// The listener's error for a client that presents `certificate`. The client signs with an
 /// unrelated key, because rustls cannot load the unsupported ones.
 async fn rejection(certificate: CertificateDer<'static>) -> String {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
     let provider = Arc::new(aws_lc_rs::default_provider());
-    let key = PrivateKeyDer::from_pem_file(authority.path("server.pem")).unwrap();
+    let key = PrivateKeyDer::from_pem_file(ca.path("server.pem")).unwrap();
     let key = provider.key_provider.load_private_key(key).unwrap();
     let presented = CertifiedKey::new(vec![certificate], key);
     let mut trusted = RootCertStore::empty();
-    trusted.add(CertificateDer::from(authority.der().to_vec())).unwrap();
+    trusted.add(CertificateDer::from(ca.der().to_vec())).unwrap();
     let client = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(trusted)
         .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(presented)));
-    let cas = foreign("test-cas.pem");
+    let cas = fixture_path("test-cas.pem");
     let listener =
-        authority.listener(&[("ssl.client.auth", "required"), ("ssl.truststore.location", &cas)]);
+        ca.listener(&[("ssl.client.auth", "required"), ("ssl.truststore.location", &cas)]);
     let (near, far) = tokio::io::duplex(1 << 16);
     let host = ServerName::try_from("localhost").unwrap();
     let connector = tokio_rustls::TlsConnector::from(Arc::new(client));
@@ -54,7 +54,7 @@ async fn an_unsupported_client_certificate_is_rejected_with_the_reason() {
         ("test-pss-default-salt.pem", "a certificate in the chain has an RSA-PSS signature"),
     ];
     for (name, expected) in cases {
-        let reason = rejection(CertificateDer::from_pem_file(foreign(name)).unwrap()).await;
+        let reason = rejection(CertificateDer::from_pem_file(fixture_path(name)).unwrap()).await;
         assert!(reason.starts_with(expected), "{name}: {reason}");
     }
 }
@@ -69,24 +69,24 @@ async fn an_untrusted_self_signed_certificate_has_an_unknown_issuer() {
 }
 
 #[test]
-fn an_own_key_that_is_too_short_is_rejected_with_the_reason() {
-    let path = foreign("test-rsa-1024.pem");
-    let settings = Authority::new().settings(None, &[("ssl.keystore.location", &path)]);
+fn short_private_key_is_rejected_with_reason() {
+    let path = fixture_path("test-rsa-1024.pem");
+    let settings = TestCa::new().settings(None, &[("ssl.keystore.location", &path)]);
     let error = TlsListener::new(settings).unwrap_err().to_string();
     let expected = format!("{path}: the certificate has an RSA key of 1024 bits, and needs 2048");
     assert!(error.starts_with(&expected), "{error}");
 }
 
 #[tokio::test]
-async fn a_client_can_tell_which_certificate_failed() {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    authority.sign("elsewhere.pem", "server", "elsewhere");
+async fn client_error_identifies_failed_certificate() {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    ca.sign("elsewhere.pem", "server", "elsewhere");
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.distinguished_name.push(DnType::CommonName, "untrusted");
     let key = KeyPair::generate().unwrap();
     let untrusted = key.serialize_pem() + &params.self_signed(&key).unwrap().pem();
-    std::fs::write(authority.path("untrusted.pem"), untrusted).unwrap();
+    std::fs::write(ca.path("untrusted.pem"), untrusted).unwrap();
     let cases = [
         ("server.pem", None, CertificateFailure::ClientMissing),
         ("server.pem", Some("untrusted.pem"), CertificateFailure::ClientUntrusted),
@@ -94,9 +94,9 @@ async fn a_client_can_tell_which_certificate_failed() {
         ("elsewhere.pem", None, CertificateFailure::ServerName),
     ];
     for (server, client, expected) in cases {
-        let settings = authority.settings(Some(server), &[("ssl.client.auth", "required")]);
+        let settings = ca.settings(Some(server), &[("ssl.client.auth", "required")]);
         let listener = TlsListener::new(settings).unwrap();
-        let error = match connect(&listener, &authority.dialer(client, &[])).await.1 {
+        let error = match connect(&listener, &ca.dialer(client, &[])).await.1 {
             Ok(mut stream) => stream.read_u8().await.unwrap_err(),
             Err(error) => error,
         };

@@ -2,26 +2,26 @@
 
 use barnabas_tls::{TlsListener, TlsSettings};
 
-use crate::authority::{Authority, connect};
+use crate::ca::{TestCa, connect};
 
 const REQUIRED: (&str, &str) = ("ssl.client.auth", "required");
 
 /// A CA with certificates for a server and a client. Clients trust `original.pem`, since the tests
 /// overwrite `ca.pem`.
-fn authority() -> Authority {
-    let authority = Authority::new();
-    authority.sign("server.pem", "server", "localhost");
-    authority.sign("client.pem", "Alice", "client");
-    std::fs::copy(authority.path("ca.pem"), authority.path("original.pem")).unwrap();
-    authority
+fn ca() -> TestCa {
+    let ca = TestCa::new();
+    ca.sign("server.pem", "server", "localhost");
+    ca.sign("client.pem", "Alice", "client");
+    std::fs::copy(ca.path("ca.pem"), ca.path("original.pem")).unwrap();
+    ca
 }
 
-fn settings(authority: &Authority, change: (&str, &str)) -> TlsSettings {
-    authority.settings(Some("server.pem"), &[REQUIRED, change])
+fn settings(ca: &TestCa, change: (&str, &str)) -> TlsSettings {
+    ca.settings(Some("server.pem"), &[REQUIRED, change])
 }
 
 /// Whether a client of `client_ca` that trusts `server_ca` can connect.
-async fn admits(listener: &TlsListener, client_ca: &Authority, server_ca: &Authority) -> bool {
+async fn admits(listener: &TlsListener, client_ca: &TestCa, server_ca: &TestCa) -> bool {
     let trust = server_ca.path("original.pem");
     let trust = [("ssl.truststore.location", trust.to_str().unwrap())];
     connect(listener, &client_ca.dialer(Some("client.pem"), &trust)).await.0.is_ok()
@@ -35,7 +35,7 @@ async fn an_unusable_setting_does_not_block_the_active_stores() {
         ("ssl.truststore.location", "/nonexistent/trust.pem"),
         ("ssl.cipher.suites", "TLS_RSA_WITH_AES_128_CBC_SHA"),
     ] {
-        let (old, new) = (authority(), authority());
+        let (old, new) = (ca(), ca());
         let listener = old.listener(&[REQUIRED]);
         listener.update(Some(settings(&old, unusable))).unwrap_err();
         assert!(!listener.update(None).unwrap(), "{unusable:?}");
@@ -52,7 +52,7 @@ async fn an_unusable_setting_does_not_block_the_active_stores() {
 
 #[tokio::test]
 async fn a_rejected_certificate_does_not_block_the_trust_store() {
-    let (old, new) = (authority(), authority());
+    let (old, new) = (ca(), ca());
     let listener = old.listener(&[REQUIRED]);
     old.sign("server.pem", "server", "another.host");
     std::fs::copy(new.path("ca.pem"), old.path("ca.pem")).unwrap();
@@ -63,23 +63,23 @@ async fn a_rejected_certificate_does_not_block_the_trust_store() {
 
 #[tokio::test]
 async fn a_missing_key_store_does_not_block_client_authentication() {
-    let authority = authority();
-    let listener = authority.listener(&[]);
+    let ca = ca();
+    let listener = ca.listener(&[]);
     let missing = ("ssl.keystore.location", "/nonexistent/keys.pem");
-    listener.update(Some(settings(&authority, missing))).unwrap_err();
-    assert!(connect(&listener, &authority.dialer(None, &[])).await.0.is_err());
+    listener.update(Some(settings(&ca, missing))).unwrap_err();
+    assert!(connect(&listener, &ca.dialer(None, &[])).await.0.is_err());
 }
 
 #[tokio::test]
 async fn validation_checks_the_changed_store_and_applies_nothing() {
-    let authority = authority();
-    let listener = authority.listener(&[]);
+    let ca = ca();
+    let listener = ca.listener(&[]);
     let (keys, trust) = ("ssl.keystore.location", "ssl.truststore.location");
     for (broken, other) in [(keys, trust), (trust, keys)] {
-        let settings = settings(&authority, (broken, "/nonexistent/store"));
+        let settings = settings(&ca, (broken, "/nonexistent/store"));
         let error = listener.validate(&settings, &[broken]).unwrap_err().to_string();
         assert!(error.starts_with("cannot read /nonexistent/store"), "{error}");
         listener.validate(&settings, &[other]).unwrap();
     }
-    assert!(connect(&listener, &authority.dialer(None, &[])).await.0.is_ok());
+    assert!(connect(&listener, &ca.dialer(None, &[])).await.0.is_ok());
 }

@@ -1,15 +1,15 @@
-//! Keys and certificates as people have them.
+//! Key store and trust store formats.
 
 use barnabas_tls::{TlsConnector, TlsListener, TlsSettings};
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKey, PrivateKeyChain};
 use pkcs8::{LineEnding, PrivateKeyInfoRef};
 
-use crate::authority::{Authority, connect, foreign};
+use crate::ca::{TestCa, connect, fixture_path};
 
-/// The key and the certificate of a file of [`Authority::sign`].
-fn parts(authority: &Authority) -> (rcgen::KeyPair, String) {
-    authority.sign("server.pem", "server", "localhost");
-    let text = std::fs::read_to_string(authority.path("server.pem")).unwrap();
+/// The key and the certificate of a file of [`TestCa::sign`].
+fn parts(ca: &TestCa) -> (rcgen::KeyPair, String) {
+    ca.sign("server.pem", "server", "localhost");
+    let text = std::fs::read_to_string(ca.path("server.pem")).unwrap();
     let at = text.find("-----BEGIN CERTIFICATE").unwrap();
     (rcgen::KeyPair::from_pem(&text[..at]).unwrap(), text[at..].to_owned())
 }
@@ -28,8 +28,8 @@ fn read(configs: &[(&str, &str)]) -> TlsSettings {
 
 #[tokio::test]
 async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
-    let authority = Authority::new();
-    let (key, certificate) = parts(&authority);
+    let ca = TestCa::new();
+    let (key, certificate) = parts(&ca);
     let key = key.serialize_der();
     let encrypted = PrivateKeyInfoRef::try_from(&key[..]).unwrap().encrypt("swordfish").unwrap();
     let encrypted = encrypted.to_pem("ENCRYPTED PRIVATE KEY", LineEnding::LF).unwrap();
@@ -46,66 +46,66 @@ async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
     let wrong = with("catfish").unwrap_err().to_string();
     assert_eq!(wrong, "ssl.keystore.key: ssl.key.password does not decrypt the key");
     assert!(with("").unwrap_err().to_string().ends_with("set ssl.key.password"));
-    let ends = connect(&with("swordfish").unwrap(), &authority.dialer(None, &[])).await;
+    let ends = connect(&with("swordfish").unwrap(), &ca.dialer(None, &[])).await;
     assert!(ends.0.is_ok() && ends.1.is_ok());
 }
 
 #[tokio::test]
-async fn pkcs12_stores_hold_keys_and_whom_to_trust() {
-    let authority = Authority::new();
-    let (key, certificate) = parts(&authority);
+async fn loads_pkcs12_key_and_trust_stores() {
+    let ca = TestCa::new();
+    let (key, certificate) = parts(&ca);
     let own = [Certificate::from_der(&der(&certificate)).unwrap()];
-    let of_authority = Certificate::from_der(authority.der()).unwrap();
+    let ca_certificate = Certificate::from_der(ca.der()).unwrap();
     let key = PrivateKey::from_der(&key.serialize_der()).unwrap();
     let mut store = KeyStore::new();
     let chain = PrivateKeyChain::new("1", key, own);
     store.add_entry("broker", KeyStoreEntry::PrivateKeyChain(chain));
-    std::fs::write(authority.path("keys.p12"), store.writer("secret").write().unwrap()).unwrap();
+    std::fs::write(ca.path("keys.p12"), store.writer("secret").write().unwrap()).unwrap();
     let mut store = KeyStore::new();
-    store.add_entry("ca", KeyStoreEntry::Certificate(of_authority));
-    std::fs::write(authority.path("trust.p12"), store.writer("other").write().unwrap()).unwrap();
+    store.add_entry("ca", KeyStoreEntry::Certificate(ca_certificate));
+    std::fs::write(ca.path("trust.p12"), store.writer("other").write().unwrap()).unwrap();
 
-    let path = |name| authority.path(name).to_str().unwrap().to_owned();
+    let path = |name| ca.path(name).to_str().unwrap().to_owned();
     let (keys, trust) = (path("keys.p12"), path("trust.p12"));
     let locked = [("ssl.keystore.location", keys.as_str()), ("ssl.keystore.password", "wrong")];
     let error = TlsListener::new(read(&locked)).unwrap_err().to_string();
     assert!(error.contains("keys.p12: cannot be opened with ssl.keystore.password"), "{error}");
-    let listener = authority
-        .listener(&[("ssl.keystore.location", &keys), ("ssl.keystore.password", "secret")]);
-    let dialer = authority
+    let listener =
+        ca.listener(&[("ssl.keystore.location", &keys), ("ssl.keystore.password", "secret")]);
+    let dialer = ca
         .dialer(None, &[("ssl.truststore.location", &trust), ("ssl.truststore.password", "other")]);
     let ends = connect(&listener, &dialer).await;
     assert!(ends.0.is_ok() && ends.1.is_ok());
 }
 
-/// By `openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES`, `openssl pkcs12 -export -legacy` and
+/// From `openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES`, `openssl pkcs12 -export -legacy` and
 /// `keytool -genkeypair`.
 #[tokio::test]
-async fn what_openssl_and_keytool_wrote_is_opened_by_its_password() {
+async fn opens_openssl_and_keytool_stores() {
     let cases = [
         ("test-key-pbe-sha1-3des.pem", "ssl.key.password", "does not decrypt the key"),
         ("test-openssl-legacy.p12", "ssl.keystore.password", "cannot be opened with"),
         ("test-keytool.p12", "ssl.keystore.password", "cannot be opened with"),
         ("test-keytool.jks", "ssl.keystore.password", "cannot be opened with"),
     ];
-    for (name, config, refusal) in cases {
-        let path = foreign(name);
+    for (name, config, rejection) in cases {
+        let path = fixture_path(name);
         let with = |password: &str| {
             TlsListener::new(read(&[("ssl.keystore.location", &path), (config, password)]))
         };
         let wrong = with("wrong").unwrap_err().to_string();
-        assert!(wrong.contains(refusal) && wrong.contains(config), "{wrong}");
+        assert!(wrong.contains(rejection) && wrong.contains(config), "{wrong}");
         let trust =
             [("ssl.truststore.location", &*path), ("ssl.truststore.password", "test-password")];
-        let dialer = Authority::new().dialer(None, &trust);
+        let dialer = TestCa::new().dialer(None, &trust);
         let ends = connect(&with("test-password").unwrap(), &dialer).await;
         assert!(ends.0.is_ok() && ends.1.is_ok(), "{name}");
     }
 }
 
 #[test]
-fn an_own_certificate_of_version_1_is_refused_with_the_way_to_sign_it_again() {
-    let path = foreign("test-version-1.pem");
+fn rejects_version_1_certificate_with_hint() {
+    let path = fixture_path("test-version-1.pem");
     let error = TlsListener::new(read(&[("ssl.keystore.location", &path)])).unwrap_err();
     let error = error.to_string();
     let reason = format!("{path}: the certificate has X.509 version 1");
@@ -116,7 +116,7 @@ fn an_own_certificate_of_version_1_is_refused_with_the_way_to_sign_it_again() {
 /// The stores are made as in Apache Kafka's documentation: a CA, and a key that it has signed.
 #[tokio::test]
 async fn a_jks_key_can_have_its_own_password() {
-    let (keys, trust) = (foreign("test-keystore.jks"), foreign("test-truststore.jks"));
+    let (keys, trust) = (fixture_path("test-keystore.jks"), fixture_path("test-truststore.jks"));
     let with = |key_password: &str| {
         TlsListener::new(read(&[
             ("ssl.keystore.location", keys.as_str()),
@@ -130,7 +130,7 @@ async fn a_jks_key_can_have_its_own_password() {
     assert!(wrong.ends_with("ssl.key.password does not decrypt the key"), "{wrong}");
     let trust =
         [("ssl.truststore.location", &*trust), ("ssl.truststore.password", "test-password")];
-    let ends = connect(&with("schlüssel").unwrap(), &Authority::new().dialer(None, &trust)).await;
+    let ends = connect(&with("schlüssel").unwrap(), &TestCa::new().dialer(None, &trust)).await;
     assert!(ends.0.is_ok() && ends.1.is_ok());
 }
 
@@ -138,10 +138,10 @@ async fn a_jks_key_can_have_its_own_password() {
 #[tokio::test]
 async fn a_trust_store_with_unencrypted_certificates_needs_no_password() {
     for name in ["test-keytool.jks", "test-plain-certificates.p12"] {
-        let path = foreign(name);
+        let path = fixture_path(name);
         let keys = [("ssl.keystore.location", &*path), ("ssl.keystore.password", "test-password")];
         let listener = TlsListener::new(read(&keys)).unwrap();
-        let dialer = Authority::new().dialer(None, &[("ssl.truststore.location", &*path)]);
+        let dialer = TestCa::new().dialer(None, &[("ssl.truststore.location", &*path)]);
         let ends = connect(&listener, &dialer).await;
         assert!(ends.0.is_ok() && ends.1.is_ok(), "{name}");
         let wrong = [("ssl.truststore.location", &*path), ("ssl.truststore.password", "wrong")];
@@ -152,24 +152,24 @@ async fn a_trust_store_with_unencrypted_certificates_needs_no_password() {
 
 #[test]
 fn text_around_pem_objects_can_be_anything() {
-    let authority = Authority::new();
-    let path = authority.path("ca.pem");
+    let ca = TestCa::new();
+    let path = ca.path("ca.pem");
     let pem = std::fs::read_to_string(&path).unwrap().replace('\n', "\r\n");
     let prefixes: [&[u8]; 3] = [b"\xEF\xBB\xBF", b"subject=Zo\xEB\r\n", b"0 s:CN = ca\r\n"];
     for prefix in prefixes {
         std::fs::write(&path, [prefix, pem.as_bytes()].concat()).unwrap();
-        let loaded = TlsConnector::new(authority.settings(None, &[]));
+        let loaded = TlsConnector::new(ca.settings(None, &[]));
         assert!(loaded.is_ok(), "{prefix:?}: {loaded:?}");
     }
 }
 
 #[test]
 fn the_error_names_the_format_of_an_unusable_file() {
-    let authority = Authority::new();
-    let file = |name: &str| std::fs::read(foreign(name)).unwrap();
+    let ca = TestCa::new();
+    let file = |name: &str| std::fs::read(fixture_path(name)).unwrap();
     let cases = [
-        (authority.der().to_vec(), "is a certificate in DER"),
-        (parts(&authority).0.serialize_der(), "is DER, but not a PKCS#12 store"),
+        (ca.der().to_vec(), "is a certificate in DER"),
+        (parts(&ca).0.serialize_der(), "is DER, but not a PKCS#12 store"),
         (file("test-trusted-certificate.pem"), "has a TRUSTED CERTIFICATE"),
         (b"-----BEGIN PKCS7-----\nAQID\n-----END PKCS7-----".to_vec(), "is PKCS#7"),
         (vec![0xCE, 0xCE, 0xCE, 0xCE, 0, 0, 0, 2], "-srcstoretype JCEKS"),
@@ -180,17 +180,18 @@ fn the_error_names_the_format_of_an_unusable_file() {
         (vec![0; (16 << 20) + 1], "is larger than 16 MiB"),
     ];
     for (content, expected) in cases {
-        std::fs::write(authority.path("ca.pem"), content).unwrap();
-        let error = TlsConnector::new(authority.settings(None, &[])).unwrap_err().to_string();
+        std::fs::write(ca.path("ca.pem"), content).unwrap();
+        let error = TlsConnector::new(ca.settings(None, &[])).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
 fn an_unusable_ca_is_an_error_only_for_a_listener_that_verifies_clients() {
-    let (key, certificate) = parts(&Authority::new());
+    let (key, certificate) = parts(&TestCa::new());
     let key = key.serialize_pem();
-    let with_settings = std::fs::read_to_string(foreign("test-trusted-certificate.pem")).unwrap();
+    let with_settings =
+        std::fs::read_to_string(fixture_path("test-trusted-certificate.pem")).unwrap();
     let malformed = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----";
     for trusted in [with_settings.as_str(), malformed] {
         let settings = |client_auth| {

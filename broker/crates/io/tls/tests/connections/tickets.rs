@@ -1,4 +1,4 @@
-//! Clients that come back with the ticket of an earlier connection.
+//! Session resumption with tickets.
 
 use std::sync::Arc;
 
@@ -10,13 +10,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 
-use crate::authority::Authority;
+use crate::ca::TestCa;
 
-/// A client that trusts the authority and shows a certificate of it.
-fn client(authority: &Authority) -> ClientConfig {
+/// A client that trusts the CA and presents a certificate issued by it.
+fn client(ca: &TestCa) -> ClientConfig {
     let mut trusted = RootCertStore::empty();
-    trusted.add(CertificateDer::from(authority.der().to_vec())).unwrap();
-    let path = authority.path("client.pem");
+    trusted.add(CertificateDer::from(ca.der().to_vec())).unwrap();
+    let path = ca.path("client.pem");
     let chain = CertificateDer::pem_file_iter(&path).unwrap().collect::<Result<_, _>>().unwrap();
     let key = PrivateKeyDer::from_pem_file(&path).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -25,8 +25,11 @@ fn client(authority: &Authority) -> ClientConfig {
     builder.with_root_certificates(trusted).with_client_auth_cert(chain, key).unwrap()
 }
 
-/// Connects, and returns how, with who the client is; none if the listener refuses it.
-async fn come(listener: &TlsListener, client: &TlsConnector) -> Option<(HandshakeKind, String)> {
+/// Returns the handshake kind and the principal, or `None` if the listener rejects the client.
+async fn handshake(
+    listener: &TlsListener,
+    client: &TlsConnector,
+) -> Option<(HandshakeKind, String)> {
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = socket.local_addr().unwrap();
     let accept = async {
@@ -40,7 +43,7 @@ async fn come(listener: &TlsListener, client: &TlsConnector) -> Option<(Handshak
         let stream = TcpStream::connect(address).await.unwrap();
         let host = ServerName::try_from("localhost").unwrap();
         let mut stream = client.connect(host, stream).await.ok()?;
-        // The tickets come before it.
+        // The tickets arrive before this byte.
         stream.read_u8().await.ok()?;
         stream.get_ref().1.handshake_kind()
     };
@@ -49,16 +52,16 @@ async fn come(listener: &TlsListener, client: &TlsConnector) -> Option<(Handshak
 }
 
 #[tokio::test]
-async fn a_ticket_is_worth_nothing_once_its_owner_is_not_trusted() {
-    let (authority, other) = (Authority::new(), Authority::new());
-    authority.sign("server.pem", "server", "localhost");
-    authority.sign("client.pem", "Alice", "client");
-    let listener = authority.listener(&[("ssl.client.auth", "required")]);
-    let client = TlsConnector::from(Arc::new(client(&authority)));
+async fn ticket_is_invalid_after_trust_is_removed() {
+    let (ca, other) = (TestCa::new(), TestCa::new());
+    ca.sign("server.pem", "server", "localhost");
+    ca.sign("client.pem", "Alice", "client");
+    let listener = ca.listener(&[("ssl.client.auth", "required")]);
+    let client = TlsConnector::from(Arc::new(client(&ca)));
     let alice = "User:alice".to_owned();
-    assert_eq!(come(&listener, &client).await, Some((HandshakeKind::Full, alice.clone())));
-    assert_eq!(come(&listener, &client).await, Some((HandshakeKind::Resumed, alice)));
-    std::fs::copy(other.path("ca.pem"), authority.path("ca.pem")).unwrap();
+    assert_eq!(handshake(&listener, &client).await, Some((HandshakeKind::Full, alice.clone())));
+    assert_eq!(handshake(&listener, &client).await, Some((HandshakeKind::Resumed, alice)));
+    std::fs::copy(other.path("ca.pem"), ca.path("ca.pem")).unwrap();
     assert!(listener.update(None).unwrap());
-    assert_eq!(come(&listener, &client).await, None);
+    assert_eq!(handshake(&listener, &client).await, None);
 }

@@ -2,54 +2,54 @@
 
 use crate::{Operation, ResourceType};
 
-/// An entry of an access control list, with the texts of where it is kept (`StandardAcl`).
+/// An ACL entry that borrows its strings (`StandardAcl`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Acl<'a> {
     /// The kind of resource.
     pub resource_type: ResourceType,
     /// How the name is compared.
     pub pattern_type: PatternType,
-    /// The resource's name or the beginning of names; a literal `*` stands for all.
+    /// Resource name or prefix. A literal `*` matches all resources.
     pub resource_name: &'a str,
-    /// `type:name`; `User:*` stands for everybody.
+    /// `type:name`. `User:*` matches all users.
     pub principal: &'a str,
-    /// An IP address; `*` stands for all.
+    /// An IP address. `*` matches all hosts.
     pub host: &'a str,
-    /// What is done.
+    /// The operation that the entry applies to.
     pub operation: AclOperation,
-    /// Whether that is allowed.
+    /// Allow or deny.
     pub permission: Permission,
 }
 
 /// How the name of a resource is compared with that of an entry (`PatternType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PatternType {
-    /// They are the same.
+    /// The names are equal.
     Literal,
-    /// It begins with that of the entry.
+    /// The resource name starts with the entry's name.
     Prefixed,
 }
 
-/// The operations that an entry is about (`AclOperation`).
+/// The operations that an entry applies to (`AclOperation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AclOperation {
     /// Every operation.
     All,
-    /// This one; permissions may imply others.
+    /// A single operation. Allowing it may imply others.
     Only(Operation),
 }
 
-/// What an entry says about an operation (`AclPermissionType`).
+/// Whether an entry allows or denies an operation (`AclPermissionType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Permission {
-    /// It is refused, whatever other entries say.
+    /// Denies the operation, overriding any `Allow`.
     Deny,
-    /// It is allowed.
+    /// Allows the operation.
     Allow,
 }
 
 impl PatternType {
-    /// The type of a number in requests and records.
+    /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
         match code {
@@ -61,7 +61,7 @@ impl PatternType {
 }
 
 impl AclOperation {
-    /// The number in requests and records.
+    /// The wire code.
     #[must_use]
     pub fn code(self) -> u8 {
         match self {
@@ -70,7 +70,7 @@ impl AclOperation {
         }
     }
 
-    /// The operations of a number in requests and records.
+    /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
         let known = Operation::ALL.into_iter().map(Self::Only).chain([Self::All]);
@@ -79,7 +79,7 @@ impl AclOperation {
 }
 
 impl Permission {
-    /// The permission of a number in requests and records.
+    /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
         match code {

@@ -1,4 +1,4 @@
-//! What a principal may do to the resources of one pattern.
+//! A principal's permissions on one resource pattern.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -12,11 +12,11 @@ use crate::Operation;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Grants {
     by_host: OrdMap<Host, Operations>,
-    /// How many further entries say what one says already: an address has several spellings.
+    /// Number of duplicate entries, which occur because an address has several textual forms.
     repeated: BTreeMap<(Host, Permission, AclOperation), usize>,
 }
 
-/// Where a request comes from.
+/// The host that an entry applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Host {
     Any,
@@ -31,7 +31,7 @@ struct Operations {
 }
 
 impl Host {
-    /// The host of an entry. Names of hosts match nothing, as in Apache Kafka.
+    /// Parses an entry's host. Hostnames never match, as in Apache Kafka.
     pub(super) fn parse(text: &str) -> Option<Self> {
         if text == "*" {
             return Some(Self::Any);
@@ -71,15 +71,15 @@ impl Grants {
 
     pub(super) fn deny(&self, host: IpAddr, operation: Operation) -> bool {
         let denying = bit(AclOperation::All) | bit(AclOperation::Only(operation));
-        self.of(host).any(|operations| operations.denied & denying != 0)
+        self.for_host(host).any(|operations| operations.denied & denying != 0)
     }
 
     pub(super) fn allow(&self, host: IpAddr, operation: Operation) -> bool {
         let allowing = allowing(operation);
-        self.of(host).any(|operations| operations.allowed & allowing != 0)
+        self.for_host(host).any(|operations| operations.allowed & allowing != 0)
     }
 
-    fn of(&self, host: IpAddr) -> impl Iterator<Item = &Operations> {
+    fn for_host(&self, host: IpAddr) -> impl Iterator<Item = &Operations> {
         let hosts = [Host::Any, Host::Address(host)];
         hosts.into_iter().filter_map(|host| self.by_host.get(&host))
     }
@@ -98,7 +98,7 @@ fn bit(operation: AclOperation) -> u16 {
     1 << operation.code()
 }
 
-/// The operations whose permission is one for this operation, too.
+/// Bit mask of the operations that imply `operation` when allowed.
 fn allowing(operation: Operation) -> u16 {
     use Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     let implying: &[Operation] = match operation {

@@ -1,4 +1,4 @@
-//! ACLs, found by who asks and by the name of the resource.
+//! ACL index by principal and resource name.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -7,33 +7,33 @@ use imbl::OrdMap;
 
 use super::Acl;
 use super::grants::{Grants, Host};
-use super::names::{Names, WILDCARD};
+use super::names::{PatternMap, WILDCARD};
 use crate::{Operation, Resource, ResourceType};
 
 /// The type of all principals that connections have.
 const USER: &str = "User:";
-/// The name in entries for everybody.
-const ANYBODY: &str = "*";
+/// Principal name that matches all users.
+const WILDCARD_USER: &str = "*";
 
-/// A set of ACLs. A decision costs what the asker's own ACLs for the resource cost, however many
-/// others there are. A clone shares its content.
+/// A set of ACLs. Lookup cost depends only on the requester's ACLs for the resource, not on the
+/// total. Clones share structure.
 #[derive(Clone, Debug, Default)]
 pub struct AclIndex {
     /// By name of the user.
     by_user: OrdMap<Arc<str>, ByType<Grants>>,
-    /// How many ACLs each pattern has, whoever they are for.
+    /// Number of ACLs per pattern, across all principals.
     patterns: ByType<usize>,
 }
 
-type ByType<T> = OrdMap<ResourceType, Names<T>>;
+type ByType<T> = OrdMap<ResourceType, PatternMap<T>>;
 
-/// What ACLs say about an operation.
+/// Result of evaluating the ACLs for an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum AclDecision {
     Allowed,
     Denied,
     /// There is no ACL for this requester and operation.
-    Open,
+    NoMatch,
 }
 
 impl AclIndex {
@@ -48,8 +48,8 @@ impl AclIndex {
 
     /// Removes an entry that is in the set.
     pub fn remove(&mut self, acl: &Acl<'_>) {
-        let leave = |count: &mut usize| *count = count.saturating_sub(1);
-        change(&mut self.patterns, acl, leave, |count| *count == 0);
+        let decrement = |count: &mut usize| *count = count.saturating_sub(1);
+        change(&mut self.patterns, acl, decrement, |count| *count == 0);
         let Some((user, host)) = subject(acl) else { return };
         let Some(grants) = self.by_user.get_mut(user) else { return };
         let remove = |grants: &mut Grants| grants.remove(host, acl.permission, acl.operation);
@@ -59,29 +59,29 @@ impl AclIndex {
         }
     }
 
-    pub(super) fn verdict(
+    pub(super) fn decision(
         &self,
         user: &str,
         host: IpAddr,
         operation: Operation,
         resource: Resource<'_>,
-    ) -> Verdict {
-        let mut verdict = Verdict::Open;
-        for names in self.of(user, resource.resource_type()) {
+    ) -> AclDecision {
+        let mut decision = AclDecision::NoMatch;
+        for names in self.grants_for(user, resource.resource_type()) {
             for grants in names.matching(resource.name()) {
                 if grants.deny(host, operation) {
-                    return Verdict::Denied;
+                    return AclDecision::Denied;
                 }
                 if grants.allow(host, operation) {
-                    verdict = Verdict::Allowed;
+                    decision = AclDecision::Allowed;
                 }
             }
         }
-        verdict
+        decision
     }
 
-    /// Whether there is an ACL for the resource, whoever it is for.
-    pub(super) fn names(&self, resource: Resource<'_>) -> bool {
+    /// Whether the resource has an ACL for any principal.
+    pub(super) fn has_acl(&self, resource: Resource<'_>) -> bool {
         let names = self.patterns.get(&resource.resource_type());
         names.is_some_and(|names| names.matching(resource.name()).next().is_some())
     }
@@ -95,52 +95,54 @@ impl AclIndex {
         operation: Operation,
         resource_type: ResourceType,
     ) -> bool {
-        let own: Vec<_> = self.of(user, resource_type).collect();
+        let own: Vec<_> = self.grants_for(user, resource_type).collect();
         let deny = |grants: &Grants| grants.deny(host, operation);
         let allow = |grants: &Grants| grants.allow(host, operation);
         let is_denied =
             |name: &str| own.iter().any(|names| names.literal.get(name).is_some_and(deny));
-        let is_hidden = |name: &str| own.iter().any(|names| names.beginnings(name).any(deny));
+        let is_prefix_denied =
+            |name: &str| own.iter().any(|names| names.matching_prefixes(name).any(deny));
         if is_denied(WILDCARD) {
             return false;
         }
         own.iter().any(|names| {
             let mut literal = names.literal.iter().filter(|(_, grants)| allow(grants));
             let mut prefixed = names.prefixed.iter().filter(|(_, grants)| allow(grants));
-            literal.any(|(name, _)| &**name == WILDCARD || !is_denied(name) && !is_hidden(name))
-                || prefixed.any(|(prefix, _)| !is_hidden(prefix))
+            literal
+                .any(|(name, _)| &**name == WILDCARD || !is_denied(name) && !is_prefix_denied(name))
+                || prefixed.any(|(prefix, _)| !is_prefix_denied(prefix))
         })
     }
 
-    /// What there is for a user, and for everybody.
-    fn of<'a>(
+    /// Returns the grants of `user` and of the wildcard user.
+    fn grants_for<'a>(
         &'a self,
         user: &'a str,
         resource_type: ResourceType,
-    ) -> impl Iterator<Item = &'a Names<Grants>> {
-        let users = [user, ANYBODY].into_iter();
+    ) -> impl Iterator<Item = &'a PatternMap<Grants>> {
+        let users = [user, WILDCARD_USER].into_iter();
         users.filter_map(move |user| self.by_user.get(user)?.get(&resource_type))
     }
 }
 
-/// Whom an entry is about. None for principals and hosts that no connection has: such an entry
-/// counts only as one that the resource has.
+/// Returns an entry's user and host, or `None` if no connection can match them. Such an entry still
+/// marks the resource as having an ACL.
 fn subject<'a>(acl: &Acl<'a>) -> Option<(&'a str, Host)> {
     Some((acl.principal.strip_prefix(USER)?, Host::parse(acl.host)?))
 }
 
-/// Changes the value of an entry's pattern, and forgets it when it is over.
+/// Updates the value for an entry's pattern, and removes it if `is_unused` returns true.
 fn change<T: Clone + Default>(
     patterns: &mut ByType<T>,
     acl: &Acl<'_>,
     change: impl FnOnce(&mut T),
-    is_over: impl FnOnce(&T) -> bool,
+    is_unused: impl FnOnce(&T) -> bool,
 ) {
     let names = patterns.entry(acl.resource_type).or_default();
     let of_type = names.of_mut(acl.pattern_type);
     let value = of_type.entry(acl.resource_name.into()).or_default();
     change(value);
-    if is_over(value) {
+    if is_unused(value) {
         of_type.remove(acl.resource_name);
         if names.is_empty() {
             patterns.remove(&acl.resource_type);

@@ -1,4 +1,4 @@
-//! Values by the names of resources and the beginnings of names.
+//! Map keyed by literal and prefixed resource patterns.
 
 use std::iter;
 use std::sync::Arc;
@@ -7,23 +7,23 @@ use imbl::OrdMap;
 
 use super::PatternType;
 
-/// The literal name that stands for all (`ResourcePattern.WILDCARD_RESOURCE`).
+/// The literal name that matches all resources (`ResourcePattern.WILDCARD_RESOURCE`).
 pub(super) const WILDCARD: &str = "*";
 
 /// Values of patterns for one type of resource.
 #[derive(Clone, Debug)]
-pub(super) struct Names<T: Clone> {
+pub(super) struct PatternMap<T: Clone> {
     pub(super) literal: OrdMap<Arc<str>, T>,
     pub(super) prefixed: OrdMap<Arc<str>, T>,
 }
 
-impl<T: Clone> Default for Names<T> {
+impl<T: Clone> Default for PatternMap<T> {
     fn default() -> Self {
         Self { literal: OrdMap::new(), prefixed: OrdMap::new() }
     }
 }
 
-impl<T: Clone> Names<T> {
+impl<T: Clone> PatternMap<T> {
     pub(super) fn of_mut(&mut self, pattern_type: PatternType) -> &mut OrdMap<Arc<str>, T> {
         match pattern_type {
             PatternType::Literal => &mut self.literal,
@@ -38,14 +38,14 @@ impl<T: Clone> Names<T> {
     /// The values of the patterns that a resource's name matches.
     pub(super) fn matching<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a T> {
         let literal = [name, WILDCARD].into_iter().filter_map(|name| self.literal.get(name));
-        literal.chain(self.beginnings(name))
+        literal.chain(self.matching_prefixes(name))
     }
 
-    /// The values of the prefixes that a name begins with.
+    /// Returns the values of all prefixes of `name`.
     ///
-    /// Each search finds the greatest prefix that is not after what is left of the name. If the
-    /// name does not begin with it, no prefix longer than what both have in common is there.
-    pub(super) fn beginnings<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a T> {
+    /// Each step finds the greatest key that is not above the remaining name. If that key is not a
+    /// prefix, no match can be longer than their common prefix.
+    pub(super) fn matching_prefixes<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a T> {
         let mut left = (!self.prefixed.is_empty()).then_some(name);
         iter::from_fn(move || {
             loop {
@@ -63,7 +63,7 @@ impl<T: Clone> Names<T> {
     }
 }
 
-/// Length of what two texts begin with.
+/// Length of the common prefix, in bytes.
 fn common_len(a: &str, b: &str) -> usize {
     let bytes = a.bytes().zip(b.bytes()).take_while(|(a, b)| a == b).count();
     a.floor_char_boundary(bytes)

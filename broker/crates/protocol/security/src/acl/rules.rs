@@ -1,16 +1,16 @@
-//! Who may do what.
+//! Authorization decisions.
 
 use std::sync::Arc;
 
-use super::index::Verdict;
+use super::index::AclDecision;
 use super::{AclIndex, SuperUsers};
 use crate::{Operation, Requester, Resource, ResourceType};
 
-/// A name that stands for any other (`Authorizer.authorizeByResourceType`).
-const SOME_NAME: &str = "hardcode";
+/// Placeholder resource name (`Authorizer.authorizeByResourceType`).
+const PLACEHOLDER_NAME: &str = "hardcode";
 
-/// The rules of access (`StandardAuthorizerData`): super users first, then ACLs that deny, then
-/// those that allow. A clone shares its content.
+/// Authorization rules (`StandardAuthorizerData`), in order of precedence: super users, deny ACLs,
+/// allow ACLs. Clones share structure.
 #[derive(Clone, Debug)]
 pub struct AccessRules {
     super_users: Arc<SuperUsers>,
@@ -20,7 +20,7 @@ pub struct AccessRules {
 }
 
 impl AccessRules {
-    /// The rules before the ACLs are known: only super users may do something.
+    /// Creates rules with no ACLs loaded yet, under which only super users are allowed.
     #[must_use]
     pub fn new(super_users: SuperUsers, allow_everyone_if_no_acl: bool) -> Self {
         Self { super_users: Arc::new(super_users), allow_everyone_if_no_acl, acls: None }
@@ -32,7 +32,7 @@ impl AccessRules {
         Self { acls: Some(acls), ..self.clone() }
     }
 
-    /// The ACLs, when they are known.
+    /// The ACLs, once loaded.
     #[must_use]
     pub fn acls(&self) -> Option<&AclIndex> {
         self.acls.as_ref()
@@ -51,10 +51,10 @@ impl AccessRules {
         }
         let Some(acls) = &self.acls else { return false };
         let (user, host) = (requester.principal.name(), requester.address.to_canonical());
-        match acls.verdict(user, host, operation, resource) {
-            Verdict::Allowed => true,
-            Verdict::Denied => false,
-            Verdict::Open => self.allow_everyone_if_no_acl && !acls.names(resource),
+        match acls.decision(user, host, operation, resource) {
+            AclDecision::Allowed => true,
+            AclDecision::Denied => false,
+            AclDecision::NoMatch => self.allow_everyone_if_no_acl && !acls.has_acl(resource),
         }
     }
 
@@ -66,16 +66,16 @@ impl AccessRules {
         operation: Operation,
         resource_type: ResourceType,
     ) -> bool {
-        let some = match resource_type {
+        let placeholder = match resource_type {
             ResourceType::Cluster => Resource::Cluster,
-            ResourceType::DelegationToken => Resource::DelegationToken(SOME_NAME),
-            ResourceType::Group => Resource::Group(SOME_NAME),
-            ResourceType::Topic => Resource::Topic(SOME_NAME),
-            ResourceType::TransactionalId => Resource::TransactionalId(SOME_NAME),
-            ResourceType::User => Resource::User(SOME_NAME),
+            ResourceType::DelegationToken => Resource::DelegationToken(PLACEHOLDER_NAME),
+            ResourceType::Group => Resource::Group(PLACEHOLDER_NAME),
+            ResourceType::Topic => Resource::Topic(PLACEHOLDER_NAME),
+            ResourceType::TransactionalId => Resource::TransactionalId(PLACEHOLDER_NAME),
+            ResourceType::User => Resource::User(PLACEHOLDER_NAME),
         };
         let (user, host) = (requester.principal.name(), requester.address.to_canonical());
-        self.allow(requester, operation, some)
+        self.allow(requester, operation, placeholder)
             || self
                 .acls
                 .as_ref()

@@ -1,4 +1,4 @@
-//! Who may do everything.
+//! The `super.users` config.
 
 use std::collections::BTreeSet;
 
@@ -13,16 +13,17 @@ pub struct SuperUsers {
     names: BTreeSet<String>,
 }
 
-/// A text that is no principal.
+/// A string that is not a valid principal.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{0} has no type: write User:{0}, and separate principals by semicolons")]
 pub struct InvalidPrincipal(String);
 
 impl SuperUsers {
-    /// Reads principals that semicolons separate: distinguished names have commas.
+    /// Parses principals separated by semicolons, since distinguished names contain commas.
     ///
     /// # Errors
-    /// [`InvalidPrincipal`] for one without a type.
+    ///
+    /// Fails if a principal has no type.
     pub fn parse(text: &str) -> Result<Self, InvalidPrincipal> {
         let mut names = BTreeSet::new();
         for principal in text.split(';').map(str::trim).filter(|principal| !principal.is_empty()) {
@@ -35,7 +36,7 @@ impl SuperUsers {
         Ok(Self { names })
     }
 
-    /// Whether the principal is one of them.
+    /// Whether `principal` is a super user.
     #[must_use]
     pub fn contain(&self, principal: &Principal) -> bool {
         self.names.contains(principal.name())

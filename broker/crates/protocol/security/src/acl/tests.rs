@@ -1,4 +1,4 @@
-//! ACLs as users write them, and the index compared with a search through all entries.
+//! Example ACLs, and a comparison of the index with a linear scan.
 
 use std::net::IpAddr;
 
@@ -8,7 +8,7 @@ use proptest::sample::select;
 use super::*;
 use crate::{Operation, Principal, Requester, Resource, ResourceType};
 
-const HERE: &str = "10.0.0.1";
+const CLIENT_IP: &str = "10.0.0.1";
 
 fn acl(principal: &'static str, operation: Operation, topic: &'static str) -> Acl<'static> {
     Acl {
@@ -28,7 +28,7 @@ fn rules(super_users: &str, open: bool, acls: &[Acl<'_>]) -> AccessRules {
     AccessRules::new(SuperUsers::parse(super_users).unwrap(), open).with_acls(index)
 }
 
-/// Whether the rules let a client without authentication do something to a topic.
+/// Whether the rules allow an anonymous client to perform `operation` on `topic`.
 fn allow(rules: &AccessRules, host: &str, operation: Operation, topic: &str) -> bool {
     let principal = Principal::anonymous();
     let address = host.parse().unwrap();
@@ -37,20 +37,20 @@ fn allow(rules: &AccessRules, host: &str, operation: Operation, topic: &str) -> 
 }
 
 #[test]
-fn only_super_users_may_do_something_before_the_acls_are_known() {
+fn allows_only_super_users_before_acls_load() {
     let of = |users: &str| AccessRules::new(SuperUsers::parse(users).unwrap(), true);
-    assert!(!allow(&of("User:admin"), HERE, Operation::Read, "t"));
-    assert!(allow(&of("User:CN=a,O=b; User:ANONYMOUS ;"), HERE, Operation::Read, "t"));
+    assert!(!allow(&of("User:admin"), CLIENT_IP, Operation::Read, "t"));
+    assert!(allow(&of("User:CN=a,O=b; User:ANONYMOUS ;"), CLIENT_IP, Operation::Read, "t"));
 }
 
 #[test]
-fn super_users_without_a_type_are_refused_with_what_to_write() {
+fn rejects_super_user_without_type() {
     let error = SuperUsers::parse("User:a;admin").unwrap_err().to_string();
     assert!(error.starts_with("admin has no type: write User:admin"), "{error}");
 }
 
 #[test]
-fn a_denial_counts_more_than_any_permission() {
+fn deny_overrides_allow() {
     let deny = Acl {
         pattern_type: PatternType::Prefixed,
         permission: Permission::Deny,
@@ -58,19 +58,19 @@ fn a_denial_counts_more_than_any_permission() {
     };
     let all = Acl { operation: AclOperation::All, ..acl("User:ANONYMOUS", Operation::Read, "*") };
     let rules = rules("", false, &[all, deny]);
-    assert!(allow(&rules, HERE, Operation::Write, "logs"));
-    assert!(!allow(&rules, HERE, Operation::Write, "logs-eu"));
-    // Who may not write may still look.
-    assert!(allow(&rules, HERE, Operation::Describe, "logs-eu"));
+    assert!(allow(&rules, CLIENT_IP, Operation::Write, "logs"));
+    assert!(!allow(&rules, CLIENT_IP, Operation::Write, "logs-eu"));
+    // Denying Write does not deny Describe.
+    assert!(allow(&rules, CLIENT_IP, Operation::Describe, "logs-eu"));
 }
 
 #[test]
-fn addresses_are_compared_not_their_texts() {
+fn compares_parsed_addresses() {
     let long = Acl { host: "0:0:0:0:0:0:0:1", ..acl("User:*", Operation::Read, "t") };
     let short = Acl { host: "10.0.0.1", ..acl("User:*", Operation::Read, "t") };
     let name = Acl { host: "localhost", ..acl("User:*", Operation::Read, "t") };
     let rules = rules("", false, &[long, short, name]);
-    for host in ["::1", HERE, "::ffff:10.0.0.1"] {
+    for host in ["::1", CLIENT_IP, "::ffff:10.0.0.1"] {
         assert!(allow(&rules, host, Operation::Read, "t"), "{host}");
     }
     assert!(!allow(&rules, "127.0.0.1", Operation::Read, "t"));
@@ -98,15 +98,15 @@ fn a_denial_lasts_until_its_last_spelling_is_deleted() {
 }
 
 #[test]
-fn a_resource_without_any_acl_is_open_if_that_is_wanted() {
+fn allow_everyone_applies_only_to_resources_without_acls() {
     let others = [acl("User:bob", Operation::Read, "bobs")];
     let (open, closed) = (rules("", true, &others), rules("", false, &others));
-    assert!(allow(&open, HERE, Operation::Write, "t"));
-    assert!(!allow(&open, HERE, Operation::Write, "bobs"));
-    assert!(!allow(&closed, HERE, Operation::Write, "t"));
+    assert!(allow(&open, CLIENT_IP, Operation::Write, "t"));
+    assert!(!allow(&open, CLIENT_IP, Operation::Write, "bobs"));
+    assert!(!allow(&closed, CLIENT_IP, Operation::Write, "t"));
 }
 
-// What Kafka documents, without an index.
+// Reference implementation of Kafka's documented rules.
 
 fn matches(acl: &Acl<'_>, resource: Resource<'_>) -> bool {
     acl.resource_type == resource.resource_type()
@@ -142,7 +142,7 @@ fn expected(acls: &[Acl<'_>], open: bool, host: &str, op: Operation, to: Resourc
     !own.is_empty() && own.iter().all(|acl| acl.permission == Permission::Allow)
 }
 
-/// Whether an ACL allows an operation on names that no other denies all of.
+/// Whether some allow ACL is not fully shadowed by a deny ACL.
 fn expected_any(acls: &[Acl<'_>], open: bool, host: &str, op: Operation) -> bool {
     let own: Vec<_> = acls
         .iter()
@@ -200,7 +200,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn the_index_decides_as_a_search_through_all_acls(
+    fn index_matches_linear_scan(
         mut acls in prop::collection::vec(any_acl(), 0..12),
         removed in prop::collection::vec(any::<prop::sample::Index>(), 0..6),
         open in any::<bool>(),
@@ -216,25 +216,25 @@ proptest! {
         }
         let rules = AccessRules::new(SuperUsers::default(), open).with_acls(index);
         let principal = Principal::anonymous();
-        let address: IpAddr = HERE.parse().unwrap();
+        let address: IpAddr = CLIENT_IP.parse().unwrap();
         let requester = Requester { principal: &principal, address, client_id: None };
         for operation in Operation::ALL {
             for name in ["a", "ab", "abac", "abab", "ac", "b", "è", "éab", "x", "*"] {
                 let topic = Resource::Topic(name);
                 prop_assert_eq!(
                     rules.allow(requester, operation, topic),
-                    expected(&acls, open, HERE, operation, topic),
+                    expected(&acls, open, CLIENT_IP, operation, topic),
                     "{:?} {}", operation, name
                 );
             }
             let cluster = Resource::Cluster;
             prop_assert_eq!(
                 rules.allow(requester, operation, cluster),
-                expected(&acls, open, HERE, operation, cluster)
+                expected(&acls, open, CLIENT_IP, operation, cluster)
             );
             prop_assert_eq!(
                 rules.allow_any(requester, operation, ResourceType::Topic),
-                expected_any(&acls, open, HERE, operation),
+                expected_any(&acls, open, CLIENT_IP, operation),
                 "any {:?}", operation
             );
         }

@@ -1,57 +1,57 @@
-//! What a connection may do before it is somebody, and when it has to prove that again (KIP-43,
-//! KIP-152, KIP-368; `SaslServerAuthenticator`).
+//! Server-side SASL state machine, including re-authentication (KIP-43, KIP-152, KIP-368;
+//! `SaslServerAuthenticator`).
 
 use std::sync::Arc;
 
 use thiserror::Error;
 
-use super::scram::{FirstError, ServerFirst};
+use super::scram::{ClientFirstError, ServerFirst};
 use super::{BearerToken, Denied, Mechanism, ScramMechanism, Users, bearer, plain};
 use crate::Principal;
 
-/// Shortest time between the beginnings of two re-authentications, ms.
+/// Minimum interval between the starts of two re-authentications.
 const REAUTHENTICATION_MIN_MS: i64 = 1000;
 
-/// A connection of a listener with SASL.
+/// Authentication state of a connection on a SASL listener.
 pub struct Authenticator {
-    /// The mechanisms that are enabled, each with the longest life of its sessions, ms.
+    /// Enabled mechanisms, each with its maximum session lifetime in milliseconds.
     enabled: Arc<[(Mechanism, Option<i64>)]>,
     state: SaslState,
-    /// Who the connection belongs to.
+    /// The authenticated session, if any.
     session: Option<Session>,
-    /// When the last re-authentication began, ms.
-    began_ms: Option<i64>,
+    /// Start time of the last re-authentication.
+    reauthenticated_ms: Option<i64>,
 }
 
 enum SaslState {
-    /// Nothing was said that matters.
+    /// Waiting for a SaslHandshake request.
     Start,
     /// A handshake chose the mechanism.
     Tokens(Exchange),
     Complete,
-    /// The connection is about to end.
+    /// The connection is about to be closed.
     Failed,
 }
 
 enum Exchange {
     Plain,
     Scram(ScramMechanism),
-    /// With the time at which the client's delegation token expires, if it has one.
+    /// The last field is the expiry time of the delegation token, if one is used.
     ScramProof(ScramMechanism, Box<ServerFirst>, Option<i64>),
     Bearer,
-    /// Whatever comes next, the client is not let in.
-    Refused(Denied),
+    /// The next message fails with this error.
+    Rejected(Denied),
 }
 
-/// A client that has proved who it is.
-struct Proved {
+/// A successfully authenticated client.
+struct Authenticated {
     mechanism: Mechanism,
     user: String,
-    /// The last message to it.
+    /// Final server message.
     message: Vec<u8>,
-    /// How long the proof is good for, ms; none for ever.
+    /// Remaining lifetime of the credential; `None` if it does not expire.
     life_ms: Option<i64>,
-    /// Whether it was a delegation token.
+    /// Whether the credential is a delegation token.
     is_by_token: bool,
 }
 
@@ -59,111 +59,114 @@ struct Proved {
 struct Session {
     mechanism: Mechanism,
     principal: Principal,
-    ends_ms: Option<i64>,
+    expires_ms: Option<i64>,
 }
 
-/// A request that must not come now: the connection ends without an answer.
+/// A request that is illegal in the current state. The connection closes without a response.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
 #[error("not expected before authentication, or without SASL")]
 pub struct Unexpected;
 
-/// The answer to a handshake.
+/// Result of a SaslHandshake request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Handshake {
     /// The mechanism is enabled.
     Accepted,
-    /// It is not: the connection ends with the answer.
+    /// The mechanism is not enabled. The connection closes after the response.
     Unsupported,
 }
 
-/// The answer to a message of the mechanism.
+/// Result of processing a SASL message.
 #[derive(Debug)]
 pub enum Verdict {
-    /// More has to come.
+    /// The exchange continues with this challenge.
     Continue(Vec<u8>),
-    /// The client is who it says.
+    /// Authentication succeeded.
     Accepted {
-        /// The last message.
+        /// Final server message.
         message: Vec<u8>,
-        /// For how long it is believed, ms; 0 is without limit.
+        /// Session lifetime; 0 is unlimited.
         lifetime_ms: i64,
     },
-    /// It is not: the connection ends with the answer.
+    /// Authentication failed. The connection closes after the response.
     Denied(Denied),
 }
 
-/// What a handshake means on a connection that belongs to somebody.
+/// Result of a SaslHandshake request on an authenticated connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reauthentication {
-    /// It begins.
+    /// Re-authentication has started.
     Begun,
-    /// Sessions do not end, or the last one began a moment ago: it is refused.
+    /// The session does not expire, or the last re-authentication was too recent.
     Refused,
 }
 
 impl Authenticator {
-    /// A new connection.
+    /// Creates the state for a new connection.
     #[must_use]
     pub fn new(enabled: Arc<[(Mechanism, Option<i64>)]>) -> Self {
-        Self { enabled, state: SaslState::Start, session: None, began_ms: None }
+        Self { enabled, state: SaslState::Start, session: None, reauthenticated_ms: None }
     }
 
-    /// Who the connection acts for; none while that has to be proved.
+    /// The authenticated principal; `None` until authentication or re-authentication completes.
     #[must_use]
     pub fn principal(&self) -> Option<&Principal> {
         let is_complete = matches!(self.state, SaslState::Complete);
         self.session.as_ref().filter(|_| is_complete).map(|session| &session.principal)
     }
 
-    /// Whether the client has to authenticate again before it may ask for anything else.
+    /// Whether the session has expired, so the client must re-authenticate before other requests.
     #[must_use]
     pub fn has_ended(&self, now_ms: i64) -> bool {
-        let ends_ms = self.session.as_ref().and_then(|session| session.ends_ms);
-        ends_ms.is_some_and(|ends_ms| now_ms > ends_ms)
+        let expires_ms = self.session.as_ref().and_then(|session| session.expires_ms);
+        expires_ms.is_some_and(|expires_ms| now_ms > expires_ms)
     }
 
-    /// Whether the authentication failed, so that nothing is read any more.
+    /// Whether authentication failed, after which no requests are read.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         matches!(self.state, SaslState::Failed)
     }
 
-    /// Whether messages of the mechanism are expected.
+    /// Whether a SASL message is expected next.
     #[must_use]
     pub fn expects_token(&self) -> bool {
         matches!(self.state, SaslState::Tokens(_))
     }
 
-    /// The client asks for versions. As often as it likes, unlike in Apache Kafka: that is how
-    /// controllers, which are nobody to a broker, see that it lives.
+    /// Checks that an ApiVersions request is allowed. Unlike in Apache Kafka it may be repeated,
+    /// because controllers use it as an unauthenticated liveness probe.
     ///
     /// # Errors
-    /// [`Unexpected`]: it began to say who it is.
+    ///
+    /// Fails if authentication has started.
     pub fn may_ask_versions(&self) -> Result<(), Unexpected> {
         if matches!(self.state, SaslState::Start) { Ok(()) } else { Err(Unexpected) }
     }
 
-    /// A handshake on a connection that belongs to somebody.
+    /// Handles a SaslHandshake request on an authenticated connection.
     pub fn reauthenticate(&mut self, now_ms: i64) -> Reauthentication {
-        let ends = self.session.as_ref().is_some_and(|session| session.ends_ms.is_some());
-        let is_soon = self.began_ms.is_some_and(|ms| now_ms - ms < REAUTHENTICATION_MIN_MS);
-        if !ends || is_soon {
+        let expires = self.session.as_ref().is_some_and(|session| session.expires_ms.is_some());
+        let is_soon =
+            self.reauthenticated_ms.is_some_and(|ms| now_ms - ms < REAUTHENTICATION_MIN_MS);
+        if !expires || is_soon {
             return Reauthentication::Refused;
         }
-        self.began_ms = Some(now_ms);
+        self.reauthenticated_ms = Some(now_ms);
         self.state = SaslState::Start;
         Reauthentication::Begun
     }
 
-    /// Another request comes where a message of the mechanism has to: the authentication fails.
+    /// Fails authentication because another request arrived instead of a SASL message.
     pub fn break_off(&mut self) {
         self.state = SaslState::Failed;
     }
 
-    /// The client chooses a mechanism.
+    /// Selects the mechanism.
     ///
     /// # Errors
-    /// [`Unexpected`]: it did already.
+    ///
+    /// Fails if a mechanism was already selected.
     pub fn handshake(&mut self, mechanism: &str) -> Result<Handshake, Unexpected> {
         if !matches!(self.state, SaslState::Start) {
             return Err(Unexpected);
@@ -175,7 +178,7 @@ impl Authenticator {
         };
         let before = self.session.as_ref().map_or(chosen, |session| session.mechanism);
         self.state = SaslState::Tokens(match chosen {
-            _ if before != chosen => Exchange::Refused(Denied::OtherMechanism {
+            _ if before != chosen => Exchange::Rejected(Denied::OtherMechanism {
                 before: before.name(),
                 now: chosen.name(),
             }),
@@ -186,10 +189,11 @@ impl Authenticator {
         Ok(Handshake::Accepted)
     }
 
-    /// Takes a message of the mechanism. `nonce` is a random text that was not used before.
+    /// Processes a SASL message. `nonce` must be a fresh random string.
     ///
     /// # Errors
-    /// [`Unexpected`]: there was no handshake.
+    ///
+    /// Fails if there was no handshake.
     pub fn token(
         &mut self,
         now_ms: i64,
@@ -200,7 +204,7 @@ impl Authenticator {
         if !self.expects_token() {
             return Err(Unexpected);
         }
-        // Whatever goes wrong ends the connection.
+        // Any error leaves the state at `Failed`.
         let SaslState::Tokens(exchange) = std::mem::replace(&mut self.state, SaslState::Failed)
         else {
             return Err(Unexpected);
@@ -209,53 +213,61 @@ impl Authenticator {
         let denied =
             |mechanism: ScramMechanism| Denied::Credentials { mechanism: mechanism.name(), again };
         let accepted = match exchange {
-            Exchange::Refused(error) => Err(error),
+            Exchange::Rejected(error) => Err(error),
             Exchange::Plain => plain::authenticate(token, users)
-                .map(|user| Proved::new(Mechanism::Plain, user, String::new())),
+                .map(|user| Authenticated::new(Mechanism::Plain, user, String::new())),
             Exchange::Bearer => match bearer::authenticate(token, again, users) {
                 Ok(BearerToken { user, life_ms }) => {
-                    let proved = Proved::new(Mechanism::OauthBearer, user, String::new());
-                    Ok(Proved { life_ms: Some(life_ms), ..proved })
+                    let authenticated =
+                        Authenticated::new(Mechanism::OauthBearer, user, String::new());
+                    Ok(Authenticated { life_ms: Some(life_ms), ..authenticated })
                 }
                 Err(error @ Denied::Token(_)) => {
-                    // The client has to answer before the connection ends.
-                    let answer = error.answer().into_bytes();
-                    self.state = SaslState::Tokens(Exchange::Refused(error));
-                    return Ok(Verdict::Continue(answer));
+                    // The client must acknowledge the error before the connection closes.
+                    let response = error.answer().into_bytes();
+                    self.state = SaslState::Tokens(Exchange::Rejected(error));
+                    return Ok(Verdict::Continue(response));
                 }
                 Err(error) => Err(error),
             },
             Exchange::Scram(mechanism) => match ServerFirst::new(mechanism, token, nonce, users) {
                 Ok(first) => {
                     let message = first.message.clone().into_bytes();
-                    let ends_ms = first.token_life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
-                    let exchange = Exchange::ScramProof(mechanism, Box::new(first), ends_ms);
+                    let expires_ms =
+                        first.token_life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
+                    let exchange = Exchange::ScramProof(mechanism, Box::new(first), expires_ms);
                     self.state = SaslState::Tokens(exchange);
                     return Ok(Verdict::Continue(message));
                 }
-                Err(FirstError::OtherIdentity) => Err(Denied::OtherIdentity),
-                Err(FirstError::Malformed) => Err(denied(mechanism)),
+                Err(ClientFirstError::OtherIdentity) => Err(Denied::OtherIdentity),
+                Err(ClientFirstError::Malformed) => Err(denied(mechanism)),
             },
-            Exchange::ScramProof(mechanism, first, ends_ms) => match first.finish(token) {
-                // A token may expire while the client makes its proof.
-                Ok(_) if ends_ms.is_some_and(|ends_ms| ends_ms <= now_ms) => Err(denied(mechanism)),
-                Ok((user, message)) => Ok(Proved {
-                    life_ms: ends_ms.map(|ends_ms| ends_ms - now_ms),
-                    is_by_token: ends_ms.is_some(),
-                    ..Proved::new(Mechanism::Scram(mechanism), user, message)
+            Exchange::ScramProof(mechanism, first, expires_ms) => match first.finish(token) {
+                // The token may expire while the client computes its proof.
+                Ok(_) if expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms) => {
+                    Err(denied(mechanism))
+                }
+                Ok((user, message)) => Ok(Authenticated {
+                    life_ms: expires_ms.map(|expires_ms| expires_ms - now_ms),
+                    is_by_token: expires_ms.is_some(),
+                    ..Authenticated::new(Mechanism::Scram(mechanism), user, message)
                 }),
                 Err(_) => Err(denied(mechanism)),
             },
         };
-        Ok(match accepted.and_then(|proved| self.begin(now_ms, proved)) {
+        Ok(match accepted.and_then(|authenticated| self.start_session(now_ms, authenticated)) {
             Ok((lifetime_ms, message)) => Verdict::Accepted { message, lifetime_ms },
             Err(error) => Verdict::Denied(error),
         })
     }
 
-    /// Begins a session; returns its life, and the last message to the client.
-    fn begin(&mut self, now_ms: i64, proved: Proved) -> Result<(i64, Vec<u8>), Denied> {
-        let Proved { mechanism, user, message, life_ms, is_by_token } = proved;
+    /// Starts a session. Returns its lifetime and the final server message.
+    fn start_session(
+        &mut self,
+        now_ms: i64,
+        authenticated: Authenticated,
+    ) -> Result<(i64, Vec<u8>), Denied> {
+        let Authenticated { mechanism, user, message, life_ms, is_by_token } = authenticated;
         let before = self.session.as_ref().map(|session| session.principal.name());
         if let Some(before) = before.filter(|before| *before != user) {
             return Err(Denied::OtherPrincipal { before: before.to_owned(), now: user });
@@ -263,18 +275,18 @@ impl Authenticator {
         let enabled = self.enabled.iter().find(|(enabled, _)| *enabled == mechanism);
         let longest_ms = enabled.and_then(|(_, life_ms)| *life_ms);
         let life_ms = life_ms.into_iter().chain(longest_ms).min();
-        let ends_ms = life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
+        let expires_ms = life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
         let principal = match is_by_token {
             true => Principal::by_token(&user),
             false => Principal::user(&user),
         };
-        self.session = Some(Session { mechanism, principal, ends_ms });
+        self.session = Some(Session { mechanism, principal, expires_ms });
         self.state = SaslState::Complete;
         Ok((life_ms.unwrap_or(0), message))
     }
 }
 
-impl Proved {
+impl Authenticated {
     fn new(mechanism: Mechanism, user: String, message: String) -> Self {
         let message = message.into_bytes();
         Self { mechanism, user, message, life_ms: None, is_by_token: false }
@@ -289,7 +301,9 @@ impl std::fmt::Debug for Authenticator {
 
 #[cfg(test)]
 mod tests {
-    use super::super::scram::tests::{Known, TOKEN_ID, TOKEN_LIFE_MS, TokenLogin, delegation_key};
+    use super::super::scram::tests::{
+        TOKEN_ID, TOKEN_LIFE_MS, TestUsers, TokenLogin, delegation_key,
+    };
     use super::super::{Login, Secret};
     use super::*;
 
@@ -300,109 +314,114 @@ mod tests {
         Authenticator::new(Arc::from(enabled))
     }
 
-    /// Plays a client; returns the last answer.
-    fn log_in(it: &mut Authenticator, now_ms: i64, mechanism: Mechanism, user: &str) -> Verdict {
+    /// Runs the client side and returns the final result.
+    fn log_in(
+        server: &mut Authenticator,
+        now_ms: i64,
+        mechanism: Mechanism,
+        user: &str,
+    ) -> Verdict {
         let password = Secret::new(format!("pencil of {user}"));
         let login = Login { mechanism, user: user.to_owned(), password };
-        assert_eq!(it.handshake(mechanism.name()), Ok(Handshake::Accepted));
+        assert_eq!(server.handshake(mechanism.name()), Ok(Handshake::Accepted));
         let (mut message, mut proof) = login.begin("client".to_owned());
-        let users = Known::new("alice", "pencil of alice").and("bob", "pencil of bob");
+        let users = TestUsers::new("alice", "pencil of alice").and("bob", "pencil of bob");
         loop {
-            let verdict = it.token(now_ms, &message, "server", &users).unwrap();
-            let Verdict::Continue(answer) = &verdict else { return verdict };
-            message = proof.next(answer).unwrap().expect("a proof");
+            let outcome = server.token(now_ms, &message, "server", &users).unwrap();
+            let Verdict::Continue(response) = &outcome else { return outcome };
+            message = proof.next(response).unwrap().expect("a proof");
         }
     }
 
-    fn life(verdict: &Verdict) -> i64 {
-        let Verdict::Accepted { lifetime_ms, .. } = verdict else { panic!("{verdict:?}") };
+    fn lifetime(outcome: &Verdict) -> i64 {
+        let Verdict::Accepted { lifetime_ms, .. } = outcome else { panic!("{outcome:?}") };
         *lifetime_ms
     }
 
     #[test]
-    fn versions_then_a_handshake_then_the_proof_and_nothing_else() {
-        let mut it = connection(None);
-        let users = Known::new("alice", "pencil");
-        assert_eq!(it.may_ask_versions(), Ok(()));
-        assert!(it.token(0, b"\0alice\0pencil", "", &users).is_err());
-        assert_eq!(it.principal(), None);
-        assert_eq!(life(&log_in(&mut it, 0, Mechanism::Plain, "alice")), 0);
-        assert_eq!(it.principal().map(Principal::name), Some("alice"));
-        assert_eq!(it.may_ask_versions(), Err(Unexpected));
-        assert_eq!(it.handshake("PLAIN"), Err(Unexpected));
-        assert!(it.token(0, b"\0alice\0pencil", "", &users).is_err());
-        assert_eq!(it.reauthenticate(5000), Reauthentication::Refused);
-        assert!(!it.has_ended(i64::MAX));
+    fn enforces_request_order() {
+        let mut server = connection(None);
+        let users = TestUsers::new("alice", "pencil");
+        assert_eq!(server.may_ask_versions(), Ok(()));
+        assert!(server.token(0, b"\0alice\0pencil", "", &users).is_err());
+        assert_eq!(server.principal(), None);
+        assert_eq!(lifetime(&log_in(&mut server, 0, Mechanism::Plain, "alice")), 0);
+        assert_eq!(server.principal().map(Principal::name), Some("alice"));
+        assert_eq!(server.may_ask_versions(), Err(Unexpected));
+        assert_eq!(server.handshake("PLAIN"), Err(Unexpected));
+        assert!(server.token(0, b"\0alice\0pencil", "", &users).is_err());
+        assert_eq!(server.reauthenticate(5000), Reauthentication::Refused);
+        assert!(!server.has_ended(i64::MAX));
     }
 
     #[test]
-    fn a_failure_is_the_end() {
-        let mut it = connection(None);
-        assert_eq!(it.handshake("GSSAPI"), Ok(Handshake::Unsupported));
-        assert!(it.has_failed());
-        assert_eq!(it.handshake("PLAIN"), Err(Unexpected));
+    fn failure_is_terminal() {
+        let mut server = connection(None);
+        assert_eq!(server.handshake("GSSAPI"), Ok(Handshake::Unsupported));
+        assert!(server.has_failed());
+        assert_eq!(server.handshake("PLAIN"), Err(Unexpected));
         for mechanism in Mechanism::ALL {
-            let mut it = connection(None);
-            let verdict = log_in(&mut it, 0, mechanism, "mallory");
-            let Verdict::Denied(error) = verdict else { panic!("{verdict:?}") };
+            let mut server = connection(None);
+            let outcome = log_in(&mut server, 0, mechanism, "mallory");
+            let Verdict::Denied(error) = outcome else { panic!("{outcome:?}") };
             assert!(!error.to_string().contains("mallory"), "{error}");
-            assert!(it.has_failed());
-            assert_eq!(it.principal(), None);
+            assert!(server.has_failed());
+            assert_eq!(server.principal(), None);
         }
     }
 
     #[test]
-    fn a_session_ends_and_goes_on_for_the_same_user_by_the_same_mechanism() {
-        let mut it = connection(Some(10_000));
-        assert_eq!(life(&log_in(&mut it, 0, SHA_256, "alice")), 10_000);
-        assert!(!it.has_ended(10_000));
-        assert!(it.has_ended(10_001));
-        assert_eq!(it.reauthenticate(9000), Reauthentication::Begun);
-        assert_eq!(it.principal(), None);
-        assert_eq!(life(&log_in(&mut it, 9000, SHA_256, "alice")), 10_000);
-        assert!(!it.has_ended(19_000));
-        assert_eq!(it.reauthenticate(9999), Reauthentication::Refused);
-        assert_eq!(it.reauthenticate(10_000), Reauthentication::Begun);
-        let verdict = log_in(&mut it, 10_000, SHA_256, "bob");
-        assert!(matches!(verdict, Verdict::Denied(Denied::OtherPrincipal { .. })), "{verdict:?}");
+    fn reauthentication_requires_same_user_and_mechanism() {
+        let mut server = connection(Some(10_000));
+        assert_eq!(lifetime(&log_in(&mut server, 0, SHA_256, "alice")), 10_000);
+        assert!(!server.has_ended(10_000));
+        assert!(server.has_ended(10_001));
+        assert_eq!(server.reauthenticate(9000), Reauthentication::Begun);
+        assert_eq!(server.principal(), None);
+        assert_eq!(lifetime(&log_in(&mut server, 9000, SHA_256, "alice")), 10_000);
+        assert!(!server.has_ended(19_000));
+        assert_eq!(server.reauthenticate(9999), Reauthentication::Refused);
+        assert_eq!(server.reauthenticate(10_000), Reauthentication::Begun);
+        let outcome = log_in(&mut server, 10_000, SHA_256, "bob");
+        assert!(matches!(outcome, Verdict::Denied(Denied::OtherPrincipal { .. })), "{outcome:?}");
 
-        let mut it = connection(Some(10_000));
-        log_in(&mut it, 0, SHA_256, "alice");
-        it.reauthenticate(5000);
-        let verdict = log_in(&mut it, 5000, Mechanism::Plain, "alice");
-        assert!(matches!(verdict, Verdict::Denied(Denied::OtherMechanism { .. })), "{verdict:?}");
+        let mut server = connection(Some(10_000));
+        log_in(&mut server, 0, SHA_256, "alice");
+        server.reauthenticate(5000);
+        let outcome = log_in(&mut server, 5000, Mechanism::Plain, "alice");
+        assert!(matches!(outcome, Verdict::Denied(Denied::OtherMechanism { .. })), "{outcome:?}");
     }
 
     #[test]
-    fn a_session_of_a_token_ends_with_the_token() {
-        let mut it = connection(None);
-        let verdict = log_in(&mut it, 0, Mechanism::OauthBearer, "alice");
-        assert_eq!(life(&verdict), TOKEN_LIFE_MS);
-        assert!(it.has_ended(TOKEN_LIFE_MS + 1));
-        let mut it = connection(Some(10_000));
-        assert_eq!(life(&log_in(&mut it, 0, Mechanism::OauthBearer, "alice")), 10_000);
+    fn session_expires_with_token() {
+        let mut server = connection(None);
+        let outcome = log_in(&mut server, 0, Mechanism::OauthBearer, "alice");
+        assert_eq!(lifetime(&outcome), TOKEN_LIFE_MS);
+        assert!(server.has_ended(TOKEN_LIFE_MS + 1));
+        let mut server = connection(Some(10_000));
+        assert_eq!(lifetime(&log_in(&mut server, 0, Mechanism::OauthBearer, "alice")), 10_000);
     }
 
     #[test]
     fn a_delegation_token_expires_however_long_its_proof_takes() {
         let hmac = delegation_key().hmac(TOKEN_ID);
         let client = TokenLogin::new(ScramMechanism::Sha256, "tokenauth=true", &hmac);
-        let users = Known::new("alice", "pencil");
+        let users = TestUsers::new("alice", "pencil");
         let log_in = |proved_ms: i64| {
-            let mut it = connection(None);
-            it.handshake(SHA_256.name()).unwrap();
-            let first = it.token(0, &client.message(), "server", &users).unwrap();
-            let Verdict::Continue(answer) = first else { panic!("{first:?}") };
-            let verdict = it.token(proved_ms, &client.prove(&answer), "", &users).unwrap();
-            (it, verdict)
+            let mut server = connection(None);
+            server.handshake(SHA_256.name()).unwrap();
+            let first = server.token(0, &client.message(), "server", &users).unwrap();
+            let Verdict::Continue(response) = first else { panic!("{first:?}") };
+            let outcome = server.token(proved_ms, &client.prove(&response), "", &users).unwrap();
+            (server, outcome)
         };
-        let (it, verdict) = log_in(1000);
-        assert_eq!(life(&verdict), TOKEN_LIFE_MS - 1000);
-        assert!(!it.has_ended(TOKEN_LIFE_MS) && it.has_ended(TOKEN_LIFE_MS + 1));
-        let principal = it.principal().expect("authenticated");
+        let (server, outcome) = log_in(1000);
+        assert_eq!(lifetime(&outcome), TOKEN_LIFE_MS - 1000);
+        assert!(!server.has_ended(TOKEN_LIFE_MS) && server.has_ended(TOKEN_LIFE_MS + 1));
+        let principal = server.principal().expect("authenticated");
         assert_eq!((principal.name(), principal.is_by_token()), ("ann", true));
-        let (it, verdict) = log_in(TOKEN_LIFE_MS);
-        assert!(matches!(verdict, Verdict::Denied(_)), "{verdict:?}");
-        assert_eq!(it.principal(), None);
+        let (server, outcome) = log_in(TOKEN_LIFE_MS);
+        assert!(matches!(outcome, Verdict::Denied(_)), "{outcome:?}");
+        assert_eq!(server.principal(), None);
     }
 }

@@ -1,11 +1,11 @@
-//! OAUTHBEARER: a token that somebody else has signed (RFC 7628, `OAuthBearerSaslServer`).
+//! SASL/OAUTHBEARER (RFC 7628, `OAuthBearerSaslServer`).
 
 use super::{BearerToken, Denied, Mechanism, Secret, Users};
 
-/// What a client answers after the server has refused its token.
-const GIVEN_UP: &[u8] = &[1];
+/// The client's acknowledgement of a rejected token.
+const ERROR_ACK: &[u8] = &[1];
 
-/// Checks the one message of a client. `again` says that it was authenticated before.
+/// Validates the initial client response. `again` is true during re-authentication.
 pub(super) fn authenticate(
     message: &[u8],
     again: bool,
@@ -13,19 +13,19 @@ pub(super) fn authenticate(
 ) -> Result<BearerToken, Denied> {
     let malformed = Denied::Credentials { mechanism: Mechanism::OauthBearer.name(), again };
     let (identity, token) = parse(message).ok_or(malformed)?;
-    let known = users.token(token).map_err(Denied::Token)?;
+    let validated = users.token(token).map_err(Denied::Token)?;
     match identity {
-        Some(identity) if identity != known.user => {
-            Err(Denied::OtherSubject { identity: identity.to_owned(), subject: known.user })
+        Some(identity) if identity != validated.user => {
+            Err(Denied::OtherSubject { identity: identity.to_owned(), subject: validated.user })
         }
-        _ => Ok(known),
+        _ => Ok(validated),
     }
 }
 
-/// For whom the client wants to act, if it says so, and its token; none of a malformed message.
+/// Returns the optional authorization id and the token, or `None` if the message is malformed.
 fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     let (header, pairs) = std::str::from_utf8(message).ok()?.split_once('\u{1}')?;
-    // Channel binding is not supported: `n` says that the client does not, either.
+    // Channel binding is unsupported, so the GS2 flag must be `n`.
     let identity = match header.strip_prefix("n,")?.strip_suffix(',')? {
         "" => None,
         named => Some(named.strip_prefix("a=").filter(|name| !name.is_empty())?),
@@ -36,32 +36,32 @@ fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     is_bearer.then_some((identity, token.trim()))
 }
 
-/// What a client sends.
+/// Builds the initial client response.
 pub(super) fn message(token: &Secret) -> Vec<u8> {
     format!("n,,\u{1}auth=Bearer {}\u{1}\u{1}", token.reveal()).into_bytes()
 }
 
-/// What a client sends next, if anything.
-pub(super) fn after(answer: &[u8]) -> Option<Vec<u8>> {
-    (!answer.is_empty()).then(|| GIVEN_UP.to_vec())
+/// Returns the client's acknowledgement if the server sent an error.
+pub(super) fn after(response: &[u8]) -> Option<Vec<u8>> {
+    (!response.is_empty()).then(|| ERROR_ACK.to_vec())
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::InvalidToken;
-    use super::super::scram::tests::Known;
+    use super::super::scram::tests::TestUsers;
     use super::*;
 
     #[test]
-    fn a_token_has_to_be_known_and_the_client_acts_for_its_subject() {
-        let users = Known::new("alice", "pencil");
-        let answer = |message: &str| {
+    fn requires_valid_token_and_matching_authorization_id() {
+        let users = TestUsers::new("alice", "pencil");
+        let response = |message: &str| {
             let message = message.replace('|', "\u{1}");
-            authenticate(message.as_bytes(), false, &users).map(|known| known.user)
+            authenticate(message.as_bytes(), false, &users).map(|validated| validated.user)
         };
-        assert_eq!(answer("n,,|auth=Bearer pencil||"), Ok("alice".to_owned()));
-        assert_eq!(answer("n,a=alice,|auth=bearer pencil|ext=1||"), Ok("alice".to_owned()));
-        let other = answer("n,a=bob,|auth=Bearer pencil||").unwrap_err();
+        assert_eq!(response("n,,|auth=Bearer pencil||"), Ok("alice".to_owned()));
+        assert_eq!(response("n,a=alice,|auth=bearer pencil|ext=1||"), Ok("alice".to_owned()));
+        let other = response("n,a=bob,|auth=Bearer pencil||").unwrap_err();
         assert_eq!(
             other.answer(),
             "Authentication failed: Client requested an authorization id (bob) that is different \
@@ -69,7 +69,7 @@ mod tests {
         );
         let unknown = Denied::Token(InvalidToken::Form);
         assert_eq!(unknown.answer(), r#"{"status":"invalid_token"}"#);
-        assert_eq!(answer("n,,|auth=Bearer pencils||"), Err(unknown));
+        assert_eq!(response("n,,|auth=Bearer pencils||"), Err(unknown));
         let malformed = [
             "",
             "n,,",
@@ -82,7 +82,7 @@ mod tests {
         ];
         for message in malformed {
             assert_eq!(
-                answer(message).unwrap_err().answer(),
+                response(message).unwrap_err().answer(),
                 "Authentication failed during authentication due to invalid credentials with SASL \
                  mechanism OAUTHBEARER",
                 "{message}"

@@ -1,4 +1,4 @@
-//! How a node gets a token from an OAuth server (RFC 6749, 4.4; `ClientCredentialsJwtRetriever`).
+//! OAuth client credentials grant (RFC 6749, 4.4; `ClientCredentialsJwtRetriever`).
 
 use std::time::Duration;
 
@@ -6,66 +6,66 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use thiserror::Error;
 
-use super::members::Members;
+use super::json_object::JsonObject;
 use super::token::expiry_s;
 use super::{InvalidToken, Secret};
 
-/// Shortest pause after a failure, also if the configuration wants it shorter.
-const PAUSE_MIN: Duration = Duration::from_millis(10);
-/// Shortest pause after a token has come. Some servers give the same one until it expires.
+/// Minimum retry backoff, regardless of the configuration.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+/// Minimum delay before renewal. Some servers return the same token until it expires.
 const RENEWAL_MIN: Duration = Duration::from_secs(1);
 
-/// Who asks for a token, and what for.
+/// Credentials and scope for a token request.
 #[derive(Clone, Debug)]
 pub struct ClientCredentials {
-    /// The name that the server knows this node by.
+    /// OAuth client id.
     pub id: String,
-    /// The client secret that proves `id` to the server.
+    /// OAuth client secret.
     pub secret: Secret,
-    /// What the token is to be good for; none for what the server gives without being asked.
+    /// Requested scope; `None` for the server's default.
     pub scope: Option<String>,
 }
 
-/// A token as the server gives it.
+/// An access token from the token endpoint.
 #[derive(Clone, Debug)]
 pub struct Grant {
-    /// The access token that this node logs in with.
+    /// The token that this node authenticates with.
     pub token: Secret,
-    /// How long it is still valid.
+    /// Remaining lifetime.
     pub life: Duration,
 }
 
-/// Why an answer is of no use; the server is at fault, or one of the clocks.
+/// An unusable token response, caused by the server or by clock skew.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InvalidGrant {
-    /// No JSON, or without a token.
-    #[error("the answer has no access_token")]
+    /// The response is not JSON or has no token.
+    #[error("the response has no access_token")]
     Missing,
     /// A token that no broker accepts.
-    #[error("the answer has a token that brokers refuse: {0}")]
+    #[error("the response has an invalid token: {0}")]
     Token(#[from] InvalidToken),
 }
 
-/// When the next token is asked for.
+/// Schedules token requests.
 #[derive(Clone, Debug)]
 pub struct TokenRenewal {
     retry: Duration,
     retry_max: Duration,
-    /// The pause after the next failure.
+    /// Backoff after the next failure.
     next: Duration,
 }
 
 impl ClientCredentials {
-    /// The header `Authorization`. As Apache Kafka's brokers send it: without the URL encoding that
-    /// the RFC asks for, which many servers do not undo.
+    /// The `Authorization` header. Like Apache Kafka, omits the URL encoding that the RFC requires,
+    /// because many servers do not decode it.
     #[must_use]
     pub fn authorization(&self) -> Secret {
         let pair = format!("{}:{}", self.id, self.secret.reveal());
         Secret::new(format!("Basic {}", STANDARD.encode(pair)))
     }
 
-    /// The form. The scope stands in it as it is configured, for the same reason.
+    /// The request body. The scope is not URL-encoded either.
     #[must_use]
     pub fn form(&self) -> String {
         let grant = "grant_type=client_credentials";
@@ -77,13 +77,16 @@ impl ClientCredentials {
 }
 
 impl Grant {
-    /// Reads the answer of a server. `now_ms` is the time since 1970.
+    /// Parses a token response. `now_ms` is Unix time.
     ///
     /// # Errors
-    /// [`InvalidGrant`].
-    pub fn parse(answer: &[u8], now_ms: i64) -> Result<Self, InvalidGrant> {
-        let answer: Members = serde_json::from_slice(answer).map_err(|_| InvalidGrant::Missing)?;
-        let tokens = ["access_token", "id_token"].into_iter().filter_map(|name| answer.text(name));
+    ///
+    /// See [`InvalidGrant`].
+    pub fn parse(response: &[u8], now_ms: i64) -> Result<Self, InvalidGrant> {
+        let response: JsonObject =
+            serde_json::from_slice(response).map_err(|_| InvalidGrant::Missing)?;
+        let tokens =
+            ["access_token", "id_token"].into_iter().filter_map(|name| response.text(name));
         let token = tokens.map(str::trim).find(|token| !token.is_empty());
         let token = token.ok_or(InvalidGrant::Missing)?;
         let life_ms = expiry_s(token)?.saturating_mul(1000).saturating_sub(now_ms);
@@ -100,21 +103,21 @@ impl TokenRenewal {
     /// `sasl.login.retry.backoff.ms` and `sasl.login.retry.backoff.max.ms`.
     #[must_use]
     pub fn new(retry: Duration, retry_max: Duration) -> Self {
-        let retry = retry.max(PAUSE_MIN);
+        let retry = retry.max(BACKOFF_MIN);
         Self { retry, retry_max: retry_max.max(retry), next: retry }
     }
 
-    /// The pause after a token has come that is valid for so long.
+    /// Returns the delay before renewing a token with the given lifetime.
     pub fn succeeded(&mut self, life: Duration) -> Duration {
         self.next = self.retry;
         (life / 5 * 4).max(RENEWAL_MIN)
     }
 
-    /// The pause after a failure. It doubles with each further one.
+    /// Returns the backoff after a failure, which doubles each time.
     pub fn failed(&mut self) -> Duration {
-        let pause = self.next;
-        self.next = pause.saturating_mul(2).min(self.retry_max);
-        pause
+        let backoff = self.next;
+        self.next = backoff.saturating_mul(2).min(self.retry_max);
+        backoff
     }
 }
 
@@ -125,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_like_that_of_apache_kafka() {
+    fn request_matches_apache_kafka() {
         let secret = Secret::new("s+cr/t:%");
         let mut client = ClientCredentials { id: "node 1".to_owned(), secret, scope: None };
         // "node 1:s+cr/t:%"
@@ -137,11 +140,11 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_has_a_token_that_is_still_valid() {
+    fn response_must_contain_unexpired_token() {
         let token = |claims: &str| format!("e30.{}.AA", URL_SAFE_NO_PAD.encode(claims));
         let parse = |name: &str, token: &str| {
-            let answer = format!(r#"{{"{name}": "{token}", "expires_in": 9}}"#);
-            Grant::parse(answer.as_bytes(), 1_000_000)
+            let response = format!(r#"{{"{name}": "{token}", "expires_in": 9}}"#);
+            Grant::parse(response.as_bytes(), 1_000_000)
         };
         let good = token(r#"{"exp": 1060}"#);
         for name in ["access_token", "id_token"] {
@@ -150,7 +153,7 @@ mod tests {
             assert_eq!(grant.life, Duration::from_secs(60));
             assert!(!format!("{grant:?}").contains(&good));
         }
-        let refused = [
+        let rejected = [
             (parse("refresh_token", &good), InvalidGrant::Missing),
             (parse("access_token", ""), InvalidGrant::Missing),
             (Grant::parse(b"<html>", 0), InvalidGrant::Missing),
@@ -159,21 +162,21 @@ mod tests {
             (parse("access_token", &token("{}")), InvalidToken::Claim("exp".to_owned()).into()),
             (parse("access_token", &token(r#"{"exp": 1000}"#)), InvalidToken::Expired.into()),
         ];
-        for (answer, expected) in refused {
-            assert_eq!(answer.expect_err("of no use"), expected);
+        for (response, expected) in rejected {
+            assert_eq!(response.expect_err("invalid response"), expected);
         }
     }
 
     #[test]
-    fn a_token_is_renewed_before_it_expires_and_failures_are_repeated_ever_later() {
+    fn renews_before_expiry_and_backs_off_on_failure() {
         let mut renewal = TokenRenewal::new(Duration::from_millis(100), Duration::from_secs(1));
         let mut failures = || [(); 6].map(|()| renewal.failed().as_millis());
         assert_eq!(failures(), [100, 200, 400, 800, 1000, 1000]);
         assert_eq!(renewal.succeeded(Duration::from_secs(3600)), Duration::from_secs(2880));
         assert_eq!(renewal.failed().as_millis(), 100);
-        // No configuration makes a node ask without a pause, and no token makes it fail.
+        // Extreme values cause neither a busy loop nor an overflow.
         let mut renewal = TokenRenewal::new(Duration::ZERO, Duration::ZERO);
-        assert_eq!([renewal.failed(), renewal.failed()], [PAUSE_MIN; 2]);
+        assert_eq!([renewal.failed(), renewal.failed()], [BACKOFF_MIN; 2]);
         assert!(renewal.succeeded(Duration::MAX) < Duration::MAX);
         assert_eq!(renewal.succeeded(Duration::from_millis(1)), RENEWAL_MIN);
     }

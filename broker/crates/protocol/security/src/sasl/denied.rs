@@ -1,17 +1,17 @@
-//! Why somebody is not let in: for the log, and in the words that are sent to the client.
+//! Authentication failures, with their log and client messages.
 
 use thiserror::Error;
 
 use super::InvalidToken;
 
-/// The answer to a client whose token is not accepted (RFC 7628).
+/// Error response for a rejected token (RFC 7628).
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 
-/// An authentication that failed; the client is at fault. No message reveals whether a user exists.
+/// An authentication failure caused by the client. No message reveals whether a user exists.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Denied {
-    /// A message of PLAIN that is none.
+    /// Malformed PLAIN message.
     #[error("Invalid SASL/PLAIN response: expected 3 tokens, got {0}")]
     Tokens(usize),
     /// PLAIN without a name.
@@ -20,17 +20,16 @@ pub enum Denied {
     /// PLAIN without a password.
     #[error("Authentication failed: password not specified")]
     NoPassword,
-    /// PLAIN with another password, or for a user that there is not.
+    /// PLAIN with a wrong password or an unknown user.
     #[error("Authentication failed: Invalid username or password")]
     Password,
-    /// The client wants to act for somebody else.
+    /// The authorization id differs from the username.
     #[error(
         "Authentication failed: Client requested an authorization id that is different from \
          username"
     )]
     OtherIdentity,
-    /// SCRAM with another password or for a user that there is not; a malformed message of it or of
-    /// OAUTHBEARER.
+    /// SCRAM with a wrong password or an unknown user, or a malformed SCRAM or OAUTHBEARER message.
     #[error(
         "Authentication failed during {} due to invalid credentials with SASL mechanism \
          {mechanism}",
@@ -39,16 +38,16 @@ pub enum Denied {
     Credentials {
         /// The name of the SASL mechanism that the client used.
         mechanism: &'static str,
-        /// Whether the client was authenticated before.
+        /// Whether this was a re-authentication.
         again: bool,
     },
-    /// The client wants to act for somebody else than the subject of its token.
+    /// The authorization id differs from the token's subject.
     #[error(
         "Authentication failed: Client requested an authorization id that is different from the \
          token's principal name"
     )]
     OtherSubject {
-        /// For whom.
+        /// The requested authorization id.
         identity: String,
         /// The user that the token belongs to.
         subject: String,
@@ -56,12 +55,12 @@ pub enum Denied {
     /// OAUTHBEARER with a token that is not accepted.
     #[error("Authentication failed: the token is not accepted: {0}")]
     Token(InvalidToken),
-    /// Re-authentication as somebody else.
+    /// Re-authentication as a different principal.
     #[error("Cannot change principals during re-authentication from User.{before}: User.{now}")]
     OtherPrincipal {
-        /// Who the connection belongs to.
+        /// The current principal.
         before: String,
-        /// Who it wants to belong to.
+        /// The requested principal.
         now: String,
     },
     /// Re-authentication by another mechanism.
@@ -70,15 +69,15 @@ pub enum Denied {
          mechanism '{before}'"
     )]
     OtherMechanism {
-        /// The mechanism before.
+        /// The current mechanism.
         before: &'static str,
-        /// The one that is asked for.
+        /// The requested mechanism.
         now: &'static str,
     },
 }
 
 impl Denied {
-    /// The answer to the client: the same as that of Apache Kafka.
+    /// The error message for the client, identical to Apache Kafka's.
     #[must_use]
     pub fn answer(&self) -> String {
         match self {

@@ -1,5 +1,4 @@
-//! Login modules as Apache Kafka's `sasl.jaas.config` has them (`JaasConfig`):
-//! `<class> <flag> <option>=<value> …;`
+//! Parser for `sasl.jaas.config` (`JaasConfig`): `<class> <flag> <option>=<value> …;`
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -9,26 +8,26 @@ use thiserror::Error;
 
 use super::Secret;
 
-/// Flags that a module can have. There is one module, so that they make no difference.
+/// Valid control flags. With a single module they have no effect.
 const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
 
 /// One login module.
 #[derive(Clone, Debug)]
 pub struct LoginModule {
-    /// Java's name of its class.
+    /// Java class name.
     pub class: String,
     /// The options of the module.
     pub options: BTreeMap<String, Secret>,
 }
 
-/// A text that is no login module. Messages show nothing of it that could be a secret.
+/// A malformed login module. Messages never include text that could be a secret.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum JaasError {
-    /// Nothing, or something else than a class.
-    #[error("it has to begin with the class of a login module")]
+    /// The class name is missing.
+    #[error("the value must start with the class of a login module")]
     NoClass,
-    /// Not one of Java's flags.
+    /// The control flag is missing or invalid.
     #[error("required is missing after the class of the login module")]
     NoFlag,
     /// An option that has no name.
@@ -37,12 +36,12 @@ pub enum JaasError {
     /// An option that has no value.
     #[error("{0} has no value: expected {0}=\"value\"")]
     NoValue(String),
-    /// The end is missing.
+    /// The terminating semicolon is missing.
     #[error(
         "the semicolon at the end is missing; a value with spaces or any of = ; / needs quotes"
     )]
     NoEnd,
-    /// Something follows.
+    /// Text follows the first module.
     #[error("there is more than one login module")]
     More,
 }
@@ -55,10 +54,11 @@ enum Token {
 }
 
 impl LoginModule {
-    /// Reads the one module of a text.
+    /// Parses exactly one login module.
     ///
     /// # Errors
-    /// [`JaasError`].
+    ///
+    /// See [`JaasError`].
     pub fn parse(text: &str) -> Result<Self, JaasError> {
         let mut tokens = Tokens { rest: text.chars().peekable() };
         let Some(Token::Text(class)) = tokens.next() else { return Err(JaasError::NoClass) };
@@ -75,7 +75,7 @@ impl LoginModule {
                 None => return Err(JaasError::NoEnd),
             };
             if tokens.next() != Some(Token::Equals) {
-                // What stands here can be a piece of a password.
+                // Do not quote the token: it may be part of a password.
                 return Err(JaasError::NoEnd);
             }
             let Some(Token::Text(value)) = tokens.next() else {
@@ -87,7 +87,7 @@ impl LoginModule {
     }
 }
 
-/// The words of a text, by the rules that Kafka gives to Java's `StreamTokenizer`.
+/// Tokenizer that matches Kafka's configuration of Java's `StreamTokenizer`.
 struct Tokens<'a> {
     rest: Peekable<Chars<'a>>,
 }
@@ -157,7 +157,7 @@ impl Tokens<'_> {
         }
     }
 
-    /// Up to three digits, of which the first is below 4 then.
+    /// Reads an octal escape: up to three digits if the first is below 4, otherwise up to two.
     fn octal(&mut self, first: char) -> char {
         let mut code = first.to_digit(8).unwrap_or_default();
         let more = if first <= '3' { 2 } else { 1 };
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_read_as_people_write_them() {
+    fn parses_quotes_comments_and_escapes() {
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         let expected = [pair("password", "a b"), pair("user_alice", "x"), pair("username", "me")];
         for text in [
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named_and_no_secret_is_shown() {
+    fn errors_name_cause_without_secrets() {
         let error = |text: &str| LoginModule::parse(text).unwrap_err();
         assert_eq!(error(""), JaasError::NoClass);
         assert_eq!(error("a.B;"), JaasError::NoFlag);

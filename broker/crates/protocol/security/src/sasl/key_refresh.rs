@@ -1,8 +1,7 @@
-//! When the keys of an issuer are fetched from its endpoint (`RefreshingHttpsJwks`).
+//! JWKS refresh schedule (`RefreshingHttpsJwks`).
 
-/// Shortest time between two fetches because of tokens with unknown keys, ms: everybody can send
-/// such tokens.
-const MISS_PAUSE_MS: i64 = 10_000;
+/// Minimum interval between fetches triggered by unknown keys, which any client can cause.
+const MISS_INTERVAL_MS: i64 = 10_000;
 
 /// How often keys are fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,18 +11,18 @@ pub struct RefreshIntervals {
     /// `sasl.oauthbearer.jwks.endpoint.retry.backoff.ms`: after a failure. It doubles with each
     /// further one.
     pub retry_ms: i64,
-    /// `sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms`: what it does not grow beyond.
+    /// `sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms`: the backoff limit.
     pub retry_max_ms: i64,
 }
 
-/// The schedule of one endpoint. Times are those of a clock that never goes back.
+/// Refresh schedule of one endpoint. Times are monotonic.
 #[derive(Clone, Debug)]
 pub struct KeyRefresh {
     intervals: RefreshIntervals,
     due_ms: i64,
     /// When the last fetch ended, if there was one.
     last_ms: Option<i64>,
-    /// How many have failed since the last success.
+    /// Consecutive failures.
     failures: u32,
 }
 
@@ -34,35 +33,35 @@ impl KeyRefresh {
         Self { intervals, due_ms: now_ms, last_ms: None, failures: 0 }
     }
 
-    /// When the next fetch has to begin.
+    /// When the next fetch is due.
     #[must_use]
     pub fn due_ms(&self) -> i64 {
         self.due_ms
     }
 
-    /// The keys have come.
+    /// Records a successful fetch.
     pub fn succeeded(&mut self, now_ms: i64) {
         self.failures = 0;
-        self.plan(now_ms, self.intervals.refresh_ms);
+        self.schedule_next(now_ms, self.intervals.refresh_ms);
     }
 
-    /// The keys have not come.
+    /// Records a failed fetch.
     pub fn failed(&mut self, now_ms: i64) {
         let factor = 1_i64.checked_shl(self.failures).filter(|it| *it > 0).unwrap_or(i64::MAX);
         self.failures = self.failures.saturating_add(1);
-        let pause_ms = self.intervals.retry_ms.saturating_mul(factor);
-        self.plan(now_ms, pause_ms.min(self.intervals.retry_max_ms));
+        let delay_ms = self.intervals.retry_ms.saturating_mul(factor);
+        self.schedule_next(now_ms, delay_ms.min(self.intervals.retry_max_ms));
     }
 
-    /// Somebody has a token whose key is not known: the issuer may have a new one.
+    /// Records a token with an unknown key, which may indicate a key rotation.
     pub fn missed(&mut self, now_ms: i64) {
-        let earliest_ms = self.last_ms.map_or(now_ms, |last_ms| last_ms + MISS_PAUSE_MS);
+        let earliest_ms = self.last_ms.map_or(now_ms, |last_ms| last_ms + MISS_INTERVAL_MS);
         self.due_ms = self.due_ms.min(earliest_ms.max(now_ms));
     }
 
-    fn plan(&mut self, now_ms: i64, pause_ms: i64) {
+    fn schedule_next(&mut self, now_ms: i64, delay_ms: i64) {
         self.last_ms = Some(now_ms);
-        self.due_ms = now_ms.saturating_add(pause_ms.max(1));
+        self.due_ms = now_ms.saturating_add(delay_ms.max(1));
     }
 }
 
@@ -77,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_repeated_ever_later_and_successes_after_an_hour() {
+    fn backs_off_on_failure_and_refreshes_after_success() {
         let mut schedule = schedule();
         assert_eq!(schedule.due_ms(), 5000);
         let pauses: Vec<i64> = (0..6)
@@ -98,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_keys_cause_a_fetch_at_once_but_not_one_after_the_other() {
+    fn unknown_key_triggers_rate_limited_fetch() {
         let mut schedule = schedule();
         schedule.succeeded(5000);
         schedule.missed(100_000);

@@ -1,51 +1,53 @@
-//! How a node authenticates to another one (`SaslClientAuthenticator`).
+//! Client-side SASL (`SaslClientAuthenticator`).
 
 use thiserror::Error;
 
-use super::scram::{ClientError, ClientFirst, Expected};
+use super::scram::{ClientError, ClientFirst, ExpectedSignature};
 use super::{Mechanism, Secret, bearer, plain};
 
-/// A name and a password, and how the password is proved. A token stands for both.
+/// Client credentials and the SASL mechanism to use them with.
 #[derive(Clone, Debug)]
 pub struct Login {
-    /// The SASL mechanism that the node logs in with.
+    /// The SASL mechanism.
     pub mechanism: Mechanism,
-    /// The user name to log in as; OAUTHBEARER does not send it.
+    /// The username. OAUTHBEARER does not send it.
     pub user: String,
     /// The password of the user; with OAUTHBEARER, the token.
     pub password: Secret,
 }
 
-/// Why a node does not go on with a peer that takes its messages.
+/// The client rejected a server message.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
 #[error(transparent)]
 pub struct LoginError(#[from] ClientError);
 
-/// A login on its way.
+/// A client-side SASL exchange in progress.
 pub struct Proof {
     password: Secret,
-    next: Next,
+    next: ExchangeState,
 }
 
-enum Next {
-    /// The peer says no more than that it accepts.
-    Nothing,
-    /// The peer says nothing if it accepts.
-    Silence,
-    Prove(ClientFirst),
-    Check(Expected),
+enum ExchangeState {
+    /// No further server message needs processing.
+    Done,
+    /// OAUTHBEARER: an empty server message means success.
+    BearerResult,
+    ServerFirst(ClientFirst),
+    ServerFinal(ExpectedSignature),
 }
 
 impl Login {
-    /// The first message. `nonce` is a random text that was not used before.
+    /// Returns the initial message. `nonce` must be a fresh random string.
     #[must_use]
     pub fn begin(&self, nonce: String) -> (Vec<u8>, Proof) {
         let (message, next) = match self.mechanism {
-            Mechanism::Plain => (plain::message(&self.user, &self.password), Next::Nothing),
-            Mechanism::OauthBearer => (bearer::message(&self.password), Next::Silence),
+            Mechanism::Plain => (plain::message(&self.user, &self.password), ExchangeState::Done),
+            Mechanism::OauthBearer => {
+                (bearer::message(&self.password), ExchangeState::BearerResult)
+            }
             Mechanism::Scram(mechanism) => {
                 let first = ClientFirst::new(mechanism, &self.user, nonce);
-                (first.message(), Next::Prove(first))
+                (first.message(), ExchangeState::ServerFirst(first))
             }
         };
         (message, Proof { password: self.password.clone(), next })
@@ -56,26 +58,30 @@ impl Login {
     pub fn begin_with_delegation_token(&self, nonce: String) -> (Vec<u8>, Proof) {
         let Mechanism::Scram(mechanism) = self.mechanism else { return self.begin(nonce) };
         let first = ClientFirst::new(mechanism, &self.user, nonce).with_token_extension();
-        (first.message(), Proof { password: self.password.clone(), next: Next::Prove(first) })
+        (
+            first.message(),
+            Proof { password: self.password.clone(), next: ExchangeState::ServerFirst(first) },
+        )
     }
 }
 
 impl Proof {
-    /// Takes the peer's answer to the last message. Returns the next message; none when the login
+    /// Processes a server message. Returns the next client message, or `None` when authentication
     /// is complete.
     ///
     /// # Errors
-    /// [`LoginError`]: it is not the peer that it should be.
-    pub fn next(&mut self, answer: &[u8]) -> Result<Option<Vec<u8>>, LoginError> {
-        match std::mem::replace(&mut self.next, Next::Nothing) {
-            Next::Nothing => Ok(None),
-            Next::Silence => Ok(bearer::after(answer)),
-            Next::Prove(first) => {
-                let (message, expected) = first.prove(answer, &self.password)?;
-                self.next = Next::Check(expected);
+    ///
+    /// Fails if the message is invalid or the server cannot be verified.
+    pub fn next(&mut self, response: &[u8]) -> Result<Option<Vec<u8>>, LoginError> {
+        match std::mem::replace(&mut self.next, ExchangeState::Done) {
+            ExchangeState::Done => Ok(None),
+            ExchangeState::BearerResult => Ok(bearer::after(response)),
+            ExchangeState::ServerFirst(first) => {
+                let (message, expected) = first.prove(response, &self.password)?;
+                self.next = ExchangeState::ServerFinal(expected);
                 Ok(Some(message))
             }
-            Next::Check(expected) => Ok(expected.check(answer).map(|()| None)?),
+            ExchangeState::ServerFinal(expected) => Ok(expected.check(response).map(|()| None)?),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The mechanisms by which a client can say who it is.
+//! Supported SASL mechanisms.
 
 use std::fmt;
 
@@ -7,16 +7,16 @@ use super::ScramMechanism;
 /// A SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mechanism {
-    /// Name and password as they are (RFC 4616).
+    /// Cleartext username and password (RFC 4616).
     Plain,
-    /// A proof that the client knows the password (RFC 5802).
+    /// Salted challenge-response (RFC 5802).
     Scram(ScramMechanism),
-    /// A token that somebody else has signed (RFC 7628).
+    /// OAuth bearer token (RFC 7628).
     OauthBearer,
 }
 
 impl Mechanism {
-    /// Those for users with a password.
+    /// The password-based mechanisms.
     pub const WITH_PASSWORD: [Self; 3] =
         [Self::Plain, Self::Scram(ScramMechanism::Sha256), Self::Scram(ScramMechanism::Sha512)];
     /// Every mechanism.
@@ -37,7 +37,7 @@ impl Mechanism {
         }
     }
 
-    /// The mechanism of a name, which is in capitals.
+    /// Parses an upper-case mechanism name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|mechanism| mechanism.name() == name)

@@ -1,8 +1,8 @@
-//! PLAIN: name and password as they are (RFC 4616, `PlainSaslServer`).
+//! SASL/PLAIN (RFC 4616, `PlainSaslServer`).
 
 use super::{Denied, Secret, Users};
 
-/// Checks the one message of a client and returns the name of the user.
+/// Validates the client message and returns the username.
 pub(super) fn authenticate(message: &[u8], users: &dyn Users) -> Result<String, Denied> {
     let message = String::from_utf8_lossy(message);
     let tokens: Vec<&str> = message.splitn(4, '\0').collect();
@@ -33,19 +33,19 @@ fn undo_latin1(password: &str) -> Option<String> {
     String::from_utf8(bytes?).ok()
 }
 
-/// What a client sends.
+/// Builds the client message.
 pub(super) fn message(user: &str, password: &Secret) -> Vec<u8> {
     format!("\0{user}\0{}", password.reveal()).into_bytes()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::scram::tests::Known;
+    use super::super::scram::tests::TestUsers;
     use super::*;
 
     #[test]
     fn a_utf8_password_is_also_accepted_as_java_reads_it() {
-        let users = Known::new("alice", "p\u{e4}ss");
+        let users = TestUsers::new("alice", "p\u{e4}ss");
         let login =
             |password: &str| authenticate(&message("alice", &Secret::new(password)), &users);
         assert_eq!(login("p\u{e4}ss").unwrap(), "alice");
@@ -54,8 +54,8 @@ mod tests {
     }
 
     #[test]
-    fn name_and_password_have_to_fit() {
-        let users = Known::new("alice", "pencil");
+    fn username_and_password_must_match() {
+        let users = TestUsers::new("alice", "pencil");
         let denied = |message: &str| authenticate(message.as_bytes(), &users).unwrap_err();
         assert_eq!(authenticate(b"\0alice\0pencil", &users).unwrap(), "alice");
         assert_eq!(authenticate(b"alice\0alice\0pencil", &users).unwrap(), "alice");

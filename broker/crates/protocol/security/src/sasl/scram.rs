@@ -1,7 +1,6 @@
-//! SCRAM: a proof that the client knows a password, which the broker does not (RFC 5802, RFC 7677).
+//! SASL/SCRAM (RFC 5802, RFC 7677). The broker never stores the password.
 //!
-//! As in Apache Kafka there is no channel binding, and passwords are used as they are, without
-//! SASLprep.
+//! As in Apache Kafka, there is no channel binding and no SASLprep.
 
 mod client;
 mod credential;
@@ -18,5 +17,5 @@ pub use delegation::{DelegationKey, DelegationToken};
 pub use mechanism::{ScramMechanism, random_text};
 pub use users::ScramUsers;
 
-pub(super) use client::{ClientError, ClientFirst, Expected};
-pub(super) use server::{FirstError, ServerFirst};
+pub(super) use client::{ClientError, ClientFirst, ExpectedSignature};
+pub(super) use server::{ClientFirstError, ServerFirst};

@@ -1,30 +1,30 @@
-//! Text that nobody may read.
+//! Sensitive strings.
 
 use std::fmt;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 
-/// A password, say: not shown by `Debug`.
+/// A string, such as a password, that is redacted in `Debug` output.
 #[derive(Clone, Default)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Hides a text.
+    /// Wraps a sensitive string.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
-    /// The text, for the one place that needs it.
+    /// Exposes the plaintext.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
     }
 
-    /// Whether a text is the same, in a time that does not reveal how much of it is.
+    /// Compares with `text` in constant time.
     #[must_use]
     pub fn is(&self, text: &str) -> bool {
-        are_equal(self.0.as_bytes(), text.as_bytes())
+        constant_time_eq(self.0.as_bytes(), text.as_bytes())
     }
 }
 
@@ -35,6 +35,6 @@ impl fmt::Debug for Secret {
 }
 
 /// Compares in a time that depends on the lengths only.
-pub(super) fn are_equal(a: &[u8], b: &[u8]) -> bool {
+pub(super) fn constant_time_eq(a: &[u8], b: &[u8]) -> bool {
     verify_slices_are_equal(a, b).is_ok()
 }

@@ -1,4 +1,4 @@
-//! The keys that sign tokens, as their issuer publishes them (RFC 7517).
+//! JSON Web Key Sets (JWKS, RFC 7517).
 
 use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_FIXED, ECDSA_P384_SHA384_FIXED, ECDSA_P521_SHA512_FIXED, ED25519,
@@ -12,9 +12,9 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use thiserror::Error;
 
-/// Most keys of one issuer. A token without the id of its key is compared with all of them.
+/// Maximum keys per issuer. A token without a `kid` is checked against all of them.
 const KEYS_MAX: usize = 500;
-/// Malformed keys that are reported, and how much of their ids.
+/// Limits on the number of malformed keys reported and on the length of their ids.
 const MALFORMED_MAX: usize = 10;
 const ID_CHARS_MAX: usize = 100;
 /// Decodes the fields of a key once their padding is removed.
@@ -32,17 +32,17 @@ pub struct TokenKeys {
     malformed: Vec<String>,
 }
 
-/// A text that is no key set; whoever saved it is at fault.
+/// An invalid JWKS document.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum InvalidKeys {
-    /// No JSON, or not that of a key set.
-    #[error("it is no JSON Web Key Set: {0}")]
+    /// The document is not JSON or not a key set.
+    #[error("it is not a JSON Web Key Set: {0}")]
     Form(#[from] serde_json::Error),
-    /// Nothing that could check a signature.
+    /// The set has no usable verification key.
     #[error("it has no well-formed public key for signatures, of the type RSA, EC or OKP")]
     Empty,
-    /// More than any issuer needs.
+    /// The set has too many keys.
     #[error("it has more than {KEYS_MAX} keys")]
     Size,
 }
@@ -51,7 +51,7 @@ pub enum InvalidKeys {
 #[derive(Clone, Debug)]
 pub(super) struct Key {
     id: Option<String>,
-    /// The one algorithm that it is for, if it is for one.
+    /// The algorithm that the key is restricted to, if any.
     algorithm: Option<String>,
     material: Material,
 }
@@ -70,8 +70,7 @@ enum Curve {
     Ed25519,
 }
 
-/// How a token is signed (RFC 7518, RFC 8037). Keys that both sides would have to know are not
-/// supported, and `none` is no signature.
+/// A JWS algorithm (RFC 7518, RFC 8037). Symmetric algorithms and `none` are not supported.
 pub(super) struct Algorithm {
     name: String,
     scheme: Scheme,
@@ -87,18 +86,18 @@ struct KeySet {
     keys: Vec<Member>,
 }
 
-/// What is found among keys. One that is malformed leaves the others as they are.
+/// An element of `keys`. A malformed element does not affect the others.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Member {
-    Key(Box<Published>),
+    Key(Box<Jwk>),
     Named { kid: String },
     Other(IgnoredAny),
 }
 
-/// A key with the fields of any type.
+/// A JWK with the fields of all key types.
 #[derive(Deserialize)]
-struct Published {
+struct Jwk {
     kty: String,
     kid: Option<String>,
     alg: Option<String>,
@@ -152,18 +151,18 @@ impl Curve {
 }
 
 impl TokenKeys {
-    /// Reads a key set. Keys of other types, those that encrypt and those that are malformed are
-    /// left out.
+    /// Parses a JWKS, skipping encryption keys and unsupported or malformed keys.
     ///
     /// # Errors
-    /// [`InvalidKeys`].
+    ///
+    /// See [`InvalidKeys`].
     pub fn parse(text: &[u8]) -> Result<Self, InvalidKeys> {
         let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
         let mut read = Self::default();
         for (at, member) in serde_json::from_slice::<KeySet>(text)?.keys.into_iter().enumerate() {
             let (id, key) = match member {
-                Member::Key(published) if !published.is_for_tokens() => continue,
-                Member::Key(published) => (published.kid.clone(), published.key()),
+                Member::Key(jwk) if !jwk.is_verification_key() => continue,
+                Member::Key(jwk) => (jwk.kid.clone(), jwk.key()),
                 Member::Named { kid } => (Some(kid), None),
                 Member::Other(IgnoredAny) => (None, None),
             };
@@ -183,57 +182,52 @@ impl TokenKeys {
         }
     }
 
-    /// The first keys that were left out because they are malformed, as the operator finds them.
+    /// Position and id of the first few keys skipped as malformed.
     #[must_use]
     pub fn malformed(&self) -> &[String] {
         &self.malformed
     }
 
-    /// The keys that can have made a signature: those for its algorithm that have this id, or none.
-    pub(super) fn fitting<'a>(
+    /// Returns the keys that support `algorithm` and have a matching id or no id.
+    pub(super) fn candidates<'a>(
         &'a self,
         algorithm: &'a Algorithm,
         id: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Key> {
         self.keys.iter().filter(move |key| {
-            let is_meant = id.is_none() || key.id.is_none() || key.id.as_deref() == id;
-            is_meant && key.fits(algorithm)
+            let id_matches = id.is_none() || key.id.is_none() || key.id.as_deref() == id;
+            id_matches && key.supports(algorithm)
         })
     }
 }
 
 impl Key {
-    fn fits(&self, algorithm: &Algorithm) -> bool {
+    fn supports(&self, algorithm: &Algorithm) -> bool {
         let is_of_type = match (&self.material, &algorithm.scheme) {
             (Material::Rsa { .. }, Scheme::Rsa(_)) => true,
-            (Material::Point { curve, .. }, Scheme::Point(wanted)) => curve == wanted,
+            (Material::Point { curve, .. }, Scheme::Point(expected)) => curve == expected,
             _ => false,
         };
         is_of_type && self.algorithm.as_ref().is_none_or(|only| *only == algorithm.name)
     }
 
-    pub(super) fn has_signed(
-        &self,
-        algorithm: &Algorithm,
-        message: &[u8],
-        signature: &[u8],
-    ) -> bool {
+    pub(super) fn verifies(&self, algorithm: &Algorithm, message: &[u8], signature: &[u8]) -> bool {
         match (&self.material, &algorithm.scheme) {
             (Material::Rsa { modulus: n, exponent: e }, Scheme::Rsa(parameters)) => {
                 RsaPublicKeyComponents { n, e }.verify(parameters, message, signature).is_ok()
             }
-            (Material::Point { curve, point }, Scheme::Point(wanted)) => {
+            (Material::Point { curve, point }, Scheme::Point(expected)) => {
                 let key = UnparsedPublicKey::new(curve.verification(), point);
-                curve == wanted && key.verify(message, signature).is_ok()
+                curve == expected && key.verify(message, signature).is_ok()
             }
             _ => false,
         }
     }
 }
 
-impl Published {
-    /// Whether it is to check signatures, of a type that is supported.
-    fn is_for_tokens(&self) -> bool {
+impl Jwk {
+    /// Whether this is a verification key of a supported type.
+    fn is_verification_key(&self) -> bool {
         self.purpose.as_deref().is_none_or(|purpose| purpose == "sig")
             && self.key_ops.as_ref().is_none_or(|uses| uses.iter().any(|it| it == "verify"))
             && (self.kty == "RSA" || self.curve().is_some())
@@ -287,7 +281,7 @@ fn coordinate(text: Option<&str>, size: usize) -> Option<Vec<u8>> {
     Some(padded)
 }
 
-/// A number without leading zeros, which some issuers write.
+/// Decodes an integer and strips leading zeros, which some issuers include.
 fn number(text: Option<&str>) -> Option<Vec<u8>> {
     let bytes = bytes(text)?;
     let first = bytes.iter().position(|byte| *byte != 0)?;

@@ -1,15 +1,16 @@
-//! Where the credentials of users are.
+//! Credential lookup.
 
 use super::{BearerToken, InvalidToken, ScramUsers, Secret};
 
-/// The users that a listener knows.
+/// A listener's credential store.
 pub trait Users: ScramUsers {
-    /// The password of a user of PLAIN.
+    /// Returns a user's PLAIN password.
     fn password(&self, user: &str) -> Option<&Secret>;
 
-    /// Who holds a token of OAUTHBEARER.
+    /// Validates an OAUTHBEARER token.
     ///
     /// # Errors
-    /// [`InvalidToken`].
+    ///
+    /// See [`InvalidToken`].
     fn token(&self, token: &str) -> Result<BearerToken, InvalidToken>;
 }

@@ -1,4 +1,4 @@
-//! SCRAM at a node that connects to another one (`ScramSaslClient`).
+//! SCRAM client (`ScramSaslClient`).
 
 use std::num::NonZeroU32;
 
@@ -7,23 +7,22 @@ use thiserror::Error;
 use super::message::{Attributes, Malformed, decode, encode, escape, text};
 use super::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 use crate::sasl::Secret;
-use crate::sasl::secret::are_equal;
+use crate::sasl::secret::constant_time_eq;
 
-/// Without channel binding, and with no identity but the user's own.
+/// GS2 header: no channel binding and no authorization id.
 const HEADER: &str = "n,,";
 
-/// An answer that a broker which knows the password does not give.
+/// An invalid server message.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
 pub(in crate::sasl) enum ClientError {
-    /// It is no message of SCRAM, or answers somebody else.
-    #[error("the answer is no message of SCRAM")]
+    /// The message is malformed or has the wrong nonce.
+    #[error("malformed SCRAM server message")]
     Malformed,
-    /// So few steps that the password could be guessed from the proof, or so many that they take
-    /// too long.
-    #[error("{0} iterations are asked for, instead of {ITERATIONS_MIN} to {ITERATIONS_MAX}")]
+    /// The iteration count is too low to protect the password, or too expensive.
+    #[error("the server requested {0} iterations; expected {ITERATIONS_MIN} to {ITERATIONS_MAX}")]
     Iterations(u32),
-    /// It does not know the credential.
-    #[error("the peer does not know the password")]
+    /// The server signature does not match the credential.
+    #[error("invalid SCRAM server signature")]
     Signature,
 }
 
@@ -33,15 +32,15 @@ impl From<Malformed> for ClientError {
     }
 }
 
-/// The first message.
+/// The client-first message.
 pub(in crate::sasl) struct ClientFirst {
     mechanism: ScramMechanism,
     nonce: String,
     bare: String,
 }
 
-/// What the broker has to answer in the end.
-pub(in crate::sasl) struct Expected {
+/// The signature expected in the server-final message.
+pub(in crate::sasl) struct ExpectedSignature {
     signature: Vec<u8>,
 }
 
@@ -61,14 +60,14 @@ impl ClientFirst {
         format!("{HEADER}{}", self.bare).into_bytes()
     }
 
-    /// Proves that this side knows the password.
+    /// Builds the client-final message with the proof.
     pub(in crate::sasl) fn prove(
         self,
-        answer: &[u8],
+        response: &[u8],
         password: &Secret,
-    ) -> Result<(Vec<u8>, Expected), ClientError> {
-        let answer = text(answer)?;
-        let mut attributes = Attributes::new(answer);
+    ) -> Result<(Vec<u8>, ExpectedSignature), ClientError> {
+        let response = text(response)?;
+        let mut attributes = Attributes::new(response);
         attributes.take_if_present('m')?;
         let nonce = attributes.take('r')?;
         let salt = decode(attributes.take('s')?)?;
@@ -76,25 +75,32 @@ impl ClientFirst {
         if !nonce.starts_with(&self.nonce) || nonce.len() == self.nonce.len() {
             return Err(ClientError::Malformed);
         }
-        let steps = NonZeroU32::new(iterations)
+        let rounds = NonZeroU32::new(iterations)
             .filter(|_| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(&iterations))
             .ok_or(ClientError::Iterations(iterations))?;
         let mechanism = self.mechanism;
-        let salted = mechanism.salted_password(password.reveal(), &salt, steps);
+        let salted = mechanism.salted_password(password.reveal(), &salt, rounds);
         let client_key = mechanism.client_key(&salted);
-        let unproven = format!("c={},r={nonce}", encode(HEADER.as_bytes()));
-        let said = format!("{},{answer},{unproven}", self.bare);
-        let signature = mechanism.hmac(&mechanism.hash(&client_key), said.as_bytes());
+        let without_proof = format!("c={},r={nonce}", encode(HEADER.as_bytes()));
+        let auth_message = format!("{},{response},{without_proof}", self.bare);
+        let signature = mechanism.hmac(&mechanism.hash(&client_key), auth_message.as_bytes());
         let proof: Vec<u8> = client_key.iter().zip(&signature).map(|(a, b)| a ^ b).collect();
-        let signature = mechanism.hmac(&mechanism.server_key(&salted), said.as_bytes());
-        Ok((format!("{unproven},p={}", encode(&proof)).into_bytes(), Expected { signature }))
+        let signature = mechanism.hmac(&mechanism.server_key(&salted), auth_message.as_bytes());
+        Ok((
+            format!("{without_proof},p={}", encode(&proof)).into_bytes(),
+            ExpectedSignature { signature },
+        ))
     }
 }
 
-impl Expected {
-    /// Checks that the broker knows the credential.
-    pub(in crate::sasl) fn check(&self, answer: &[u8]) -> Result<(), ClientError> {
-        let signature = decode(Attributes::new(text(answer)?).take('v')?)?;
-        if are_equal(&signature, &self.signature) { Ok(()) } else { Err(ClientError::Signature) }
+impl ExpectedSignature {
+    /// Verifies the server signature.
+    pub(in crate::sasl) fn check(&self, response: &[u8]) -> Result<(), ClientError> {
+        let signature = decode(Attributes::new(text(response)?).take('v')?)?;
+        if constant_time_eq(&signature, &self.signature) {
+            Ok(())
+        } else {
+            Err(ClientError::Signature)
+        }
     }
 }

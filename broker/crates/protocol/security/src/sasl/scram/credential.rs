@@ -1,32 +1,32 @@
-//! What a broker keeps of a password.
+//! Stored SCRAM credentials.
 
 use std::fmt;
 use std::num::NonZeroU32;
 
 use super::{ScramMechanism, random_text};
 
-/// Fewest steps from a password to its credential.
+/// Minimum PBKDF2 iteration count.
 pub const ITERATIONS_MIN: u32 = 4096;
-/// Most steps: a client has to take them whenever it connects.
+/// Maximum PBKDF2 iteration count. Clients pay this cost on every connection.
 pub const ITERATIONS_MAX: u32 = 16_384;
-/// Length of the salts that Apache Kafka makes.
+/// Length of the salts that Apache Kafka generates.
 const SALT_LEN: usize = 26;
 
-/// Enough to check who knows a password, not enough to know it (`ScramCredential`).
+/// A password verifier from which the password cannot be recovered (`ScramCredential`).
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramCredential {
-    /// Makes equal passwords differ.
+    /// PBKDF2 salt.
     pub salt: Vec<u8>,
     /// Checks the client's proof.
     pub stored_key: Vec<u8>,
-    /// Proves to the client that this is the broker.
+    /// Authenticates the server to the client.
     pub server_key: Vec<u8>,
-    /// Steps from the password to here.
+    /// PBKDF2 iteration count.
     pub iterations: u32,
 }
 
 impl ScramCredential {
-    /// The credential of a password.
+    /// Derives a credential from a password.
     #[must_use]
     pub fn new(
         mechanism: ScramMechanism,
@@ -38,7 +38,7 @@ impl ScramCredential {
         Self::from_salted_password(mechanism, &salted, salt, iterations.get())
     }
 
-    /// The credential of a password that went through its steps already.
+    /// Derives a credential from an already salted password.
     #[must_use]
     pub fn from_salted_password(
         mechanism: ScramMechanism,
@@ -54,8 +54,8 @@ impl ScramCredential {
         }
     }
 
-    /// What a user is asked with that there is not: the same each time, as for one that there is.
-    /// No proof fits.
+    /// Creates a fake credential for an unknown user. It is stable across attempts like a real
+    /// credential, but no proof matches it.
     pub(super) fn decoy(mechanism: ScramMechanism, seed: &[u8], user: &str) -> Self {
         let random = mechanism.hmac(seed, user.as_bytes());
         Self {

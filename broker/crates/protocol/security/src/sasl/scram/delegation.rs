@@ -9,45 +9,45 @@ use aws_lc_rs::hmac;
 use super::message::encode;
 use super::{ITERATIONS_MIN, ScramCredential, ScramMechanism};
 
-/// Steps from an HMAC to its credential: nobody can guess an HMAC, so there is no need for more.
-const STEPS: NonZeroU32 = NonZeroU32::MIN.saturating_add(ITERATIONS_MIN - 1);
+/// The minimum iteration count suffices, because an HMAC cannot be guessed.
+const ITERATIONS: NonZeroU32 = NonZeroU32::MIN.saturating_add(ITERATIONS_MIN - 1);
 
-/// `delegation.token.secret.key`: makes the HMACs of delegation tokens. All nodes have the same.
+/// `delegation.token.secret.key`, the HMAC key for delegation tokens. Identical on all nodes.
 #[derive(Clone)]
 pub struct DelegationKey(hmac::Key);
 
-/// A delegation token that a client may log in with.
+/// A delegation token that a client can authenticate with.
 #[derive(Clone, Debug)]
 pub struct DelegationToken {
-    /// The user that it stands for.
+    /// The user that the token authenticates as.
     pub owner: String,
-    /// What the client's proof is checked against.
+    /// Credential for verifying the client's proof.
     pub credential: ScramCredential,
-    /// How long it is still valid, ms.
+    /// Remaining lifetime.
     pub life_ms: i64,
 }
 
 impl DelegationKey {
-    /// The key of a secret; none for an empty one, which means that there are no tokens.
+    /// Returns `None` for an empty secret, which disables delegation tokens.
     #[must_use]
     pub fn new(secret: &str) -> Option<Self> {
         (!secret.is_empty()).then(|| Self(hmac::Key::new(hmac::HMAC_SHA512, secret.as_bytes())))
     }
 
-    /// The HMAC of a token. It is a secret: whoever has it can act as the owner.
+    /// Computes a token's HMAC. The HMAC is secret: it authenticates as the token's owner.
     #[must_use]
     pub fn hmac(&self, token_id: &str) -> Vec<u8> {
         hmac::sign(&self.0, token_id.as_bytes()).as_ref().to_vec()
     }
 
-    /// What an HMAC can be looked up by: the time that this takes reveals nothing about the HMAC.
+    /// Returns a lookup key for an HMAC, so that lookup timing does not leak the HMAC.
     #[must_use]
     pub fn fingerprint(&self, hmac: &[u8]) -> Vec<u8> {
         hmac::sign(&self.0, hmac).as_ref().to_vec()
     }
 
-    /// The credential of a token. Its salt is the one that clients would get if the token did not
-    /// exist. To make it takes some milliseconds.
+    /// Derives a token's credential, which takes a few milliseconds. The salt equals the decoy
+    /// salt, so it does not reveal whether the token exists.
     #[must_use]
     pub fn credential(
         &self,
@@ -56,7 +56,7 @@ impl DelegationKey {
         seed: &[u8],
     ) -> ScramCredential {
         let salt = ScramCredential::decoy(mechanism, seed, token_id).salt;
-        ScramCredential::new(mechanism, &encode(&self.hmac(token_id)), &salt, STEPS)
+        ScramCredential::new(mechanism, &encode(&self.hmac(token_id)), &salt, ITERATIONS)
     }
 }
 
@@ -75,7 +75,7 @@ mod tests {
                         eE0c5rFldJ0Iy/atpA9ez6zjpBSi+QoefCv9rw==";
 
     #[test]
-    fn hmacs_are_kafkas_and_are_not_shown() {
+    fn hmac_matches_kafka_and_key_is_redacted() {
         let key = DelegationKey::new("secret of tests").unwrap();
         let hmac = key.hmac("BMcTgnMbT8uEiwIzArUgew");
         assert_eq!(encode(&hmac), HMAC);

@@ -17,7 +17,7 @@ pub enum ScramMechanism {
 }
 
 impl ScramMechanism {
-    /// Both.
+    /// All SCRAM mechanisms.
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
     /// The registered name.
@@ -29,7 +29,7 @@ impl ScramMechanism {
         }
     }
 
-    /// The number in requests and records.
+    /// The wire id.
     #[must_use]
     pub fn id(self) -> i8 {
         match self {
@@ -38,14 +38,13 @@ impl ScramMechanism {
         }
     }
 
-    /// The mechanism of a number.
+    /// Converts from the wire id.
     #[must_use]
     pub fn from_id(id: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|mechanism| mechanism.id() == id)
     }
 
-    /// What is kept of a password at a client: it takes `iterations` steps to get from one to the
-    /// other.
+    /// Computes `SaltedPassword` with PBKDF2.
     #[must_use]
     pub fn salted_password(self, password: &str, salt: &[u8], iterations: NonZeroU32) -> Vec<u8> {
         let (algorithm, len) = match self {
@@ -82,8 +81,8 @@ impl ScramMechanism {
     }
 }
 
-/// Random bytes as letters and digits: a nonce, or a salt as Apache Kafka makes them. Each byte
-/// has a little over 5 bits of randomness left.
+/// Maps random bytes to letters and digits, for nonces and Kafka-style salts. Each character keeps
+/// just over 5 bits of entropy.
 #[must_use]
 pub fn random_text(random: &[u8]) -> String {
     random

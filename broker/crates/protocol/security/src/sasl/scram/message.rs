@@ -1,13 +1,13 @@
-//! The messages of SCRAM, taken apart: `name=value`, with commas between (RFC 5802, section 7).
+//! SCRAM message parsing: comma-separated `name=value` attributes (RFC 5802, section 7).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// A message that the other side must not send.
+/// An invalid message from the peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sasl) struct Malformed;
 
-/// The attributes of a message, in the order that the standard asks for.
+/// Reads the attributes of a message in the order that the RFC requires.
 #[derive(Clone, Debug)]
 pub(super) struct Attributes<'a> {
     rest: Option<&'a str>,
@@ -26,7 +26,7 @@ impl<'a> Attributes<'a> {
         value.filter(|value| !value.is_empty()).ok_or(Malformed)
     }
 
-    /// The same for an attribute that may be missing.
+    /// Like [`Self::take`], for an optional attribute.
     pub(super) fn take_if_present(&mut self, name: char) -> Result<Option<&'a str>, Malformed> {
         let begins = self
             .rest
@@ -34,13 +34,13 @@ impl<'a> Attributes<'a> {
         begins.then(|| self.take(name)).transpose()
     }
 
-    /// What follows: extensions.
+    /// The remaining attributes, which are extensions.
     pub(super) fn rest(self) -> impl Iterator<Item = &'a str> {
         self.rest.into_iter().flat_map(|rest| rest.split(','))
     }
 }
 
-/// What is before the first comma, and what is after it.
+/// Splits at the first comma.
 pub(super) fn split(text: &str) -> (&str, Option<&str>) {
     match text.split_once(',') {
         Some((first, rest)) => (first, Some(rest)),
@@ -65,7 +65,7 @@ pub(super) fn decode(text: &str) -> Result<Vec<u8>, Malformed> {
     STANDARD.decode(text).map_err(|_| Malformed)
 }
 
-/// A user name as it is in a message: `,` and `=` have another meaning there.
+/// Escapes `,` and `=` in a username.
 pub(super) fn escape(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_come_back_as_they_were() {
+    fn username_escaping_round_trips() {
         for name in ["alice", "a=b,c", "=2C", ",,==", "CN=x,O=y"] {
             assert_eq!(unescape(&escape(name)), Ok(name.to_owned()));
             assert!(!escape(name).contains(','));

@@ -1,52 +1,51 @@
-//! SCRAM at the broker (`ScramSaslServer`).
+//! SCRAM server (`ScramSaslServer`).
 
 use super::message::{Attributes, Malformed, decode, encode, is_nonce, split, text, unescape};
 use super::{DelegationToken, ScramCredential, ScramMechanism, ScramUsers};
-use crate::sasl::secret::are_equal;
+use crate::sasl::secret::constant_time_eq;
 
-/// The first answer to a client, with what its proof is checked against.
+/// The server-first message and the state needed to verify the client's proof.
 pub(in crate::sasl) struct ServerFirst {
     mechanism: ScramMechanism,
     user: String,
-    /// How long the delegation token is valid that the client logs in with, ms; none without one.
+    /// Remaining lifetime of the delegation token, if one is used.
     pub(in crate::sasl) token_life_ms: Option<i64>,
-    /// What the proof is checked against. For an unknown user it is a decoy, so that a refusal
-    /// takes as long as for a known one.
+    /// A decoy for an unknown user, so that rejection takes as long as for a known user.
     pub(super) credential: ScramCredential,
-    /// What `c=` has to repeat.
+    /// GS2 header, which `c=` must repeat.
     header: String,
-    /// That of the broker.
+    /// Server nonce.
     nonce: String,
-    /// What both sides said before the proof.
-    pub(super) said: String,
+    /// Prefix of `AuthMessage`: the bare client-first message and the server-first message.
+    pub(super) auth_message: String,
     pub(in crate::sasl) message: String,
 }
 
-/// Why the first message of a client is refused, whether its user exists or not.
+/// Reason for rejecting a client-first message, independent of whether the user exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::sasl) enum FirstError {
+pub(in crate::sasl) enum ClientFirstError {
     Malformed,
-    /// The client wants to act for somebody else.
+    /// The authorization id differs from the username.
     OtherIdentity,
 }
 
-impl From<Malformed> for FirstError {
+impl From<Malformed> for ClientFirstError {
     fn from(_: Malformed) -> Self {
         Self::Malformed
     }
 }
 
 impl ServerFirst {
-    /// Answers the first message of a client. Who asks for a user that there is not gets an answer
-    /// of the same kind, and learns only after its proof that it is not let in.
+    /// Processes the client-first message. An unknown user gets a normal-looking response and is
+    /// rejected only after the proof.
     pub(in crate::sasl) fn new(
         mechanism: ScramMechanism,
         message: &[u8],
         server_nonce: &str,
         users: &dyn ScramUsers,
-    ) -> Result<Self, FirstError> {
+    ) -> Result<Self, ClientFirstError> {
         let message = text(message)?;
-        // No channel binding: `n,` and the identity to act for, which can only be the user's own.
+        // GS2 header: `n,` (no channel binding) and an authorization id, which must be the user.
         let bare = message.strip_prefix("n,").ok_or(Malformed)?;
         let (identity, bare) = split(bare);
         let bare = bare.ok_or(Malformed)?;
@@ -56,17 +55,19 @@ impl ServerFirst {
         let user = unescape(attributes.take('n')?)?;
         let nonce = attributes.take('r')?;
         if !is_nonce(nonce) {
-            return Err(FirstError::Malformed);
+            return Err(ClientFirstError::Malformed);
         }
         match identity.strip_prefix("a=") {
-            Some("") => return Err(FirstError::Malformed),
-            Some(identity) if unescape(identity)? != user => return Err(FirstError::OtherIdentity),
-            None if !identity.is_empty() => return Err(FirstError::Malformed),
+            Some("") => return Err(ClientFirstError::Malformed),
+            Some(identity) if unescape(identity)? != user => {
+                return Err(ClientFirstError::OtherIdentity);
+            }
+            None if !identity.is_empty() => return Err(ClientFirstError::Malformed),
             _ => {}
         }
         let decoy = ScramCredential::decoy(mechanism, users.seed(), &user);
         // With this extension, the name is the id of a token and never that of a user.
-        let is_token = attributes.rest().any(says_token);
+        let is_token = attributes.rest().any(is_token_extension);
         let token = is_token.then(|| users.delegation_token(mechanism, &user)).flatten();
         let token_life_ms = token.as_ref().map(|token| token.life_ms);
         let (user, known) = match token {
@@ -80,39 +81,48 @@ impl ServerFirst {
         let credential = known.unwrap_or(decoy);
         let ScramCredential { salt, iterations, .. } = &credential;
         let message = format!("r={nonce}{server_nonce},s={},i={iterations}", encode(salt));
-        let said = format!("{bare},{message}");
+        let auth_message = format!("{bare},{message}");
         let nonce = server_nonce.to_owned();
-        Ok(Self { mechanism, user, token_life_ms, credential, header, nonce, said, message })
+        Ok(Self {
+            mechanism,
+            user,
+            token_life_ms,
+            credential,
+            header,
+            nonce,
+            auth_message,
+            message,
+        })
     }
 
-    /// Checks the client's proof; returns the name of the user and the last answer.
+    /// Verifies the client's proof. Returns the username and the server-final message.
     pub(in crate::sasl) fn finish(self, message: &[u8]) -> Result<(String, String), Malformed> {
         let message = text(message)?;
-        let (unproven, proof) = message.rsplit_once(",p=").ok_or(Malformed)?;
-        let mut attributes = Attributes::new(unproven);
+        let (without_proof, proof) = message.rsplit_once(",p=").ok_or(Malformed)?;
+        let mut attributes = Attributes::new(without_proof);
         let binding = decode(attributes.take('c')?)?;
         let nonce = attributes.take('r')?;
-        // More than Apache Kafka takes: librdkafka says its own nonce twice before version 2.6.1.
+        // More lenient than Apache Kafka: librdkafka before 2.6.1 sends its nonce twice.
         if binding != self.header.as_bytes() || !nonce.ends_with(&self.nonce) {
             return Err(Malformed);
         }
         let proof = decode(proof)?;
-        let said = format!("{},{unproven}", self.said);
-        let signature = self.mechanism.hmac(&self.credential.stored_key, said.as_bytes());
+        let auth_message = format!("{},{without_proof}", self.auth_message);
+        let signature = self.mechanism.hmac(&self.credential.stored_key, auth_message.as_bytes());
         if proof.len() != signature.len() {
             return Err(Malformed);
         }
         let client_key: Vec<u8> = proof.iter().zip(&signature).map(|(a, b)| a ^ b).collect();
-        if !are_equal(&self.mechanism.hash(&client_key), &self.credential.stored_key) {
+        if !constant_time_eq(&self.mechanism.hash(&client_key), &self.credential.stored_key) {
             return Err(Malformed);
         }
-        let signature = self.mechanism.hmac(&self.credential.server_key, said.as_bytes());
+        let signature = self.mechanism.hmac(&self.credential.server_key, auth_message.as_bytes());
         Ok((self.user, format!("v={}", encode(&signature))))
     }
 }
 
-/// Whether an extension says that the client logs in with a delegation token (`ScramExtensions`).
-fn says_token(extension: &str) -> bool {
+/// Whether the extension requests delegation token authentication (`ScramExtensions`).
+fn is_token_extension(extension: &str) -> bool {
     let value = extension.strip_prefix("tokenauth=");
     value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }

@@ -1,4 +1,4 @@
-//! The examples of the standards, and what an attacker would send.
+//! RFC test vectors and invalid messages.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -17,12 +17,12 @@ pub(in crate::sasl) fn delegation_key() -> DelegationKey {
 }
 
 /// Users with their passwords.
-pub(in crate::sasl) struct Known {
+pub(in crate::sasl) struct TestUsers {
     passwords: BTreeMap<String, Secret>,
     salt: Vec<u8>,
 }
 
-impl Known {
+impl TestUsers {
     pub(in crate::sasl) fn new(user: &str, password: &str) -> Self {
         let known = Self { passwords: BTreeMap::new(), salt: b"salt".to_vec() };
         known.and(user, password)
@@ -34,7 +34,7 @@ impl Known {
     }
 }
 
-impl Users for Known {
+impl Users for TestUsers {
     fn password(&self, user: &str) -> Option<&Secret> {
         self.passwords.get(user)
     }
@@ -47,11 +47,11 @@ impl Users for Known {
     }
 }
 
-impl ScramUsers for Known {
+impl ScramUsers for TestUsers {
     fn credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
-        let steps = NonZeroU32::new(ITERATIONS_MIN)?;
+        let iterations = NonZeroU32::new(ITERATIONS_MIN)?;
         let password = self.passwords.get(user)?;
-        Some(ScramCredential::new(mechanism, password.reveal(), &self.salt, steps))
+        Some(ScramCredential::new(mechanism, password.reveal(), &self.salt, iterations))
     }
 
     fn delegation_token(&self, mechanism: ScramMechanism, id: &str) -> Option<DelegationToken> {
@@ -67,7 +67,7 @@ impl ScramUsers for Known {
     }
 }
 
-/// What a client proves that logs in with the delegation token.
+/// A SCRAM client that authenticates with the delegation token.
 pub(in crate::sasl) struct TokenLogin {
     mechanism: ScramMechanism,
     bare: String,
@@ -75,7 +75,7 @@ pub(in crate::sasl) struct TokenLogin {
 }
 
 impl TokenLogin {
-    /// A login that shows `hmac`, with the extension that says so.
+    /// Creates a client that uses `hmac` as its password and sends `extension`.
     pub(in crate::sasl) fn new(mechanism: ScramMechanism, extension: &str, hmac: &[u8]) -> Self {
         let bare = format!("n={TOKEN_ID},r=client,{extension}");
         Self { mechanism, bare, password: message::encode(hmac) }
@@ -85,18 +85,18 @@ impl TokenLogin {
         format!("n,,{}", self.bare).into_bytes()
     }
 
-    pub(in crate::sasl) fn prove(&self, answer: &[u8]) -> Vec<u8> {
-        let answer = std::str::from_utf8(answer).unwrap();
-        let mut attributes = message::Attributes::new(answer);
-        let unproven = format!("c=biws,r={}", attributes.take('r').unwrap());
+    pub(in crate::sasl) fn prove(&self, response: &[u8]) -> Vec<u8> {
+        let response = std::str::from_utf8(response).unwrap();
+        let mut attributes = message::Attributes::new(response);
+        let without_proof = format!("c=biws,r={}", attributes.take('r').unwrap());
         let salt = decode(attributes.take('s').unwrap()).unwrap();
-        let steps = attributes.take('i').unwrap().parse().unwrap();
-        let key = self.mechanism.salted_password(&self.password, &salt, steps);
+        let iterations = attributes.take('i').unwrap().parse().unwrap();
+        let key = self.mechanism.salted_password(&self.password, &salt, iterations);
         let key = self.mechanism.client_key(&key);
-        let said = format!("{},{answer},{unproven}", self.bare);
-        let signature = self.mechanism.hmac(&self.mechanism.hash(&key), said.as_bytes());
+        let auth_message = format!("{},{response},{without_proof}", self.bare);
+        let signature = self.mechanism.hmac(&self.mechanism.hash(&key), auth_message.as_bytes());
         let proof: Vec<u8> = key.iter().zip(&signature).map(|(a, b)| a ^ b).collect();
-        format!("{unproven},p={}", message::encode(&proof)).into_bytes()
+        format!("{without_proof},p={}", message::encode(&proof)).into_bytes()
     }
 }
 
@@ -104,30 +104,30 @@ impl TokenLogin {
 const CLIENT_NONCE: &str = "rOprNGfwEbeRWgbNEkqO";
 const SERVER_NONCE: &str = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
 const FIRST: &[u8] = b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO";
-const ANSWER: &str =
+const SERVER_FIRST: &str =
     "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
 const PROOF: &str = "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
     p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=";
 const SIGNATURE: &str = "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=";
 
-fn user() -> Known {
+fn user() -> TestUsers {
     let salt = decode("W22ZaJ0SNY7soEsUEjb6gQ==").unwrap();
-    Known { salt, ..Known::new("user", "pencil") }
+    TestUsers { salt, ..TestUsers::new("user", "pencil") }
 }
 
-fn first(message: &[u8]) -> Result<ServerFirst, FirstError> {
+fn first(message: &[u8]) -> Result<ServerFirst, ClientFirstError> {
     ServerFirst::new(ScramMechanism::Sha256, message, SERVER_NONCE, &user())
 }
 
 #[test]
-fn the_example_of_the_standard_comes_out_on_both_sides() {
+fn client_and_server_match_rfc_example() {
     let server = first(FIRST).unwrap();
-    assert_eq!(server.message, ANSWER);
+    assert_eq!(server.message, SERVER_FIRST);
     assert_eq!(server.finish(PROOF.as_bytes()), Ok(("user".to_owned(), SIGNATURE.to_owned())));
 
     let client = ClientFirst::new(ScramMechanism::Sha256, "user", CLIENT_NONCE.to_owned());
     assert_eq!(client.message(), FIRST);
-    let (proof, expected) = client.prove(ANSWER.as_bytes(), &Secret::new("pencil")).unwrap();
+    let (proof, expected) = client.prove(SERVER_FIRST.as_bytes(), &Secret::new("pencil")).unwrap();
     assert_eq!(proof, PROOF.as_bytes());
     assert_eq!(expected.check(SIGNATURE.as_bytes()), Ok(()));
     assert_eq!(expected.check(b"v=6rr"), Err(ClientError::Malformed));
@@ -136,23 +136,24 @@ fn the_example_of_the_standard_comes_out_on_both_sides() {
 }
 
 #[test]
-fn a_client_may_say_its_own_nonce_twice() {
+fn accepts_repeated_client_nonce() {
     let server = first(FIRST).unwrap();
     let twice = PROOF.replacen("r=", &format!("r={CLIENT_NONCE}"), 1);
-    let (unproven, _) = twice.rsplit_once(",p=").unwrap();
+    let (without_proof, _) = twice.rsplit_once(",p=").unwrap();
     let credential = server.credential.clone();
-    let said = format!("{},{unproven}", server.said);
+    let auth_message = format!("{},{without_proof}", server.auth_message);
     let mechanism = ScramMechanism::Sha256;
-    let steps = NonZeroU32::new(credential.iterations).unwrap();
-    let key = mechanism.client_key(&mechanism.salted_password("pencil", &credential.salt, steps));
-    let signature = mechanism.hmac(&credential.stored_key, said.as_bytes());
+    let iterations = NonZeroU32::new(credential.iterations).unwrap();
+    let key =
+        mechanism.client_key(&mechanism.salted_password("pencil", &credential.salt, iterations));
+    let signature = mechanism.hmac(&credential.stored_key, auth_message.as_bytes());
     let proof: Vec<u8> = key.iter().zip(&signature).map(|(a, b)| a ^ b).collect();
-    let message = format!("{unproven},p={}", message::encode(&proof));
+    let message = format!("{without_proof},p={}", message::encode(&proof));
     assert!(server.finish(message.as_bytes()).is_ok());
 }
 
 #[test]
-fn a_proof_counts_once_and_for_its_own_exchange() {
+fn rejects_modified_or_replayed_proof() {
     let finish = |proof: &str| first(FIRST).unwrap().finish(proof.as_bytes());
     let replaced = |from: &str, to: &str| finish(&PROOF.replace(from, to));
     assert_eq!(replaced("$k0,", "$k1,"), Err(Malformed), "another nonce");
@@ -166,7 +167,7 @@ fn a_proof_counts_once_and_for_its_own_exchange() {
 }
 
 #[test]
-fn only_the_user_s_own_identity_is_taken() {
+fn authorization_id_must_match_user() {
     for message in [
         "n,,n=user,r=x",
         "n,a=user,n=user,r=x",
@@ -175,10 +176,10 @@ fn only_the_user_s_own_identity_is_taken() {
     ] {
         assert!(first(message.as_bytes()).is_ok(), "{message}");
     }
-    // Nobody learns which of them exist.
+    // The error does not reveal which users exist.
     for message in ["n,a=admin,n=user,r=x", "n,a=admin,n=nobody,r=x", "n,a=user,n=nobody,r=x"] {
-        let refused = first(message.as_bytes()).map(|first| first.message);
-        assert_eq!(refused, Err(FirstError::OtherIdentity), "{message}");
+        let rejected = first(message.as_bytes()).map(|first| first.message);
+        assert_eq!(rejected, Err(ClientFirstError::OtherIdentity), "{message}");
     }
     for message in [
         "n,a=,n=user,r=x",
@@ -194,29 +195,29 @@ fn only_the_user_s_own_identity_is_taken() {
         "n,",
         "",
     ] {
-        let refused = first(message.as_bytes()).map(|first| first.message);
-        assert_eq!(refused, Err(FirstError::Malformed), "{message}");
+        let rejected = first(message.as_bytes()).map(|first| first.message);
+        assert_eq!(rejected, Err(ClientFirstError::Malformed), "{message}");
     }
     assert!(first(b"n,,n=\xff,r=x").is_err());
 }
 
 #[test]
-fn nobody_learns_which_users_there_are() {
-    let ask = |message: &[u8]| first(message).unwrap();
-    let (once, twice) = (ask(b"n,,n=nobody,r=x"), ask(b"n,,n=nobody,r=x"));
+fn prevents_user_enumeration() {
+    let send = |message: &[u8]| first(message).unwrap();
+    let (once, twice) = (send(b"n,,n=nobody,r=x"), send(b"n,,n=nobody,r=x"));
     assert_eq!(once.message, twice.message);
-    assert_ne!(ask(b"n,,n=noone,r=x").message, once.message);
+    assert_ne!(send(b"n,,n=noone,r=x").message, once.message);
     assert!(once.message.ends_with(",i=4096"), "{}", once.message);
-    let unknown = ask(b"n,,n=nobody,r=rOprNGfwEbeRWgbNEkqO");
+    let unknown = send(b"n,,n=nobody,r=rOprNGfwEbeRWgbNEkqO");
     assert_eq!(unknown.finish(PROOF.as_bytes()), Err(Malformed));
-    // A delegation token is no user, whatever its id is.
-    let token = ask(b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO,tokenauth=true");
-    assert_ne!(token.message, ANSWER);
+    // A token id is never looked up as a username.
+    let token = send(b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO,tokenauth=true");
+    assert_ne!(token.message, SERVER_FIRST);
     assert_eq!(token.finish(PROOF.as_bytes()), Err(Malformed));
 }
 
 #[test]
-fn a_delegation_token_stands_for_its_owner() {
+fn delegation_token_authenticates_as_owner() {
     let hmac = delegation_key().hmac(TOKEN_ID);
     for mechanism in ScramMechanism::ALL {
         let log_in = |extension: &str, hmac: &[u8]| {
@@ -235,29 +236,29 @@ fn a_delegation_token_stands_for_its_owner() {
 }
 
 #[test]
-fn a_client_does_not_help_to_guess_its_password() {
-    let prove = |answer: &str| {
+fn client_rejects_unsafe_server_parameters() {
+    let prove = |response: &str| {
         let client = ClientFirst::new(ScramMechanism::Sha256, "user", "x".to_owned());
-        client.prove(answer.as_bytes(), &Secret::new("pencil")).map(|_| ())
+        client.prove(response.as_bytes(), &Secret::new("pencil")).map(|_| ())
     };
     assert_eq!(prove("r=xy,s=c2FsdA==,i=4096"), Ok(()));
     assert_eq!(prove("r=xy,s=c2FsdA==,i=1"), Err(ClientError::Iterations(1)));
     assert_eq!(prove("r=xy,s=c2FsdA==,i=2000000000"), Err(ClientError::Iterations(2_000_000_000)));
-    assert_eq!(prove("r=x,s=c2FsdA==,i=4096"), Err(ClientError::Malformed), "no nonce of its own");
+    assert_eq!(prove("r=x,s=c2FsdA==,i=4096"), Err(ClientError::Malformed), "no server nonce");
     assert_eq!(prove("r=zy,s=c2FsdA==,i=4096"), Err(ClientError::Malformed));
 }
 
 #[test]
 fn sha_512_works_from_end_to_end_and_no_secret_is_shown() {
     let mechanism = ScramMechanism::Sha512;
-    let users = Known::new("a=b,c", "pencil");
+    let users = TestUsers::new("a=b,c", "pencil");
     let client = ClientFirst::new(mechanism, "a=b,c", "client".to_owned());
     let server = ServerFirst::new(mechanism, &client.message(), "server", &users).unwrap();
     let (proof, expected) =
         client.prove(server.message.as_bytes(), &Secret::new("pencil")).unwrap();
-    let (user, answer) = server.finish(&proof).unwrap();
+    let (user, response) = server.finish(&proof).unwrap();
     assert_eq!(user, "a=b,c");
-    assert_eq!(expected.check(answer.as_bytes()), Ok(()));
+    assert_eq!(expected.check(response.as_bytes()), Ok(()));
     let credential = users.credential(mechanism, "a=b,c").unwrap();
     assert_eq!(format!("{credential:?}"), "ScramCredential { .. }");
     assert_eq!(format!("{:?}", Secret::new("pencil")), "[hidden]");

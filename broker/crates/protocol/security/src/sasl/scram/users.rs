@@ -1,8 +1,8 @@
-//! Where the credentials of SCRAM are.
+//! SCRAM credential lookup.
 
 use super::{DelegationToken, ScramCredential, ScramMechanism};
 
-/// The users of SCRAM that a listener knows.
+/// A listener's SCRAM credential store.
 pub trait ScramUsers {
     /// The credential of a user.
     fn credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential>;
@@ -10,7 +10,6 @@ pub trait ScramUsers {
     /// The delegation token with this id, if there is one that is valid.
     fn delegation_token(&self, mechanism: ScramMechanism, id: &str) -> Option<DelegationToken>;
 
-    /// Something that only this process knows and that stays the same as long as it runs: answers
-    /// for users that there are not are made of it.
+    /// Secret seed for the decoy credentials of unknown users. Constant for the process lifetime.
     fn seed(&self) -> &[u8];
 }

@@ -5,7 +5,7 @@ use super::super::token_keys::tests::Issuer;
 use super::*;
 
 const NOW: i64 = 1_000_000;
-/// What looks like claims, at most without a subject.
+/// Pattern for claim-like text that never has a subject.
 const CLAIMS: &str = r#"\{("(exp|iat|aud)":[0-9"\[\]]{1,9},?)*\}?"#;
 
 fn rules() -> TokenRules {
@@ -26,7 +26,7 @@ fn claims() -> Value {
 }
 
 #[test]
-fn who_has_a_token_is_its_subject_until_it_expires() {
+fn token_authenticates_subject_until_expiry() {
     let issuer = Issuer::new();
     let token = issuer.token(&claims());
     let check = |now_s| rules().check(&token, &issuer.keys(), now_s);
@@ -37,7 +37,7 @@ fn who_has_a_token_is_its_subject_until_it_expires() {
 }
 
 #[test]
-fn a_token_that_somebody_else_signed_or_changed_is_refused() {
+fn rejects_forged_or_modified_token() {
     let (issuer, other) = (Issuer::new(), Issuer::new());
     let check = |token: &str| rules().check(token, &issuer.keys(), NOW);
     assert_eq!(check(&other.token(&claims())), Err(InvalidToken::Signature));
@@ -55,7 +55,7 @@ fn a_token_that_somebody_else_signed_or_changed_is_refused() {
 }
 
 #[test]
-fn the_header_chooses_neither_another_kind_of_key_nor_none() {
+fn rejects_algorithm_confusion_and_none() {
     let issuer = Issuer::new();
     let check = |header: &str| {
         let token = issuer.sign(header, &claims().to_string());
@@ -66,7 +66,7 @@ fn the_header_chooses_neither_another_kind_of_key_nor_none() {
         let header = json!({"alg": algorithm, "kid": "k"}).to_string();
         assert_eq!(check(&header), Err(InvalidToken::Algorithm), "{algorithm}");
     }
-    // The key is not for these.
+    // The key does not support these algorithms.
     for algorithm in ["RS256", "ES384", "EdDSA"] {
         let header = json!({"alg": algorithm, "kid": "k"}).to_string();
         assert_eq!(check(&header), Err(InvalidToken::Key), "{algorithm}");
@@ -80,7 +80,7 @@ fn the_header_chooses_neither_another_kind_of_key_nor_none() {
 }
 
 #[test]
-fn a_key_with_another_use_checks_no_token() {
+fn ignores_keys_not_meant_for_verification() {
     let issuer = Issuer::new();
     let token = issuer.token(&claims());
     for other in [json!({"use": "enc"}), json!({"key_ops": ["sign"]}), json!({"alg": "ECDH-ES"})] {
@@ -92,7 +92,7 @@ fn a_key_with_another_use_checks_no_token() {
 }
 
 #[test]
-fn claims_have_to_be_those_that_are_expected() {
+fn rejects_unexpected_claims() {
     let issuer = Issuer::new();
     let with = |name: &str, value: Value| {
         let mut claims = claims();
@@ -128,7 +128,7 @@ fn claims_have_to_be_those_that_are_expected() {
 }
 
 #[test]
-fn without_an_expected_audience_a_token_for_somebody_is_for_somebody_else() {
+fn rejects_audience_when_none_is_expected() {
     let issuer = Issuer::new();
     let rules = TokenRules { audiences: Vec::new(), issuer: None, ..rules() };
     let check = |claims: &Value| rules.check(&issuer.token(claims), &issuer.keys(), NOW);
@@ -143,7 +143,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn whatever_is_no_token_is_refused(text in ".*", claims in CLAIMS) {
+    fn rejects_arbitrary_input(text in ".*", claims in CLAIMS) {
         let issuer = Issuer::new();
         prop_assert!(rules().check(&text, &issuer.keys(), NOW).is_err());
         let signed = issuer.sign(&text, &claims);

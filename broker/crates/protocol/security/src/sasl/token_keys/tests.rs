@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
-/// Somebody who signs tokens.
+/// A token issuer for tests.
 pub(in crate::sasl) struct Issuer(EcdsaKeyPair);
 
 impl Issuer {
@@ -21,7 +21,7 @@ impl Issuer {
         self.keys_with(&json!({}))
     }
 
-    /// The key as it is published, with other members.
+    /// Returns the JWKS, with `others` merged into the issuer's key.
     pub(in crate::sasl) fn keys_with(&self, others: &Value) -> TokenKeys {
         let point = self.0.public_key().as_ref();
         let (x, y) = (part(&point[1..33]), part(&point[33..]));
@@ -29,7 +29,7 @@ impl Issuer {
         for (name, value) in others.as_object().unwrap() {
             key[name] = value.clone();
         }
-        // Somebody else's, which is of no use for these tokens.
+        // An unrelated key.
         let other = Self(EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap());
         let point = other.0.public_key().as_ref();
         let (x, y) = (part(&point[1..33]), part(&point[33..]));
@@ -56,16 +56,16 @@ fn set(keys: &[Value]) -> Result<TokenKeys, InvalidKeys> {
     TokenKeys::parse(json!({"keys": keys}).to_string().as_bytes())
 }
 
-/// Whether one of the keys has signed, if there is one for this algorithm.
-fn have_signed(keys: &TokenKeys, name: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
+/// Whether any key verifies the signature; `None` if no key supports the algorithm.
+fn verify(keys: &TokenKeys, name: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
     let algorithm = Algorithm::from_name(name).unwrap();
-    let mut fitting = keys.fitting(&algorithm, Some("any")).peekable();
-    fitting.peek()?;
-    Some(fitting.any(|key| key.has_signed(&algorithm, message, signature)))
+    let mut candidates = keys.candidates(&algorithm, Some("any")).peekable();
+    candidates.peek()?;
+    Some(candidates.any(|key| key.verifies(&algorithm, message, signature)))
 }
 
 #[test]
-fn keys_of_rsa_check_signatures() {
+fn rsa_keys_verify_signatures() {
     let pair = RsaKeyPair::generate(KeySize::Rsa2048).unwrap();
     // SEQUENCE { INTEGER modulus, INTEGER exponent }.
     let key = pair.public_key().as_ref();
@@ -74,7 +74,7 @@ fn keys_of_rsa_check_signatures() {
     let random = SystemRandom::new();
     pair.sign(&RSA_PKCS1_SHA256, &random, b"message", &mut signature).unwrap();
     let keys = set(std::slice::from_ref(&key)).unwrap();
-    let check = |algorithm, message: &[u8]| have_signed(&keys, algorithm, message, &signature);
+    let check = |algorithm, message: &[u8]| verify(&keys, algorithm, message, &signature);
     assert_eq!(check("RS256", b"message"), Some(true));
     assert_eq!(check("RS256", b"massage"), Some(false));
     assert_eq!(check("RS512", b"message"), Some(false));
@@ -83,21 +83,21 @@ fn keys_of_rsa_check_signatures() {
     let mut key = key;
     key["alg"] = json!("PS256");
     let for_another = set(&[key]).unwrap();
-    assert_eq!(have_signed(&for_another, "RS256", b"message", &signature), None);
+    assert_eq!(verify(&for_another, "RS256", b"message", &signature), None);
 }
 
 #[test]
-fn keys_of_ed25519_check_signatures() {
+fn ed25519_keys_verify_signatures() {
     let pair = Ed25519KeyPair::generate().unwrap();
     let x = part(pair.public_key().as_ref());
     let keys = set(&[json!({"kty": "OKP", "crv": "Ed25519", "x": x})]).unwrap();
     let signature = pair.sign(b"message");
-    let check = |message: &[u8]| have_signed(&keys, "EdDSA", message, signature.as_ref());
+    let check = |message: &[u8]| verify(&keys, "EdDSA", message, signature.as_ref());
     assert_eq!((check(b"message"), check(b"massage")), (Some(true), Some(false)));
 }
 
 #[test]
-fn a_set_without_usable_keys_is_refused() {
+fn rejects_set_without_usable_keys() {
     let error = |text: &str| TokenKeys::parse(text.as_bytes()).unwrap_err();
     assert!(matches!(error("{}"), InvalidKeys::Form(_)));
     assert!(matches!(error(r#"{"keys": [{"kty": "oct"}]}"#), InvalidKeys::Empty));
@@ -113,7 +113,7 @@ fn a_set_without_usable_keys_is_refused() {
 }
 
 #[test]
-fn a_malformed_key_is_named_and_leaves_the_others() {
+fn malformed_key_is_reported_and_skipped() {
     let good = json!({"kty": "RSA", "n": "AQ", "e": "AQ"});
     let malformed = [
         json!({"kty": "RSA", "kid": "number", "n": 1, "e": "AQ"}),
@@ -127,7 +127,7 @@ fn a_malformed_key_is_named_and_leaves_the_others() {
     let mut keys = malformed.to_vec();
     keys.extend([unsupported, good]);
     let read = set(&keys).unwrap();
-    assert_eq!(have_signed(&read, "RS256", b"", b""), Some(false));
+    assert_eq!(verify(&read, "RS256", b"", b""), Some(false));
     assert_eq!(read.malformed().len(), malformed.len());
     for (named, id) in read.malformed().iter().zip(["number", "type", "half", "text", "", ""]) {
         assert!(named.ends_with(&format!("{id:?}")), "{named}");
@@ -157,7 +157,7 @@ fn coordinates_may_lack_leading_zeros_or_have_a_sign_byte() {
     let (x, y) = (&point[2..67], [&[0][..], &point[67..]].concat());
     let keys = set(&[json!({"kty": "EC", "crv": "P-521", "x": part(x), "y": part(&y)})]).unwrap();
     let signature = pair.sign(&SystemRandom::new(), b"message").unwrap();
-    assert_eq!(have_signed(&keys, "ES512", b"message", signature.as_ref()), Some(true));
+    assert_eq!(verify(&keys, "ES512", b"message", signature.as_ref()), Some(true));
 }
 
 #[test]

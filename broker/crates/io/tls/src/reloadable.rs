@@ -1,4 +1,4 @@
-//! What is made of settings and the files that they name, and made anew when either changes.
+//! A value built from TLS settings and store files, and rebuilt when either changes.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
@@ -11,7 +11,7 @@ use barnabas_runtime::Unpoisoned;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 
-use crate::certificate::{Owner, owner};
+use crate::certificate::{CertificateIdentity, identity};
 use crate::store::{KeyPair, key_pair, trusted};
 use crate::{KeyStore, TlsError, TlsSettings, TrustStore};
 
@@ -22,19 +22,19 @@ pub(crate) struct Stores {
     pub(crate) trusted: Option<Vec<CertificateDer<'static>>>,
 }
 
-type Make<T> = fn(&TlsSettings, Stores) -> Result<T, TlsError>;
+type Build<T> = fn(&TlsSettings, Stores) -> Result<T, TlsError>;
 
-pub(crate) struct Live<T> {
-    made: ArcSwap<T>,
-    make: Make<T>,
+pub(crate) struct Reloadable<T> {
+    value: ArcSwap<T>,
+    build: Build<T>,
     source: Mutex<Source>,
 }
 
 struct Source {
     /// The settings that were last tried, whether they could be used or not.
-    wanted: TlsSettings,
-    /// The files of `wanted` and `active` at that time.
-    files: Vec<Stamp>,
+    desired: TlsSettings,
+    /// The files of `desired` and `active` at that time.
+    files: Vec<FileStamp>,
     active: Active,
 }
 
@@ -53,61 +53,61 @@ struct Reload {
     trust_error: Option<TlsError>,
 }
 
-/// What shows that a file was written since.
+/// File metadata used to detect modifications.
 #[derive(Debug, PartialEq, Eq)]
-struct Stamp {
+struct FileStamp {
     path: PathBuf,
     changed: Option<(SystemTime, i64, u64)>,
 }
 
-impl<T> Live<T> {
-    pub(crate) fn new(settings: TlsSettings, make: Make<T>) -> Result<Self, TlsError> {
+impl<T> Reloadable<T> {
+    pub(crate) fn new(settings: TlsSettings, build: Build<T>) -> Result<Self, TlsError> {
         // A file that changes from now on is read again.
         let files = stamps(&settings);
         let stores = Stores {
             key_pair: settings.key_store.as_ref().map(key_pair).transpose()?,
             trusted: load_trusted(&settings)?,
         };
-        let made = make(&settings, stores.clone())?;
+        let value = build(&settings, stores.clone())?;
         let active = Active { settings: settings.clone(), stores };
-        let source = Mutex::new(Source { wanted: settings, files, active });
-        Ok(Self { made: ArcSwap::from_pointee(made), make, source })
+        let source = Mutex::new(Source { desired: settings, files, active });
+        Ok(Self { value: ArcSwap::from_pointee(value), build, source })
     }
 
     pub(crate) fn get(&self) -> Arc<T> {
-        self.made.load_full()
+        self.value.load_full()
     }
 
-    /// Takes over new settings, if there are any, and files that were written since the last call.
-    /// Returns whether something changed.
+    /// Applies new settings, if given, and reloads files modified since the last call. Returns
+    /// whether anything changed.
     ///
     /// The key store, the trust store and the remaining settings are applied independently, so that
     /// a broken one cannot delay the removal of a CA. Each attempt reports its errors once.
     pub(crate) fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
         let mut source = self.source.lock().unpoisoned();
-        let wanted = settings.unwrap_or_else(|| source.wanted.clone());
-        let mut files = stamps(&wanted);
+        let desired = settings.unwrap_or_else(|| source.desired.clone());
+        let mut files = stamps(&desired);
         files.extend(stamps(&source.active.settings));
-        if wanted == source.wanted && files.iter().all(|file| source.files.contains(file)) {
+        if desired == source.desired && files.iter().all(|file| source.files.contains(file)) {
             return Ok(false);
         }
-        let Reload { mut next, key_error, trust_error } = source.active.reload(&wanted);
-        source.wanted = wanted;
+        let Reload { mut next, key_error, trust_error } = source.active.reload(&desired);
+        source.desired = desired;
         source.files = files;
         let mut errors: Vec<TlsError> = key_error.into_iter().chain(trust_error).collect();
-        let made = match (self.make)(&next.settings, next.stores.clone()) {
-            Ok(made) => made,
+        let value = match (self.build)(&next.settings, next.stores.clone()) {
+            Ok(value) => value,
             Err(error) => {
                 errors.push(error);
-                // The active settings, with the new stores. One that was removed may be needed.
+                // Use the active settings with the new stores. They may need a removed store.
                 let mut fallback = source.active.settings.clone();
                 fallback.key_store = next.settings.key_store.or(fallback.key_store);
                 fallback.trust_store = next.settings.trust_store.or(fallback.trust_store);
                 next = source.active.reload(&fallback).next;
-                (self.make)(&next.settings, next.stores.clone())?
+                (self.build)(&next.settings, next.stores.clone())?
             }
         };
-        self.made.store(Arc::new(made));
+        self.value.store(Arc::new(value));
         source.active = next;
         if errors.len() > 1 {
             let messages: Vec<String> = errors.iter().map(ToString::to_string).collect();
@@ -129,23 +129,23 @@ impl<T> Live<T> {
         let key_error = key_error.filter(|_| changes("ssl.keystore.") || changes("ssl.key."));
         match key_error.or(trust_error.filter(|_| changes("ssl.truststore."))) {
             Some(error) => Err(error),
-            None => (self.make)(&next.settings, next.stores).map(drop),
+            None => (self.build)(&next.settings, next.stores).map(drop),
         }
     }
 }
 
-impl<T> fmt::Debug for Live<T> {
+impl<T> fmt::Debug for Reloadable<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Live").finish_non_exhaustive()
+        f.debug_struct("Reloadable").finish_non_exhaustive()
     }
 }
 
 impl Active {
-    /// Loads the stores of `wanted`. If one fails, the active store is read again in its place,
+    /// Loads the stores of `desired`. If one fails, the active store is read again in its place,
     /// since that file may have been renewed.
-    fn reload(&self, wanted: &TlsSettings) -> Reload {
-        let mut settings = wanted.clone();
-        let (key_pair, key_error) = match self.load_key_pair(wanted) {
+    fn reload(&self, desired: &TlsSettings) -> Reload {
+        let mut settings = desired.clone();
+        let (key_pair, key_error) = match self.load_key_pair(desired) {
             Ok(key_pair) => (key_pair, None),
             Err(error) => {
                 settings.key_store.clone_from(&self.settings.key_store);
@@ -153,7 +153,7 @@ impl Active {
                 (renewed.unwrap_or_else(|_| self.stores.key_pair.clone()), Some(error))
             }
         };
-        let (trusted, trust_error) = match load_trusted(wanted) {
+        let (trusted, trust_error) = match load_trusted(desired) {
             Ok(trusted) => (trusted, None),
             Err(error) => {
                 settings.trust_store.clone_from(&self.settings.trust_store);
@@ -168,8 +168,8 @@ impl Active {
     /// Loads a key store that is to replace the active one.
     fn load_key_pair(&self, settings: &TlsSettings) -> Result<Option<KeyPair>, TlsError> {
         let loaded = settings.key_store.as_ref().map(key_pair).transpose()?;
-        let (old, new) = (owner_of(self.stores.key_pair.as_ref()), owner_of(loaded.as_ref()));
-        check_owner(settings, old.as_ref(), new.as_ref())?;
+        let (old, new) = (identity_of(self.stores.key_pair.as_ref()), identity_of(loaded.as_ref()));
+        check_identity(settings, old.as_ref(), new.as_ref())?;
         Ok(loaded)
     }
 }
@@ -186,37 +186,37 @@ fn load_trusted(settings: &TlsSettings) -> Result<Option<Vec<CertificateDer<'sta
     Ok(Some(certificates))
 }
 
-fn owner_of(key_pair: Option<&KeyPair>) -> Option<Owner> {
-    owner(key_pair?.chain.first()?)
+fn identity_of(key_pair: Option<&KeyPair>) -> Option<CertificateIdentity> {
+    identity(key_pair?.chain.first()?)
 }
 
-/// A certificate for somebody else is most likely a mistake, and would lock other nodes out
+/// Rejects a change of identity, which is probably a mistake and would lock out other nodes
 /// (`SslFactory.CertificateEntries`).
-fn check_owner(
+fn check_identity(
     settings: &TlsSettings,
-    old: Option<&Owner>,
-    new: Option<&Owner>,
+    old: Option<&CertificateIdentity>,
+    new: Option<&CertificateIdentity>,
 ) -> Result<(), TlsError> {
     let (Some(old), Some(new)) = (old, new) else { return Ok(()) };
     if !settings.may_change_subject && !new.subject.eq_ignore_ascii_case(&old.subject) {
         return Err(TlsError::Changed(format!(
-            "the new certificate is for {}, the old one for {}: set ssl.allow.dn.changes=true in \
-             the broker's file if that is meant",
+            "the new certificate has subject {} instead of {}: set ssl.allow.dn.changes=true in \
+             the broker's config file if this is intended",
             new.subject, old.subject
         )));
     }
     let lost: Vec<&str> = old.names.difference(&new.names).map(String::as_str).collect();
     if !settings.may_lose_names && !lost.is_empty() {
         return Err(TlsError::Changed(format!(
-            "the new certificate lacks names of the old one, {}: set ssl.allow.san.changes=true in \
-             the broker's file if that is meant",
+            "the new certificate drops the subject alternative names {}: set \
+             ssl.allow.san.changes=true in the broker's config file if this is intended",
             lost.join(", ")
         )));
     }
     Ok(())
 }
 
-fn stamps(settings: &TlsSettings) -> Vec<Stamp> {
+fn stamps(settings: &TlsSettings) -> Vec<FileStamp> {
     let mut files: Vec<&Path> = Vec::new();
     if let Some(KeyStore::File { path, .. }) = &settings.key_store {
         files.push(path);
@@ -225,11 +225,12 @@ fn stamps(settings: &TlsSettings) -> Vec<Stamp> {
         files.push(path);
     }
     let stamp = |path: &Path| {
-        let facts = std::fs::metadata(path).ok();
-        // With the time of the inode: a file may become readable without being written.
-        let changed =
-            facts.and_then(|facts| Some((facts.modified().ok()?, facts.ctime(), facts.len())));
-        Stamp { path: path.to_owned(), changed }
+        let metadata = std::fs::metadata(path).ok();
+        // Include ctime: a file can become readable without being written.
+        let changed = metadata.and_then(|metadata| {
+            Some((metadata.modified().ok()?, metadata.ctime(), metadata.len()))
+        });
+        FileStamp { path: path.to_owned(), changed }
     };
     files.into_iter().map(stamp).collect()
 }

@@ -1,4 +1,4 @@
-//! A connection whose client may send only so much before its handshake has ended.
+//! Limits the bytes that a client may send during the handshake.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -7,69 +7,71 @@ use std::task::{Context, Poll, ready};
 use barnabas_runtime::network::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// What a client may send before its handshake has ended: all of it may have to be kept. Java takes
-/// handshake messages of 32 KiB, so chains of certificates that Apache Kafka accepts fit.
-const OPENING_MAX: usize = 40 << 10;
+/// Maximum handshake input, all of which may have to be buffered. Java accepts handshake messages
+/// of 32 KiB, so any certificate chain that Apache Kafka accepts fits.
+const HANDSHAKE_BYTES_MAX: usize = 40 << 10;
 
-pub(crate) struct Opening {
+pub(crate) struct HandshakeLimit {
     stream: Box<dyn Stream>,
     /// Bytes that the client may still send; none if there is no limit.
-    left: Option<usize>,
-    /// Whether more was asked for than the client may send.
+    remaining: Option<usize>,
+    /// Whether a read was attempted at the limit.
     is_exceeded: bool,
 }
 
-impl Opening {
+impl HandshakeLimit {
     pub(crate) fn new(stream: Box<dyn Stream>) -> Self {
-        Self { stream, left: Some(OPENING_MAX), is_exceeded: false }
+        Self { stream, remaining: Some(HANDSHAKE_BYTES_MAX), is_exceeded: false }
     }
 
-    /// The handshake has ended: there is no limit any more.
-    pub(crate) fn end(&mut self) {
-        self.left = None;
+    /// Removes the limit once the handshake is complete.
+    pub(crate) fn remove_limit(&mut self) {
+        self.remaining = None;
     }
 
     pub(crate) fn into_inner(self) -> Box<dyn Stream> {
         self.stream
     }
 
-    /// Who reads at the limit for the first time may do so although the handshake has just ended.
-    /// Only a handshake that goes on asks again.
-    fn refuse(&mut self, cx: &Context<'_>) -> Poll<io::Result<()>> {
+    /// The first read at the limit only yields, since the handshake may have just completed. A
+    /// second read means that it has not, and fails.
+    fn reject(&mut self, cx: &Context<'_>) -> Poll<io::Result<()>> {
         if !std::mem::replace(&mut self.is_exceeded, true) {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
         let reason = format!(
-            "the client has sent {} KiB and its handshake has not ended: if it shows a long chain \
-             of certificates, shorten that",
-            OPENING_MAX >> 10
+            "the client sent {} KiB without completing the handshake: if its certificate chain \
+             is long, shorten it",
+            HANDSHAKE_BYTES_MAX >> 10
         );
         Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, reason)))
     }
 }
 
-impl AsyncRead for Opening {
+impl AsyncRead for HandshakeLimit {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let Some(left) = self.left else { return Pin::new(&mut self.stream).poll_read(cx, buf) };
-        if left == 0 {
-            return self.refuse(cx);
+        let Some(remaining) = self.remaining else {
+            return Pin::new(&mut self.stream).poll_read(cx, buf);
+        };
+        if remaining == 0 {
+            return self.reject(cx);
         }
-        let room = left.min(buf.remaining());
-        let mut part = ReadBuf::new(buf.initialize_unfilled_to(room));
+        let capacity = remaining.min(buf.remaining());
+        let mut part = ReadBuf::new(buf.initialize_unfilled_to(capacity));
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut part))?;
         let read = part.filled().len();
         buf.advance(read);
-        self.left = Some(left - read);
+        self.remaining = Some(remaining - read);
         Poll::Ready(Ok(()))
     }
 }
 
-impl AsyncWrite for Opening {
+impl AsyncWrite for HandshakeLimit {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
